@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runAudit } from '../lib/features/doctor/cli/audit.ts';
 
 export const audit = defineCommand({

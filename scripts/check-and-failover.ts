@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag, guestFilterFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runCheckAndFailover } from '../lib/cli/commands/check-and-failover.ts';
 import { HOUSEKEEPING } from '../lib/features/each-run.ts';
 

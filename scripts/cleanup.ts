@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag, toList } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runCleanup } from '../lib/cli/commands/cleanup.ts';
 
 export const cleanup = defineCommand({

@@ -1,4 +1,5 @@
 /** All commands by name, in help order. `load` imports each one lazily, to keep startup fast. */
+
 import type { Commands } from '../lib/cli/main.ts';
 
 export const COMMANDS: Commands = {

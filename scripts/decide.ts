@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runDecide } from '../lib/cli/commands/decide.ts';
 
 export const decideCommand = defineCommand({

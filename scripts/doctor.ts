@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runDoctor } from '../lib/features/doctor/cli/doctor.ts';
 
 export const doctor = defineCommand({

@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag, requesterFlags, yesFlag } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runFailback } from '../lib/cli/commands/failback.ts';
 
 export const failback = defineCommand({

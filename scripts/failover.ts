@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag, requesterFlags, yesFlag } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { FOR_ONE, runFailover } from '../lib/cli/commands/failover.ts';
 
 export const failover = defineCommand({

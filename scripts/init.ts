@@ -1,7 +1,7 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
-import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
+import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
 
 export const init = defineCommand({
   flags: (y) =>

@@ -1,8 +1,8 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
-import { SERVICE_USER } from '../lib/features/setup/install/users.ts';
-import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runInstall } from '../lib/features/setup/cli/install.ts';
+import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
+import { SERVICE_USER } from '../lib/features/setup/install/users.ts';
 
 export const install = defineCommand({
   flags: (y) =>

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { ACTIONS, EXAMPLE, runLab } from '../lib/lab/cli/lab.ts';
 import { DEFAULT_PVE } from '../lib/lab/release.ts';
 

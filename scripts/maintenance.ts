@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runMaintenance } from '../lib/cli/commands/maintenance.ts';
 
 export const maintenance = defineCommand({

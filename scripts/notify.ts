@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runNotifyWithButtons } from '../lib/features/phone/cli/notify.ts';
 
 export const notify = defineCommand({

@@ -1,16 +1,17 @@
 /** The entry point. Each command is loaded only when it runs. */
+
 import { setMaxListeners } from 'node:events';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
-import { colorize, supportsColor } from '../lib/cli/terminal/color.ts';
-import { EXIT, messageOf, type ExitCode } from '../lib/util/errors.ts';
-import { redact } from '../lib/util/redact.ts';
 import { systemRuntime } from '../lib/cli/system-runtime.ts';
-import { isUtf8, toAscii } from '../lib/tell/formats/ascii.ts';
-import { oneLine } from '../lib/util/text.ts';
-import { COMMANDS } from './commands.ts';
+import { colorize, supportsColor } from '../lib/cli/terminal/color.ts';
 import { openWaitLine } from '../lib/cli/terminal/wait-line.ts';
 import { FORWARDED_STOP, runSelfAs } from '../lib/system/as-user.ts';
+import { isUtf8, toAscii } from '../lib/tell/formats/ascii.ts';
+import { EXIT, messageOf, type ExitCode } from '../lib/util/errors.ts';
+import { redact } from '../lib/util/redact.ts';
+import { oneLine } from '../lib/util/text.ts';
+import { COMMANDS } from './commands.ts';
 
 // A diagnostic report contains the whole environment, and so the secrets that `env:NAME` names.
 Object.assign(process.report, {

@@ -1,7 +1,7 @@
-import { cleanUpInterruptedDrills } from '../lib/features/drill/act/cleanup.ts';
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runReconcile } from '../lib/cli/commands/reconcile.ts';
+import { cleanUpInterruptedDrills } from '../lib/features/drill/act/cleanup.ts';
 
 export const reconcileCommand = defineCommand({
   flags: (y) =>

@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runRehearse } from '../lib/features/rehearsal/cli/rehearse.ts';
 
 export const rehearseCommand = defineCommand({

@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { FORMATS, runReport } from '../lib/features/report/cli/report.ts';
 
 export const report = defineCommand({

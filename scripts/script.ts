@@ -1,6 +1,6 @@
+import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runScript } from '../lib/cli/commands/script.ts';
-import { commonFlags } from '../lib/cli/arguments/options.ts';
 
 export const script = defineCommand({
   flags: (y) =>

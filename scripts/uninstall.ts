@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
 import { runUninstall } from '../lib/features/setup/cli/uninstall.ts';
 

@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runValidate } from '../lib/cli/commands/validate.ts';
 
 export const validate = defineCommand({

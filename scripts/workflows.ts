@@ -1,5 +1,5 @@
-import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { runWorkflows, WORKFLOWS } from '../lib/features/setup/cli/workflows.ts';
 
 export const workflows = defineCommand({

@@ -2,6 +2,7 @@
  * Directories and file systems for tests. They are in memory if possible, because every journal write is synced to
  * disk.
  */
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,26 +1,27 @@
 /** The stages of a run of check-and-failover. cli/run/run-once.ts puts them in order. */
-import { inventoryGate, maintenanceGate, pauseGate } from '../decide/suspensions.ts';
+
+import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
+import { whyNoInstance } from '../decide/instances.ts';
 import { withoutSurvivorGuests } from '../decide/nodes/two-node.ts';
+import { inventoryGate, maintenanceGate, pauseGate } from '../decide/suspensions.ts';
+import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, Gate } from '../model/decision.ts';
+import type { State } from '../model/state/state.ts';
+import { openCheckSchedule } from '../observe/checks/schedule.ts';
 import { observe } from '../observe/observe.ts';
 import { addPartialObservation, writeObservation } from '../state/observation.ts';
-import type { State } from '../model/state/state.ts';
-import { executeDecisions } from './run/batch.ts';
-import type { Executor, RunOperations } from './run/operations.ts';
-import { busyGuests } from './operation/running.ts';
-import type { ActContext } from './operation/context.ts';
 import { protectPreOutageBackups } from './backup/pre-outage.ts';
-import { applyObservation, markFailoversDown } from './run/update-state.ts';
 import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
-import { reconcileFindings, reconcile } from './run/reconcile.ts';
+import type { ActContext } from './operation/context.ts';
+import { busyGuests } from './operation/running.ts';
 import type { ReconcileFinding } from './original/finding.ts';
-import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
-import { outdatedGate } from '../decide/copies/outdated-view.ts';
-import { whyNoInstance } from '../decide/instances.ts';
+import { executeDecisions } from './run/batch.ts';
 import { acknowledgeBoot } from './run/instance-notes.ts';
-import { openCheckSchedule } from '../observe/checks/schedule.ts';
+import type { Executor, RunOperations } from './run/operations.ts';
+import { reconcileFindings, reconcile } from './run/reconcile.ts';
+import { applyObservation, markFailoversDown } from './run/update-state.ts';
 
 export interface RunOptions {
   readonly dryRun: boolean;

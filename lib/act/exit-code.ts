@@ -1,9 +1,10 @@
 /** Chooses the exit code of a run of check-and-failover. Pure. */
+
 import { isStalePause } from '../decide/suspensions.ts';
-import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { Decision } from '../model/decision.ts';
 import { SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
 import type { State } from '../model/state/state.ts';
+import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { RunResult } from './check-and-failover.ts';
 
 /** The exit code of a run: the worst of its results. */

@@ -1,5 +1,7 @@
 /** Records and notifies the start or end of a pause or maintenance, which other operators must know of. */
+
 import { InventoryError } from '../inventory/problems.ts';
+import { memberName, ownNode } from '../model/inventory/mutual.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
 import { messageOf, rethrowUnlessExpected } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
@@ -7,7 +9,6 @@ import type { CommonArgs } from './directories.ts';
 import { recordEvents } from './event-log.ts';
 import { withSession } from './session.ts';
 import { printWarnings } from './terminal/print.ts';
-import { memberName, ownNode } from '../model/inventory/mutual.ts';
 
 interface Change {
   /** Null: a node, or all guests. */

@@ -1,4 +1,5 @@
 /** Runs root's commands as the owner of the state directory, like `sudo -u`. */
+
 import { directoryOwner } from '../state/directory/owner.ts';
 import type { ExitCode } from '../util/errors.ts';
 import type { Invocation } from './command.ts';

@@ -1,12 +1,13 @@
 /** Command types: a yargs description of the flags, and a run function that returns the exit code. */
+
 import type { ArgumentsCamelCase, Argv } from 'yargs';
-import type { ExitCode } from '../util/errors.ts';
 import type { Runtime } from '../model/runtime.ts';
+import type { runSelfAs } from '../system/as-user.ts';
+import type { ExitCode } from '../util/errors.ts';
+import { shellWord } from '../util/text.ts';
+import type { Io } from './terminal/io.ts';
 import { printDryRun } from './terminal/print.ts';
 import type { Prompter } from './terminal/prompt.ts';
-import { shellWord } from '../util/text.ts';
-import type { runSelfAs } from '../system/as-user.ts';
-import type { Io } from './terminal/io.ts';
 
 export interface Invocation {
   readonly runtime: Runtime;

@@ -1,12 +1,13 @@
 /** Creates API clients with the credentials that the inventory names. */
-import { InputError } from '../util/errors.ts';
+
 import { readSecret } from '../inventory/secrets.ts';
 import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
 import type { SecretRef } from '../model/inventory/references.ts';
 import type { PveApi } from '../pve/api.ts';
-import { identityOf, type PveCredentials } from '../pve/http/login.ts';
-import type { Invocation } from './command.ts';
 import { createPveClient } from '../pve/client.ts';
+import { identityOf, type PveCredentials } from '../pve/http/login.ts';
+import { InputError } from '../util/errors.ts';
+import type { Invocation } from './command.ts';
 
 /**
  * Creates one API client per cluster. Unreadable credentials must not block the other clusters, so that client fails as

@@ -1,10 +1,11 @@
 /** Locates the inventory and state directories. */
+
 import { realpathSync, existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { installedDirs } from '../system/service-paths.ts';
+import type { LogLevel } from './arguments/options.ts';
 import type { Invocation } from './command.ts';
 import { findLabDir } from './lab-directory.ts';
-import type { LogLevel } from './arguments/options.ts';
 
 export interface CommonArgs {
   readonly inventory?: string | undefined;

@@ -1,9 +1,10 @@
 /** Writes the human-readable event log. A write failure does not stop the run. */
-import { LockedError, messageOf, StateError } from '../util/errors.ts';
-import { appendEvents, readEvents } from '../state/events.ts';
+
 import type { Event } from '../model/events.ts';
 import type { EventRecord } from '../model/operation.ts';
+import { appendEvents, readEvents } from '../state/events.ts';
 import { formatEvent } from '../tell/progress/format.ts';
+import { LockedError, messageOf, StateError } from '../util/errors.ts';
 import { oneLine } from '../util/text.ts';
 
 /** The record of an event that was reported at `at` (epoch ms). */

@@ -1,4 +1,5 @@
 /** What commands say in a mutual pair, where each instance has its own guests and its own state. */
+
 import { InventoryError } from '../inventory/problems.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { memberName, otherMembers } from '../model/inventory/mutual.ts';

@@ -1,4 +1,5 @@
 /** Recognizes a lab inventory by its `.lab` directory, which keeps its state and tokens apart from a real cluster's. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 

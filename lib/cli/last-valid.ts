@@ -1,19 +1,20 @@
 /** The last valid inventory: full runs store it, and fall back to it while the files are invalid. */
+
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { errnoOf, messageOf, StateError } from '../util/errors.ts';
-import { readInventoryDirectory } from '../inventory/read/files.ts';
+import { copyOfKey } from '../decide/copies/names.ts';
 import type { OpenedInventory } from '../inventory/cache.ts';
+import { buildFallbackInventory, lastValidSnapshot } from '../inventory/fallback.ts';
 import { inventoryPrograms } from '../inventory/program-digests.ts';
+import { readInventoryDirectory } from '../inventory/read/files.ts';
+import { attemptsOf } from '../model/copies/abandoned-copy.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
 import { stateLocation } from '../state/directory/location.ts';
 import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';
 import { openState } from '../state/store.ts';
-import { buildFallbackInventory, lastValidSnapshot } from '../inventory/fallback.ts';
-import { copyOfKey } from '../decide/copies/names.ts';
-import { attemptsOf } from '../model/copies/abandoned-copy.ts';
+import { errnoOf, messageOf, StateError } from '../util/errors.ts';
 
 export interface RunDirs {
   /** The inventory and state directories, as specified but made absolute. */

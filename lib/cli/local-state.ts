@@ -1,7 +1,9 @@
 /** Earlier releases used `./state` beside the service's inventory. An operation that is open there must still finish. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { openOperations } from '../state/operations.ts';
+import { installedDirs } from '../system/service-paths.ts';
 import { StateError } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
 import type { Invocation } from './command.ts';
@@ -14,7 +16,6 @@ import {
   type DirectoryPair,
 } from './directories.ts';
 import { printWarnings } from './terminal/print.ts';
-import { installedDirs } from '../system/service-paths.ts';
 
 /** Warns of such operations. Returns the `--state` for a command that resumes them; others use the service's state. */
 export function stateOfOpenOperations(

@@ -1,23 +1,24 @@
 /** Runs the command line: finds the command, parses its flags, and runs it. */
+
 import yargs from 'yargs';
-import { InputError, EXIT, type ExitCode } from '../util/errors.ts';
-import { redact } from '../util/redact.ts';
-import { escapeWorkflowCommands } from '../tell/progress/github-actions.ts';
-import { printable } from '../util/text.ts';
-import type { CommandHelp, Invocation, RegisteredCommand } from './command.ts';
-import type { Io } from './terminal/io.ts';
-import { formatHelp } from './arguments/help.ts';
-import { completions } from './arguments/completion.ts';
-import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
-import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
 import { closestMatch } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
-import { openInventory } from './session.ts';
-import { delegateToOwner } from './as-owner.ts';
+import { escapeWorkflowCommands } from '../tell/progress/github-actions.ts';
+import { InputError, EXIT, type ExitCode } from '../util/errors.ts';
+import { redact } from '../util/redact.ts';
+import { printable } from '../util/text.ts';
+import { completions } from './arguments/completion.ts';
 import { resolveGuestArgs } from './arguments/guest-names.ts';
-import { stateOfOpenOperations } from './local-state.ts';
+import { formatHelp } from './arguments/help.ts';
+import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
 import { keepLastValue } from './arguments/repeated-flags.ts';
+import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
+import { delegateToOwner } from './as-owner.ts';
+import type { CommandHelp, Invocation, RegisteredCommand } from './command.ts';
+import { stateOfOpenOperations } from './local-state.ts';
 import { isDebug, reportError } from './report-error.ts';
+import { openInventory } from './session.ts';
+import type { Io } from './terminal/io.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;

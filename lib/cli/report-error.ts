@@ -1,6 +1,9 @@
 /** Turns the error that has ended a command into a message and an exit code. */
+
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { InventoryError } from '../inventory/problems.ts';
+import { annotationCommand, problemAnnotations } from '../tell/progress/github-actions.ts';
 import {
   OtherInstanceError,
   EXIT,
@@ -9,12 +12,10 @@ import {
   PveError,
   type ExitCode,
 } from '../util/errors.ts';
-import { annotationCommand, problemAnnotations } from '../tell/progress/github-actions.ts';
 import { oneLine, plainText } from '../util/text.ts';
+import { UsageError } from './arguments/usage-errors.ts';
 import { commandLineOf, type Invocation } from './command.ts';
 import { toCommandFailure, printErr, printFailure } from './terminal/print.ts';
-import { UsageError } from './arguments/usage-errors.ts';
-import { InventoryError } from '../inventory/problems.ts';
 
 /** The message repeats a mistyped word, cut to this many characters. */
 const MAX_USAGE_MESSAGE_LENGTH = 400;

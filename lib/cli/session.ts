@@ -1,35 +1,36 @@
 /** Opens what a command works with: inventory, state, API clients and the reporter. */
+
 import { join } from 'node:path';
-import { InputError, StateError } from '../util/errors.ts';
-import { findWorldWritable } from '../inventory/read/files.ts';
-import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts';
-import { closestMatch, InventoryError } from '../inventory/problems.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
-import { haveSameName, memberName, onHost, ownNode } from '../model/inventory/mutual.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
-import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
+import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts';
+import { withPinnedFiles } from '../inventory/pin-files.ts';
+import { closestMatch, InventoryError } from '../inventory/problems.ts';
+import { findWorldWritable } from '../inventory/read/files.ts';
+import { isTransition, type Event, type Reporter } from '../model/events.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import { haveSameName, memberName, onHost, ownNode } from '../model/inventory/mutual.ts';
 import { withGuestProbes } from '../observe/checks/guest-probes.ts';
 import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
-import { openOperations } from '../state/operations.ts';
+import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
 import { stateLocation } from '../state/directory/location.ts';
 import { thisProcess } from '../state/lock/owner.ts';
+import { openOperations } from '../state/operations.ts';
 import { openState } from '../state/store.ts';
-import { isTransition, type Event, type Reporter } from '../model/events.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
-import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
-import { createReporter } from '../tell/progress/reporter.ts';
+import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
-import type { Invocation } from './command.ts';
-import { inventoryDir, stateDir, type CommonArgs } from './directories.ts';
-import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
-import { connectClusters } from './connect.ts';
-import { recordEvents, toEventRecord } from './event-log.ts';
-import { printWarnings } from './terminal/print.ts';
-import { plainText } from '../util/text.ts';
+import { createReporter } from '../tell/progress/reporter.ts';
+import { InputError, StateError } from '../util/errors.ts';
 import { getOwn } from '../util/lists.ts';
-import { withPinnedFiles } from '../inventory/pin-files.ts';
+import { plainText } from '../util/text.ts';
+import type { Invocation } from './command.ts';
+import { connectClusters } from './connect.ts';
+import { inventoryDir, stateDir, type CommonArgs } from './directories.ts';
+import { recordEvents, toEventRecord } from './event-log.ts';
+import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
+import { printWarnings } from './terminal/print.ts';
 
 /** Loads the inventory, from the cache if possible. Rejects with InventoryError. */
 export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {

@@ -1,39 +1,40 @@
 /** Builds `status` from the stored state, once or repeatedly. It makes no API calls and runs no checks. */
-import { operationLabel, statusLabel } from '../model/step-names.ts';
+
 import { busyGuests } from '../act/operation/running.ts';
-import { assess } from '../decide/decide.ts';
 import { displacedGuests } from '../decide/copies/home.ts';
-import { drillHistoryText } from '../model/copies/drill-text.ts';
-import { blockerFromObservation, standbyOverview, standbyText } from '../decide/standby/overview.ts';
-import { failoversWithinHour } from '../decide/limits.ts';
+import { runningTwice } from '../decide/copies/old-copies.ts';
+import { assess } from '../decide/decide.ts';
 import { countLifetimeMs } from '../decide/health/poll-rate.ts';
-import { EXIT, type ExitCode } from '../util/errors.ts';
+import { failoversWithinHour } from '../decide/limits.ts';
+import { blockerFromObservation, standbyOverview, standbyText } from '../decide/standby/overview.ts';
 import type { InventoryError } from '../inventory/problems.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
+import { drillHistoryText } from '../model/copies/drill-text.ts';
+import { recordedArchives } from '../model/copies/kept-archive.ts';
+import { INTERNAL } from '../model/internal.ts';
+import { revisionOf } from '../model/inventory/checkout.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
+import { operationLabel, statusLabel } from '../model/step-names.ts';
 import { readDrillResults } from '../state/drill-results.ts';
-import { readStandbys } from '../state/standbys.ts';
 import { lastPollAt } from '../state/last-poll.ts';
 import { lastObservation } from '../state/observation.ts';
 import { openOperations } from '../state/operations.ts';
+import { readStandbys } from '../state/standbys.ts';
 import { openState } from '../state/store.ts';
+import { requiredActions } from '../tell/views/action-required.ts';
 import { maintenanceRows } from '../tell/views/brakes.ts';
+import { syncWarnings } from '../tell/views/checkout.ts';
+import { graceLines } from '../tell/views/grace-periods.ts';
+import { instanceStatus } from '../tell/views/instances.ts';
 import { nodeRows } from '../tell/views/node-table.ts';
-import { unprotectedLines } from '../tell/views/status-unprotected.ts';
 import { leftInventory, statusRows } from '../tell/views/status-table.ts';
 import type { Status } from '../tell/views/status-text.ts';
-import { requiredActions } from '../tell/views/action-required.ts';
+import { unprotectedLines } from '../tell/views/status-unprotected.ts';
+import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 import { stateDir, type CommonArgs } from './directories.ts';
 import { selectGuests, onThisHost, openEffectiveInventory } from './session.ts';
-import { INTERNAL } from '../model/internal.ts';
-import { graceLines } from '../tell/views/grace-periods.ts';
-import { recordedArchives } from '../model/copies/kept-archive.ts';
-import { instanceStatus } from '../tell/views/instances.ts';
-import { runningTwice } from '../decide/copies/old-copies.ts';
-import { revisionOf } from '../model/inventory/checkout.ts';
-import { syncWarnings } from '../tell/views/checkout.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;

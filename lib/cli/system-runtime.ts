@@ -1,19 +1,20 @@
 /** The Runtime of a real machine: its clock, environment, network and processes. */
-import { systemClock } from '../util/clock.ts';
+
 import { uptime } from 'node:os';
-import type { ExecRequest, ExecResult, Runtime } from '../model/runtime.ts';
-import { waitingFor } from '../util/waits.ts';
-import { plainDispatcher, endpointDispatcher } from '../system/dispatcher.ts';
-import { readCertificate } from '../observe/certificate.ts';
-import { findFping, FPING_SLOTS } from '../observe/probes/fping.ts';
-import { sendMail } from '../tell/notify/mail.ts';
-import { detachProcess } from '../system/detach.ts';
-import { readRoute } from '../system/routes.ts';
-import { rootShell } from '../shell/ssh.ts';
 import { whyUnsafeToRun } from '../inventory/resolve/programs.ts';
+import type { ExecRequest, ExecResult, Runtime } from '../model/runtime.ts';
+import { readCertificate } from '../observe/certificate.ts';
+import { runProbe } from '../observe/checks/probe.ts';
+import { findFping, FPING_SLOTS } from '../observe/probes/fping.ts';
+import { rootShell } from '../shell/ssh.ts';
+import { detachProcess } from '../system/detach.ts';
+import { plainDispatcher, endpointDispatcher } from '../system/dispatcher.ts';
 import { execFile } from '../system/exec.ts';
 import { hostAddresses } from '../system/own-addresses.ts';
-import { runProbe } from '../observe/checks/probe.ts';
+import { readRoute } from '../system/routes.ts';
+import { sendMail } from '../tell/notify/mail.ts';
+import { systemClock } from '../util/clock.ts';
+import { waitingFor } from '../util/waits.ts';
 
 /** The PATH for cron jobs, which often have none. It covers `ping` and plugins. */
 const FALLBACK_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

@@ -1,4 +1,5 @@
 /** Finds the operator's name, which is recorded with confirmations, pauses and maintenance. */
+
 import { userInfo } from 'node:os';
 import type { Requester } from '../model/operation.ts';
 import type { Runtime } from '../model/runtime.ts';

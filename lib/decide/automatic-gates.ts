@@ -1,25 +1,26 @@
 /** The gates that every automatic action on a guest must pass, in addition to the action's own. Pure. */
-import { failoverNodeCommand } from './nodes/failover-advice.ts';
+
 import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
+import type { Gate } from '../model/decision.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
+import type { GuestCase } from './decision-input.ts';
+import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
+import { fail, waitGate, pass } from './gate.ts';
+import { automaticGates, safetyGates } from './gates.ts';
+import { busyGraceLeftMs } from './health/activity.ts';
+import { whyMoveIsFutile } from './health/futile-move.ts';
 import { graceLeftMs, graceOverlapMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
-import { busyGraceLeftMs } from './health/activity.ts';
 import { unprovenFailureOf } from './health/unproven-checks.ts';
-import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
-import { freshOffReading } from './proof/evidence.ts';
-import { inventoryGate, maintenanceGate, pauseGate, type SuspensionInput } from './suspensions.ts';
-import { automaticGates, safetyGates } from './gates.ts';
-import { fail, waitGate, pass } from './gate.ts';
-import type { Gate } from '../model/decision.ts';
-import { whyMoveIsFutile } from './health/futile-move.ts';
-import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
-import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
 import { knownOffline } from './health/verdict.ts';
+import { failoverNodeCommand } from './nodes/failover-advice.ts';
 import { silentPeerGate } from './nodes/silent-peer.ts';
-import type { GuestCase } from './decision-input.ts';
+import { freshOffReading } from './proof/evidence.ts';
 import { mayRestartAlone } from './proof/lone-restart.ts';
+import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
+import { inventoryGate, maintenanceGate, pauseGate, type SuspensionInput } from './suspensions.ts';
 
 /** The gates for a pause, a maintenance and an invalid inventory. */
 export function suspensionGates(guestCase: GuestCase): {

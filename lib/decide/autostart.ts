@@ -2,6 +2,7 @@
  * Decides the start that replaces `onboot=1` (autostart: proxwarden). Proxmox VE knows no pause, maintenance, error
  * state or invalid inventory, so only the gates that prevent a second or an outdated copy apply. Pure.
  */
+
 import { guestCommand, guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { Copy, Decision, Gate } from '../model/decision.ts';

@@ -1,15 +1,16 @@
 /** Decides on an operator's request for several guests at once. Pure. */
+
+import { nodeKey } from '../model/cluster/node-key.ts';
+import { isNodeOnline } from '../model/cluster/node-online.ts';
+import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, FailoverRequest } from '../model/decision.ts';
 import type { ProtectedGuest, Target } from '../model/inventory/inventory.ts';
-import type { Observation } from '../model/cluster/observation.ts';
 import type { State } from '../model/state/state.ts';
 import { decide, managedGuests } from './decide.ts';
 import type { Assessment, DecideInput } from './decision-input.ts';
-import { limitGate } from './limits.ts';
-import { isNodeOnline } from '../model/cluster/node-online.ts';
-import { plannedCopyOf } from './target/restore-slots.ts';
 import { stopAt } from './gate.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
+import { limitGate } from './limits.ts';
+import { plannedCopyOf } from './target/restore-slots.ts';
 
 /**
  * Makes one decision per request, by priority. Capacity reserved for one guest is unavailable to the next. One command

@@ -1,10 +1,11 @@
 /** Starts a pause or a maintenance in the state. Pure. */
-import { InputError } from '../util/errors.ts';
-import type { Inventory } from '../model/inventory/inventory.ts';
+
 import { closestMatch } from '../inventory/problems.ts';
-import { plainText } from '../util/text.ts';
-import { Reason, type Suspension, type State } from '../model/state/state.ts';
 import { nodeKey, parseNodeKey } from '../model/cluster/node-key.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
+import { Reason, type Suspension, type State } from '../model/state/state.ts';
+import { InputError } from '../util/errors.ts';
+import { plainText } from '../util/text.ts';
 
 /**
  * Merges a new suspension into the existing one. Repeating a suspension never shortens it: an operator who ran `pause`

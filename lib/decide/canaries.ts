@@ -3,16 +3,16 @@
  * local network responds, an unreachable internet address only indicates an uplink failure, which does not affect the
  * path between the host and the nodes. Pure.
  */
+
 import { isIP } from 'node:net';
-import { isLoopback, isPublic } from '../util/address.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
-import type { ProbeSpec } from '../model/inventory/probe.ts';
 import { guestsAt } from '../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, Observation, ProbeResult } from '../model/cluster/observation.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
 import { probeHost } from '../model/inventory/probe.ts';
-
 import type { NetworkContext } from '../model/state/network-position.ts';
 import type { GuestState } from '../model/state/state.ts';
+import { isLoopback, isPublic } from '../util/address.ts';
 import { DAY_MS } from '../util/units.ts';
 
 /** A count out of a total, such as responding canaries or failing guests. */

@@ -1,4 +1,5 @@
 /** The sources that a failover could create its copy from: each usable standby, and the backup. Pure. */
+
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { bridgeOf } from '../model/cluster/nets.ts';

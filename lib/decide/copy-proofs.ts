@@ -1,9 +1,10 @@
 /** Computes, for every copy of every guest, the proof that it is not running. `--explain` shows the result. Pure. */
-import type { Situation } from '../model/situation.ts';
-import type { RequiredProof } from '../model/inventory/inventory.ts';
-import { assess } from './decide.ts';
-import { copyName } from './copies/names.ts';
+
 import type { Proof } from '../model/decision.ts';
+import type { RequiredProof } from '../model/inventory/inventory.ts';
+import type { Situation } from '../model/situation.ts';
+import { copyName } from './copies/names.ts';
+import { assess } from './decide.ts';
 import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
 
 export interface CopyProof {

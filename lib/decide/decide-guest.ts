@@ -1,15 +1,11 @@
 /** Decides what to do for one guest: nothing, wait, start, restart or fail over, or which gate prevents that. Pure. */
-import { failureCount } from '../util/text.ts';
-import { startAfterLostConfigReason } from './health/after-boot.ts';
-import { fenceMaintenanceGate } from './suspensions.ts';
-import { safetyGates } from './gates.ts';
-import { blockingGate, fail, stopAt } from './gate.ts';
-import { failoversWithinDay } from './limits.ts';
+
+import { outdatedAt } from '../model/cluster/outdated-view.ts';
+import { plannedSource } from '../model/copies/copy-source.ts';
 import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
-import { existingReservations } from './target/reservations.ts';
-import { whyPreparationWaits, preparesAhead, whyRestoreWaits } from './target/restore-slots.ts';
-import { withStandby } from './health/grace.ts';
-import { outageFailoverReason } from './health/outages.ts';
+import { ruleOf } from '../model/gate-rules.ts';
+import { storageInCluster } from '../model/inventory/backup-storages.ts';
+import { failureCount } from '../util/text.ts';
 import {
   respondingGuestGate,
   suspensionGates,
@@ -19,17 +15,22 @@ import {
   allAutomaticGates,
   unprovenCheckGate,
 } from './automatic-gates.ts';
-import { decideWithReusableCopy } from './reuse-copy.ts';
-import { decideInPlace, fallbackStartReason, withInPlaceAdvice } from './in-place.ts';
-import type { GuestCase } from './decision-input.ts';
-import { outdatedAt } from '../model/cluster/outdated-view.ts';
-import { outdatedGate } from './copies/outdated-view.ts';
-import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-recovery.ts';
-import { ruleOf } from '../model/gate-rules.ts';
-import { storageInCluster } from '../model/inventory/backup-storages.ts';
-import { plannedSource } from '../model/copies/copy-source.ts';
-import { instanceGate, overdueGate } from './instances.ts';
 import { decideAutostart, missedAutostartGate } from './autostart.ts';
+import { outdatedGate } from './copies/outdated-view.ts';
+import type { GuestCase } from './decision-input.ts';
+import { blockingGate, fail, stopAt } from './gate.ts';
+import { safetyGates } from './gates.ts';
+import { startAfterLostConfigReason } from './health/after-boot.ts';
+import { withStandby } from './health/grace.ts';
+import { outageFailoverReason } from './health/outages.ts';
+import { decideInPlace, fallbackStartReason, withInPlaceAdvice } from './in-place.ts';
+import { instanceGate, overdueGate } from './instances.ts';
+import { failoversWithinDay } from './limits.ts';
+import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-recovery.ts';
+import { decideWithReusableCopy } from './reuse-copy.ts';
+import { fenceMaintenanceGate } from './suspensions.ts';
+import { existingReservations } from './target/reservations.ts';
+import { whyPreparationWaits, preparesAhead, whyRestoreWaits } from './target/restore-slots.ts';
 
 export function decideGuest(guestCase: GuestCase): Decision {
   const busy = guestCase.busy.get(guestCase.guest.name);

@@ -2,21 +2,22 @@
  * Decides what to do for each guest, and why. Pure: inventory, observation, state and time in, decisions out. Every
  * decision lists its gates, their evidence, and the smallest change that would reverse it.
  */
-import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
-import { once } from '../util/once.ts';
-import { emptyGuestState } from '../model/state/empty-state.ts';
-import type { State } from '../model/state/state.ts';
-import { maintenanceGate } from './suspensions.ts';
-import { copiesOf } from './copies/find-copies.ts';
-import { nodeNeedingFence } from './limits.ts';
+
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision } from '../model/decision.ts';
-import { existingReservations } from './target/reservations.ts';
-import { hostNetworkHealth, verdictOf, type HostNetworkHealth } from './health/verdict.ts';
-import { serializeRestarts, errorResponsesLast } from './restart-order.ts';
-import type { DecideInput, Assessment } from './decision-input.ts';
-import { sharedSignsOfLife } from './nodes/signs-of-life.ts';
+import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
+import { emptyGuestState } from '../model/state/empty-state.ts';
+import type { State } from '../model/state/state.ts';
+import { once } from '../util/once.ts';
+import { copiesOf } from './copies/find-copies.ts';
 import { decideGuest } from './decide-guest.ts';
+import type { DecideInput, Assessment } from './decision-input.ts';
+import { hostNetworkHealth, verdictOf, type HostNetworkHealth } from './health/verdict.ts';
+import { nodeNeedingFence } from './limits.ts';
+import { sharedSignsOfLife } from './nodes/signs-of-life.ts';
+import { serializeRestarts, errorResponsesLast } from './restart-order.ts';
+import { maintenanceGate } from './suspensions.ts';
+import { existingReservations } from './target/reservations.ts';
 
 /** The guests that are not `mode: off`, by priority and name. */
 export function managedGuests(inventory: Inventory): ProtectedGuest[] {

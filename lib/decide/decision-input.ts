@@ -1,11 +1,12 @@
 /** The input of a decision: everything that a run knows, and the part that concerns one guest. */
-import type { WithSignsOfLife } from './nodes/signs-of-life.ts';
-import type { Situation } from '../model/situation.ts';
-import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
-import type { GuestState } from '../model/state/state.ts';
+
 import type { Reservations, PendingCopy } from '../model/copies/pending-copy.ts';
-import type { Copies } from './copies/find-copies.ts';
 import type { FailoverRequest, Verdict } from '../model/decision.ts';
+import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
+import type { Situation } from '../model/situation.ts';
+import type { GuestState } from '../model/state/state.ts';
+import type { Copies } from './copies/find-copies.ts';
+import type { WithSignsOfLife } from './nodes/signs-of-life.ts';
 
 export interface DecideInput extends Situation {
   /** Maps guests with an operation in progress to the operation's id. */

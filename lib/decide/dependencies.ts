@@ -1,16 +1,17 @@
 /** Handles the inventory's `needs:`. While a dependency is down, a guest's failure is no evidence against it. Pure. */
-import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
-import type { Gate } from '../model/decision.ts';
-import type { GuestState } from '../model/state/state.ts';
-import { apiResponds } from '../model/cluster/node-online.ts';
+
 import { detailOf } from '../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
+import type { Gate } from '../model/decision.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { GuestState } from '../model/state/state.ts';
+import { HOUR_MS, MINUTE_MS } from '../util/units.ts';
+import type { Assessment, DecideInput, GuestCase } from './decision-input.ts';
 import { fail, waitGate } from './gate.ts';
 import { hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs } from './health/start-times.ts';
 import { knownOffline } from './health/verdict.ts';
 import { decideInPlace } from './in-place.ts';
-import type { Assessment, DecideInput, GuestCase } from './decision-input.ts';
-import { HOUR_MS, MINUTE_MS } from '../util/units.ts';
 
 /** The guest's dependencies that are protected or observed. */
 export function dependenciesOf(

@@ -1,9 +1,15 @@
 /** The gates of a failover, in addition to those that every action must pass. Pure. */
-import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
-import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
-import { newerReplicaText, rememberedReplicas } from './backups/replicas.ts';
+
+import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
-import { knownMacs } from './backups/identity.ts';
+import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../model/cluster/observation.ts';
+import type { BackupView } from '../model/cluster/storage.ts';
+import { archiveOf } from '../model/cluster/volid.ts';
+import { PROOF_NAMES, type FailoverAction, type Gate, type Copy } from '../model/decision.ts';
+import { INTERNAL } from '../model/internal.ts';
+import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
 import {
@@ -15,33 +21,28 @@ import {
   type BackupChoice,
   type BackupRules,
 } from './backups/choose.ts';
-import type { BackupView } from '../model/cluster/storage.ts';
+import { backupListProblem, planFreshBackup } from './backups/fresh-backup.ts';
+import { knownMacs } from './backups/identity.ts';
+import { newerReplicaText, rememberedReplicas } from './backups/replicas.ts';
+import { backupsForTargets, newerBackupDoubt } from './backups/storages.ts';
+import { targetLabel } from './copies/clusters-and-vmids.ts';
+import { homeOf } from './copies/home.ts';
+import { copyName } from './copies/names.ts';
+import { configMoveGate } from './copies/same-vmid.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, waitGate, pass } from './gate.ts';
-import { mayHaveWrittenUntil } from './nodes/unreachable-since.ts';
-import { withConfirmation } from './nodes/simulate-confirmation.ts';
+import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
 import { whyNotFence, fenceBackoffReason } from './nodes/may-fence.ts';
-import { copyName } from './copies/names.ts';
-import type { ClusterView, Observation } from '../model/cluster/observation.ts';
-import { PROOF_NAMES, type FailoverAction, type Gate, type Copy } from '../model/decision.ts';
-import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
-import type { Placement } from './target/placement.ts';
-import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
-import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
-import { targetLabel } from './copies/clusters-and-vmids.ts';
-import type { Blocker, RestoreIssue } from './target/issue.ts';
-import { decideRetirement } from './proof/autostart-block.ts';
-import { backupListProblem, planFreshBackup } from './backups/fresh-backup.ts';
-import { configMoveGate } from './copies/same-vmid.ts';
-import { sourceStoppedBy } from './source-gate.ts';
-import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
-import { INTERNAL } from '../model/internal.ts';
-import { backupsForTargets, newerBackupDoubt } from './backups/storages.ts';
-import { backupStoragesText } from '../model/inventory/backup-storages.ts';
-import { homeOf } from './copies/home.ts';
-import { archiveOf } from '../model/cluster/volid.ts';
 import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
+import { withConfirmation } from './nodes/simulate-confirmation.ts';
+import { mayHaveWrittenUntil } from './nodes/unreachable-since.ts';
+import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
+import { decideRetirement } from './proof/autostart-block.ts';
+import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
+import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
+import { sourceStoppedBy } from './source-gate.ts';
+import type { Blocker, RestoreIssue } from './target/issue.ts';
+import type { Placement } from './target/placement.ts';
 
 export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, other: Copy): Gate {
   return fail(

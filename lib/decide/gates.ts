@@ -1,33 +1,34 @@
 /** The gates that every automatic action must pass before the detailed checks. Pure. */
-import { problemAdvice } from './copies/problem-advice.ts';
-import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
+
 import { guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
-import { apiResponds } from '../model/cluster/node-online.ts';
-import { bootGate } from './nodes/booting.ts';
-import { formatAgo, formatDuration } from '../util/units.ts';
-import { knownOffline } from './health/verdict.ts';
-import { endpointDisagreement } from './nodes/disagreement.ts';
-import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
-import { isHalfRestored } from './copies/half-restored.ts';
-import { isAttempt } from './copies/find-copies.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
-import { withConfirmation } from './nodes/simulate-confirmation.ts';
-import { whyNotContinueAlone } from './nodes/two-node.ts';
-import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
+import { outdatedCopy } from '../model/cluster/outdated-view.ts';
 import type { SurvivingNode } from '../model/cluster/two-node.ts';
 import type { Gate, Copy } from '../model/decision.ts';
-import { orphanAdvice, orphansOf, orphanText } from './copies/orphans.ts';
-import { reusableCopies } from './copies/reusable.ts';
+import { peerOf } from '../model/inventory/mutual.ts';
+import { formatAgo, formatDuration } from '../util/units.ts';
 import { viewsOf } from './copies/clusters-and-vmids.ts';
-import { fail, waitGate, pass } from './gate.ts';
+import { isAttempt } from './copies/find-copies.ts';
+import { isHaStartRequested } from './copies/ha-guard.ts';
+import { isHalfRestored } from './copies/half-restored.ts';
+import { orphanAdvice, orphansOf, orphanText } from './copies/orphans.ts';
+import { outdatedGate } from './copies/outdated-view.ts';
+import { problemAdvice } from './copies/problem-advice.ts';
+import { reusableCopies } from './copies/reusable.ts';
 import type { GuestCase } from './decision-input.ts';
+import { fail, waitGate, pass } from './gate.ts';
+import { knownOffline } from './health/verdict.ts';
 import { flappingGate, limitGate, nodeNeedingFence } from './limits.ts';
 import { lockGate } from './lock.ts';
-import { isHaStartRequested } from './copies/ha-guard.ts';
-import { outdatedCopy } from '../model/cluster/outdated-view.ts';
-import { outdatedGate } from './copies/outdated-view.ts';
-import { peerOf } from '../model/inventory/mutual.ts';
+import { bootGate } from './nodes/booting.ts';
+import { endpointDisagreement } from './nodes/disagreement.ts';
+import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
+import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
+import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
+import { withConfirmation } from './nodes/simulate-confirmation.ts';
+import { whyNotContinueAlone } from './nodes/two-node.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
 
 /** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */

@@ -1,16 +1,17 @@
 /** Decides when a guest is started or restarted on its current node. Pure. */
+
 import { guestCommand, guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
-import type { GuestState } from '../model/state/state.ts';
-import { fullStorageText } from './health/stalled-vm.ts';
-import { unexpectedResponse } from './health/responses.ts';
 import type { Copy, Gate } from '../model/decision.ts';
-import { knownOffline } from './health/verdict.ts';
-import { asIfStopped, startObjections, type Objection } from './proof/start.ts';
+import { ruleOf } from '../model/gate-rules.ts';
+import type { GuestState } from '../model/state/state.ts';
 import type { GuestCase } from './decision-input.ts';
 import { blockingGate } from './gate.ts';
-import { ruleOf } from '../model/gate-rules.ts';
+import { unexpectedResponse } from './health/responses.ts';
+import { fullStorageText } from './health/stalled-vm.ts';
+import { knownOffline } from './health/verdict.ts';
+import { asIfStopped, startObjections, type Objection } from './proof/start.ts';
 
 export const MIN_RESTART_PAUSE_MS = 300_000;
 /** A start reads more detail than a poll, and may keep finding an obstacle that the poll does not see. */

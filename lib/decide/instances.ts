@@ -3,6 +3,7 @@
  * the node with its current copy, and the other one while that node does not respond. What the other one may then do is
  * left to the proof that the node is off. Pure.
  */
+
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import { parseInstanceNote, type InstanceNote } from '../model/copies/instance-note.ts';

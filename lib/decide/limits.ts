@@ -1,13 +1,14 @@
 /** Limits the number of failovers per guest, run, hour and day. Pure. */
-import type { GuestState, State } from '../model/state/state.ts';
-import type { Gate } from '../model/decision.ts';
+
+import { nodeKey } from '../model/cluster/node-key.ts';
 import { isNodeOnline } from '../model/cluster/node-online.ts';
-import { isProofSufficient, proofOf } from './proof/proof.ts';
-import { pass, fail } from './gate.ts';
-import type { GuestCase } from './decision-input.ts';
+import type { Gate } from '../model/decision.ts';
+import type { GuestState, State } from '../model/state/state.ts';
 import { counted } from '../util/text.ts';
 import { DAY_MS, HOUR_MS } from '../util/units.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
+import type { GuestCase } from './decision-input.ts';
+import { pass, fail } from './gate.ts';
+import { isProofSufficient, proofOf } from './proof/proof.ts';
 
 /**
  * The guest's automatic failovers of the last 24 hours. Those with a future time count too: the clock was set back, so

@@ -2,12 +2,13 @@
  * The gate for guests that a running or interrupted task has locked. They cannot be stopped, backed up or started.
  * Pure.
  */
+
 import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
-import { fail, waitGate, pass } from './gate.ts';
-import type { GuestCase } from './decision-input.ts';
 import { HOUR_MS } from '../util/units.ts';
+import type { GuestCase } from './decision-input.ts';
+import { fail, waitGate, pass } from './gate.ts';
 
 /**
  * A backup that takes longer than this while its guest is down may be hung, perhaps on an unresponsive storage, and

@@ -1,16 +1,17 @@
 /** Works out what `failover --node` would do for guests that wait for an operator since their node is down. Pure. */
+
+import { nodeKey } from '../model/cluster/node-key.ts';
 import { isNodeOnline } from '../model/cluster/node-online.ts';
-import type { Decision, FailoverRequest } from '../model/decision.ts';
-import type { Target } from '../model/inventory/inventory.ts';
 import type { Observation } from '../model/cluster/observation.ts';
+import type { Decision, FailoverRequest } from '../model/decision.ts';
+import { ruleOf } from '../model/gate-rules.ts';
+import type { Target } from '../model/inventory/inventory.ts';
 import type { Situation } from '../model/situation.ts';
 import { groupBy } from '../util/lists.ts';
+import { decideBatch } from './batch-request.ts';
+import { tooOldBackup } from './gate.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { nodesToConfirmTogether } from './nodes/wrong-plug.ts';
-import { decideBatch } from './batch-request.ts';
-import { ruleOf } from '../model/gate-rules.ts';
-import { tooOldBackup } from './gate.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
 
 export interface NodeDown extends Target {
   /**

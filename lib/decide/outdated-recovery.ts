@@ -1,17 +1,18 @@
 /** Recovery from an outdated view: a failover from the recorded copy's backup, or restoring its saved config. Pure. */
-import { apiResponds } from '../model/cluster/node-online.ts';
-import type { Decision, Gate, Copy } from '../model/decision.ts';
-import { INTERNAL } from '../model/internal.ts';
+
 import { configPath, guestLabel } from '../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { detailOfCopy, guestsAt } from '../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { OutdatedEntry } from '../model/cluster/outdated-view.ts';
+import type { Decision, Gate, Copy } from '../model/decision.ts';
+import { INTERNAL } from '../model/internal.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { shellQuote } from '../system/sh.ts';
 import { formatAgo } from '../util/units.ts';
-import type { GuestCase } from './decision-input.ts';
 import { homeOf } from './copies/home.ts';
 import { onlineNodesText, outdatedText } from './copies/outdated-view.ts';
+import type { GuestCase } from './decision-input.ts';
 import { fail, pass } from './gate.ts';
 import { asIfStopped } from './proof/start.ts';
 

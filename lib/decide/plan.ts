@@ -1,8 +1,9 @@
 /** Plans: the decisions of one run, with an id that stays the same as long as the actions are the same. Pure. */
+
 import { createHash } from 'node:crypto';
-import type { Inventory } from '../model/inventory/inventory.ts';
-import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
 import { canonicalJson } from '../inventory/digest.ts';
+import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import { MINUTE_MS } from '../util/units.ts';
 
 const LIFETIME_MS = 30 * MINUTE_MS;

@@ -4,21 +4,22 @@
  * only if the peer has certainly had no power the whole time. Otherwise the peer may have continued alone, and the
  * guests that start here would run twice (split-brain) or resume from old data. Pure.
  */
-import { findOffReading, switchesPower } from '../model/inventory/fence.ts';
-import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
-import type { Inventory, Target } from '../model/inventory/inventory.ts';
-import type { BootedAlone, OffSince } from '../model/cluster/two-node.ts';
+
+import type { FenceStatus } from '../model/cluster/fence-status.ts';
 import { fencesOf, nodeKey } from '../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
-import type { FenceStatus } from '../model/cluster/fence-status.ts';
+import type { BootedAlone, OffSince } from '../model/cluster/two-node.ts';
+import { findOffReading, switchesPower } from '../model/inventory/fence.ts';
+import type { Inventory, Target } from '../model/inventory/inventory.ts';
 import { labelWithName } from '../model/rehearsal.ts';
+import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
 import type { State } from '../model/state/state.ts';
 import { DAY_MS, formatAgo } from '../util/units.ts';
-import { nodeInMaintenance, pauseText } from './suspensions.ts';
-import { mayHaveVmid } from './copies/clusters-and-vmids.ts';
 import { canaryRatio, canaryShortfall } from './canaries.ts';
+import { mayHaveVmid } from './copies/clusters-and-vmids.ts';
 import { maxPollGapMs, poweredNodes, showsSignOfLife } from './nodes/unreachable-since.ts';
 import { unverifiedFences } from './nodes/verified-fences.ts';
+import { nodeInMaintenance, pauseText } from './suspensions.ts';
 
 /** Two machines that booted within this interval are taken to have recovered from the same power cut. */
 const SAME_POWER_CUT_MS = 600_000;

@@ -2,11 +2,12 @@
  * Orders the restarts of guests that fail on online nodes. When one service depends on another, both fail but only one
  * needs a restart: usually the unresponsive one, while its dependents return error pages. Pure.
  */
-import type { Decision } from '../model/decision.ts';
+
 import type { Observation } from '../model/cluster/observation.ts';
+import type { Decision } from '../model/decision.ts';
 import { formatAgo } from '../util/units.ts';
-import { waitGate, stopAt } from './gate.ts';
 import type { Assessment, DecideInput } from './decision-input.ts';
+import { waitGate, stopAt } from './gate.ts';
 import { respondsWithError } from './health/responses.ts';
 import { knownOffline } from './health/verdict.ts';
 

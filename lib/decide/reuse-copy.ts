@@ -1,10 +1,11 @@
 /** Decides on a failover that starts or replaces a copy kept by an earlier failover (copies/reusable.ts). Pure. */
+
 import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { archiveOf } from '../model/cluster/volid.ts';
+import { plannedSource } from '../model/copies/copy-source.ts';
 import { reusableCopies, withoutReusableCopies } from './copies/reusable.ts';
 import type { GuestCase } from './decision-input.ts';
 import { decideFailover, type FailoverOutcome } from './failover.ts';
-import { archiveOf } from '../model/cluster/volid.ts';
-import { plannedSource } from '../model/copies/copy-source.ts';
 
 /** Like `decideFailover`, as if the kept copies were not there. */
 export function decideWithReusableCopy(input: GuestCase): FailoverOutcome {

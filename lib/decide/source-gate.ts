@@ -1,14 +1,15 @@
 /** The first gate of a failover: the state of the source. Pure. */
+
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
+import { isNodeOnline } from '../model/cluster/node-online.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import { outdatedAt } from '../model/cluster/outdated-view.ts';
+import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, pass } from './gate.ts';
-import { isNodeOnline } from '../model/cluster/node-online.ts';
 import { powerOffAdvice } from './nodes/power-off-advice.ts';
-import type { ClusterView } from '../model/cluster/observation.ts';
-import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
-import { outdatedAt } from '../model/cluster/outdated-view.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
 
 /**
  * Classifies the source as online (stop it and back it up), failed (prove it off and use an existing backup), or in

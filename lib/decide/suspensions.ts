@@ -2,16 +2,17 @@
  * Suspensions: the global pause, and the maintenance of a guest or a node. Pure. A suspension applies as long as it is
  * in the state. The first counting run after it expires removes it and resets the counts.
  */
-import type { Inventory } from '../model/inventory/inventory.ts';
-import type { Suspension, GuestState, State } from '../model/state/state.ts';
-import type { Operation } from '../model/operation.ts';
-import { DAY_MS, formatAgo, formatUntil } from '../util/units.ts';
-import { fail } from './gate.ts';
+
+import { nodeKey, parseNodeKey } from '../model/cluster/node-key.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
-import { recordWrongPlugs } from './nodes/wrong-plug.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Gate, Copy } from '../model/decision.ts';
-import { nodeKey, parseNodeKey } from '../model/cluster/node-key.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
+import type { Operation } from '../model/operation.ts';
+import type { Suspension, GuestState, State } from '../model/state/state.ts';
+import { DAY_MS, formatAgo, formatUntil } from '../util/units.ts';
+import { fail } from './gate.ts';
+import { recordWrongPlugs } from './nodes/wrong-plug.ts';
 
 /** The state's suspensions, and the guest's current copy. */
 export interface SuspensionInput {

@@ -1,11 +1,12 @@
 /** Describes problems with the cluster views for operators. Pure. */
-import type { Decision } from '../model/decision.ts';
+
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
-import type { State } from '../model/state/state.ts';
-import { clusterDownAlert, type ClusterDownInput } from './nodes/cluster-down.ts';
-import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
-import { outdatedText } from './copies/outdated-view.ts';
+import type { Decision } from '../model/decision.ts';
 import { clusterSuffix } from '../model/fragments.ts';
+import type { State } from '../model/state/state.ts';
+import { outdatedText } from './copies/outdated-view.ts';
+import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
+import { clusterDownAlert, type ClusterDownInput } from './nodes/cluster-down.ts';
 
 const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their network';
 /** A two-node cluster can continue without the failed node. Conditions apply, so this refers to the runbook. */

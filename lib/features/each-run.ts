@@ -1,14 +1,15 @@
 /** The housekeeping of check-and-failover, in order: the tasks of the core and those of the features. */
+
+import { CORE_TASKS, type HousekeepingTask } from '../cli/run/housekeeping.ts';
+import { hostOf } from '../tell/notify/send-alerts.ts';
+import { runDailyCheck } from './doctor/cli/daily-check.ts';
 import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
+import { startDueDrill } from './drill/cli/due-drill.ts';
+import { servePhone } from './phone/cli/each-run.ts';
 import { endInterruptedRehearsals } from './rehearsal/act/teardown.ts';
 import { cleanUpInterruptedRefreshes } from './standby/act/cleanup.ts';
-import { CORE_TASKS, type HousekeepingTask } from '../cli/run/housekeeping.ts';
-import { startDueDrill } from './drill/cli/due-drill.ts';
 import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
-import { runDailyCheck } from './doctor/cli/daily-check.ts';
-import { servePhone } from './phone/cli/each-run.ts';
 import { syncNotices } from './sync/tell/notices.ts';
-import { hostOf } from '../tell/notify/send-alerts.ts';
 
 export const HOUSEKEEPING: readonly HousekeepingTask[] = [
   // First, because it adds the buttons to the alerts, and starts the failovers that were confirmed with them.

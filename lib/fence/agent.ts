@@ -4,12 +4,13 @@
  * secret is in an argument. `action=status` exits with 0 for on and 2 for off; `action=off` exits with 0 once the power
  * is off.
  */
-import { fenceName } from '../model/inventory/fence.ts';
-import { FailedError } from '../util/errors.ts';
+
 import { readSecret } from '../inventory/secrets.ts';
+import { fenceName } from '../model/inventory/fence.ts';
 import type { SwitchConfig } from '../model/inventory/fence.ts';
-import { redact } from '../util/redact.ts';
 import type { ExecResult, Runtime } from '../model/runtime.ts';
+import { FailedError } from '../util/errors.ts';
+import { redact } from '../util/redact.ts';
 import { plainText } from '../util/text.ts';
 import type { PowerSwitch } from './switch.ts';
 

@@ -1,4 +1,5 @@
 /** Drives a node with several power supplies, each on a separate switch. The node is off only when all of them are. */
+
 import { FailedError, messageOf } from '../util/errors.ts';
 import type { PowerRead, PowerSwitch } from './switch.ts';
 

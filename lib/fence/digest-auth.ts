@@ -1,4 +1,5 @@
 /** HTTP digest authentication (RFC 7616) with `qop=auth`, limited to what plugs use: SHA-256 (Shelly) and MD5. */
+
 import { createHash } from 'node:crypto';
 
 /** In characters. No plug sends a longer challenge. */

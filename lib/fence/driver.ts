@@ -2,15 +2,16 @@
  * Builds fence drivers, which power nodes off and verify that they are off. Each driver has a file in this directory;
  * `fenceDrivers` builds them from the inventory.
  */
-import { DeadlineError, withDeadline, type Clock } from '../util/clock.ts';
+
 import type { FenceConfig, SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
+import { DeadlineError, withDeadline, type Clock } from '../util/clock.ts';
 import { createAgentFence } from './agent.ts';
 import { createAllFence } from './all.ts';
 import { createHttpFence } from './http.ts';
 import { createRedfishFence } from './redfish.ts';
-import { createTasmotaFence } from './tasmota.ts';
 import type { PowerRead, PowerSwitch, FenceDriver } from './switch.ts';
+import { createTasmotaFence } from './tasmota.ts';
 
 export type DriverRuntime = Pick<
   Runtime,

@@ -1,9 +1,10 @@
 /** Smart plugs, power strips and hubs with an HTTP interface: one call switches off, another one reads back. */
+
 import * as z from 'zod';
 import { fenceName } from '../model/inventory/fence.ts';
 import { plainText } from '../util/text.ts';
-import type { PowerSwitch } from './switch.ts';
 import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
+import type { PowerSwitch } from './switch.ts';
 
 /** States that Home Assistant reports for an unreachable plug. */
 const UNKNOWN_STATES: ReadonlySet<unknown> = new Set(['unavailable', 'unknown']);

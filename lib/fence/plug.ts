@@ -1,16 +1,17 @@
 /** Sends HTTP requests to a smart plug, or to a hub in front of it. The caller interprets the response text. */
+
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { request, type Dispatcher } from 'undici';
-import { withDeadline } from '../util/clock.ts';
-import { FailedError, messageOf } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import type { HttpCall, SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { digestAuthorization } from './digest-auth.ts';
-import type { PowerRead } from './switch.ts';
+import { withDeadline } from '../util/clock.ts';
+import { FailedError, messageOf } from '../util/errors.ts';
 import { hostIn } from '../util/url.ts';
 import { waitingFor } from '../util/waits.ts';
+import { digestAuthorization } from './digest-auth.ts';
+import type { PowerRead } from './switch.ts';
 
 export type HttpFence = Extract<SwitchConfig, { driver: 'http' }>;
 export type PlugRuntime = Pick<Runtime, 'clock' | 'env' | 'httpDispatcher' | 'randomHex'>;

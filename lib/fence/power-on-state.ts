@@ -1,4 +1,5 @@
 /** Determines whether a smart plug stays off once it was switched off. Only Shelly and Tasmota report this. */
+
 import * as z from 'zod';
 import type { FenceConfig, PowerOnSetting } from '../model/inventory/fence.ts';
 import { switchesPower } from '../model/inventory/fence.ts';

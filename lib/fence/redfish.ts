@@ -2,16 +2,17 @@
  * Drives management controllers that speak Redfish (iDRAC, iLO 5, XCC, Supermicro …), DMTF DSP0266: it reads
  * `PowerState` of a ComputerSystem, and switches off by `ComputerSystem.Reset` with ForceOff.
  */
+
 import { request } from 'undici';
 import * as z from 'zod';
-import { withDeadline } from '../util/clock.ts';
-import { FailedError, messageOf } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import type { SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
+import { withDeadline } from '../util/clock.ts';
+import { FailedError, messageOf } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
-import type { PowerSwitch } from './switch.ts';
 import { waitingFor } from '../util/waits.ts';
+import type { PowerSwitch } from './switch.ts';
 
 type RedfishFence = Extract<SwitchConfig, { driver: 'redfish' }>;
 

@@ -1,4 +1,5 @@
 /** The common interface of all devices that cut a node's power. */
+
 import type { FenceStatus } from '../model/cluster/fence-status.ts';
 
 export interface FenceDriver {

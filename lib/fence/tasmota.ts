@@ -2,12 +2,13 @@
  * Sends Tasmota commands over HTTP. Field and state names depend on the device's configuration: a device with one relay
  * reports POWER (POWER1 with SetOption26), one with several POWER1, POWER2 …; the word for off is in StateText1.
  */
+
 import * as z from 'zod';
-import { FailedError } from '../util/errors.ts';
 import { fenceName } from '../model/inventory/fence.ts';
+import { FailedError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
-import type { PowerSwitch } from './switch.ts';
 import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
+import type { PowerSwitch } from './switch.ts';
 
 const TasmotaResponse = z.record(z.string(), z.unknown());
 

@@ -1,4 +1,5 @@
 /** Parses hosts, ports and URLs as users write them. Each function returns undefined for invalid text. */
+
 import { isIPv4, isIPv6 } from 'node:net';
 import { hostIn } from '../util/url.ts';
 

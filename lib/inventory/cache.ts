@@ -5,12 +5,13 @@
  * PROXWARDEN_ALLOWED_HOOKS, the files found on this host). If anything differs, or the cache is corrupt, the inventory
  * is loaded without it.
  */
+
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import { sha256Hex, readCacheFile, writeCacheFile } from '../util/cache-file.ts';
 import { readInventoryDirectory, type InventoryDirectory } from './read/files.ts';
 import { allowedPrograms, FileFinder, type FileLookup } from './resolve/programs.ts';
-import type { Inventory } from '../model/inventory/inventory.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 

@@ -1,8 +1,9 @@
 /** Describes, for a reviewer, how an inventory change affects each guest's protection. Pure. */
-import { formatDuration } from '../util/units.ts';
+
+import { nodeKey } from '../model/cluster/node-key.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { getOwn } from '../util/lists.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
+import { formatDuration } from '../util/units.ts';
 
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
 

@@ -1,4 +1,5 @@
 /** Builds the commands with which one node of a mutual pair takes files from the other, through SSH. Pure. */
+
 import { dirname, sep } from 'node:path';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { shellWord } from '../util/text.ts';

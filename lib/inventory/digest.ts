@@ -1,4 +1,5 @@
 /** Computes a semantic fingerprint of the inventory. It is the same on every host, however the files are formatted. */
+
 import { createHash } from 'node:crypto';
 import { sep } from 'node:path';
 import type { Inventory } from '../model/inventory/inventory.ts';

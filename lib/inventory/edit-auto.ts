@@ -1,4 +1,5 @@
 /** Writes `auto: true` for one guest into the text of its inventory file, and changes nothing else. Pure. */
+
 import { isMap, isScalar, parseDocument, type YAMLMap } from 'yaml';
 
 /** The new text; null if the entry already sets `auto`, or can't be edited this way (it is an alias). */

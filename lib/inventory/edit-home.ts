@@ -1,4 +1,5 @@
 /** Writes a guest's home node into the text of its inventory file, and changes nothing else. Pure. */
+
 import { isMap, isPair, isScalar, parseDocument, type YAMLMap } from 'yaml';
 
 /** The new text; null if this is impossible (the entry is an alias, or does not set a vmid itself). */

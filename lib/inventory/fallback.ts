@@ -2,18 +2,19 @@
  * Builds a fallback inventory while the files are invalid. A guest stays protected if its definition is the same as in
  * the last valid files. All other known guests are only monitored, and nothing is cleaned up.
  */
+
 import { createHash } from 'node:crypto';
 import { basename, isAbsolute, join } from 'node:path';
 import type { Cluster, ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { getOwn } from '../util/lists.ts';
-import { entryPathMatcher } from './resolve/entries.ts';
-import type { InventoryDirectory } from './read/files.ts';
 import { assembleInventory } from './load.ts';
 import { formatProblem, type InventoryProblem } from './problems.ts';
 import { digestOfProgram, execPaths, programName, programDigests, guestPrograms } from './program-digests.ts';
-import { allowedPrograms, FileFinder, type LookupResult } from './resolve/programs.ts';
+import type { InventoryDirectory } from './read/files.ts';
 import { RawInventoryIndex } from './read/raw-index.ts';
 import { readYaml, type JsonMap } from './read/yaml.ts';
+import { entryPathMatcher } from './resolve/entries.ts';
+import { allowedPrograms, FileFinder, type LookupResult } from './resolve/programs.ts';
 
 /** The stored content of the last valid files. It contains only references to secrets. */
 export interface LastValid {

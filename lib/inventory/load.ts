@@ -1,23 +1,24 @@
 /** Loads an inventory directory. Runs nothing, needs no network and reads no secret. */
-import { resolveKeepApart } from './resolve/keep-apart.ts';
-import { resolveClusters } from './resolve/clusters.ts';
-import type { ResolveContext } from './resolve/named-files.ts';
-import { resolveGuests } from './resolve/guests.ts';
+
+import type { Inventory } from '../model/inventory/inventory.ts';
 import { inventoryDigest } from './digest.ts';
+import { formatProblem, InventoryError, type InventoryProblem } from './problems.ts';
 import { readInventoryDirectory, type InventoryDirectory } from './read/files.ts';
 import { maskLiteralSecrets } from './read/literal-secrets.ts';
-import { checkDependencies } from './resolve/dependencies.ts';
-import { withPairs } from './resolve/pairs.ts';
 import { parseInventoryFile, type ParsedFile } from './read/parsed-file.ts';
-import { formatProblem, InventoryError, type InventoryProblem } from './problems.ts';
-import { allowedPrograms, FileFinder, type FileLookup } from './resolve/programs.ts';
-import { nodeTypoWarnings } from './resolve/node-typos.ts';
-import { ProblemCollector } from './resolve/problem-collector.ts';
-import { resolveHeartbeat, resolveNotify } from './resolve/notify-resolve.ts';
-import { HookLists, resolveLimits } from './resolve/global-settings.ts';
-import type { Inventory } from '../model/inventory/inventory.ts';
-import { VmidClaims } from './resolve/vmids.ts';
 import { MAX_YAML_NODES, readYaml, type JsonMap } from './read/yaml.ts';
+import { resolveClusters } from './resolve/clusters.ts';
+import { checkDependencies } from './resolve/dependencies.ts';
+import { HookLists, resolveLimits } from './resolve/global-settings.ts';
+import { resolveGuests } from './resolve/guests.ts';
+import { resolveKeepApart } from './resolve/keep-apart.ts';
+import type { ResolveContext } from './resolve/named-files.ts';
+import { nodeTypoWarnings } from './resolve/node-typos.ts';
+import { resolveHeartbeat, resolveNotify } from './resolve/notify-resolve.ts';
+import { withPairs } from './resolve/pairs.ts';
+import { ProblemCollector } from './resolve/problem-collector.ts';
+import { allowedPrograms, FileFinder, type FileLookup } from './resolve/programs.ts';
+import { VmidClaims } from './resolve/vmids.ts';
 
 export { InventoryError, type InventoryProblem } from './problems.ts';
 

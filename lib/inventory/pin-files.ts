@@ -1,4 +1,5 @@
 /** Keeps a poll or an operation on the programs and certificates of its own commit, when `sync` applies another. */
+
 import type { Revision } from '../model/inventory/checkout.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../model/inventory/probe.ts';

@@ -1,4 +1,5 @@
 /** The problems of an inventory, collected from every file and printed together. */
+
 import { InputError } from '../util/errors.ts';
 import { printable } from '../util/text.ts';
 

@@ -2,6 +2,7 @@
  * Computes fingerprints of the programs that an inventory names, since a pull request could make the ProxWarden host
  * execute different ones.
  */
+
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';

@@ -1,4 +1,5 @@
 /** Finds the locations of the secrets, certificates and keys that an inventory references. Pure. */
+
 import type { Inventory } from '../model/inventory/inventory.ts';
 
 export interface SecretLocations {

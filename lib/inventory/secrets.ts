@@ -1,10 +1,11 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
+
+import type { SecretRef } from '../model/inventory/references.ts';
 import { InputError } from '../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
 import { registerSecret } from '../util/redact.ts';
 import { printable, shellWord } from '../util/text.ts';
 import { errorCode } from './read/files.ts';
-import type { SecretRef } from '../model/inventory/references.ts';
 
 const MAX_SECRET_BYTES = 4096;
 

@@ -1,14 +1,14 @@
-import { archiveVolid } from './storage/names.ts';
-import { replicationJobs } from './storage/replication.ts';
+import { DAY_MS } from '../util/units.ts';
 import { changedConfig, formatConfig, formatNet, formatSize, sizeMiB } from './guests/config.ts';
 import { KINDS, type Kind } from './guests/kind.ts';
 import { isCdrom, isDrive, snippetsIn, volumeIn } from './guests/vm/vm-disks.ts';
-import type { DiskContent } from './storage/storage.ts';
 import { guestsOf, type BackupSpec, type GuestSpec } from './spec.ts';
-import { isPbs } from './storage/types.ts';
 import { archivedConfig } from './storage/archived.ts';
+import { archiveVolid } from './storage/names.ts';
+import { replicationJobs } from './storage/replication.ts';
+import type { DiskContent } from './storage/storage.ts';
+import { isPbs } from './storage/types.ts';
 import type { World } from './world.ts';
-import { DAY_MS } from '../util/units.ts';
 
 const DISK_MIB = 512;
 

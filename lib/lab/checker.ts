@@ -1,6 +1,6 @@
+import { groupBy } from '../util/lists.ts';
 import type { Core } from './core.ts';
 import type { Violation } from './types.ts';
-import { groupBy } from '../util/lists.ts';
 
 /** A copy as the checker sees it. */
 export interface CheckedCopy {

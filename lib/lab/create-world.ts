@@ -1,29 +1,30 @@
 /** Creates and connects the parts of a simulated cluster. */
+
 import { Auth } from './api/access/auth.ts';
 import { catchUp, takeBacklog } from './api/daemons.ts';
-import { Attached } from './guests/attached.ts';
+import { vzdumpJobs } from './api/storage/vzdump.ts';
 import { populate } from './build.ts';
 import { Checker } from './checker.ts';
-import { Core } from './core.ts';
-import { ConfigLocks } from './guests/config-locks.ts';
-import { Guests } from './guests/guests.ts';
-import { lockFile } from './guests/kind.ts';
-import { followHosts } from './hosted.ts';
 import { Databases } from './cluster/databases.ts';
 import { Ha } from './cluster/ha.ts';
 import { Nodes } from './cluster/nodes.ts';
 import { Pmxcfs } from './cluster/pmxcfs.ts';
 import { startGuests } from './cluster/start-all.ts';
-import { vzdumpJobs } from './api/storage/vzdump.ts';
 import { Statd } from './cluster/statd.ts';
+import { Watchdog } from './cluster/watchdog.ts';
+import { Core } from './core.ts';
+import { Attached } from './guests/attached.ts';
+import { ConfigLocks } from './guests/config-locks.ts';
+import { Guests } from './guests/guests.ts';
+import { lockFile } from './guests/kind.ts';
+import { followHosts } from './hosted.ts';
 import { runScheduler } from './storage/scheduler.ts';
 import { expireLocksAtBoot, expireLocksLater, releaseLocks } from './storage/snapshot-locks.ts';
 import { Storages } from './storage/storage.ts';
+import { recordDestruction } from './storage/writes.ts';
 import { Tasks } from './tasks.ts';
 import type { LabOptions } from './types.ts';
-import { Watchdog } from './cluster/watchdog.ts';
 import type { World } from './world.ts';
-import { recordDestruction } from './storage/writes.ts';
 
 /** Returns the world of a lab, filled from its specification. */
 export function createWorld(options: LabOptions): World {

@@ -1,4 +1,5 @@
 /** Makes a storage's server and the QDevice fail with the guest or the node that has their address. */
+
 import { guestsOf, type WorldSpec } from './spec.ts';
 import type { LabControl } from './types.ts';
 import type { World } from './world.ts';

@@ -1,11 +1,12 @@
-import { addLoad, type LoadKind } from './guests/load.ts';
 import { serve } from './api/daemons.ts';
 import type { Checker } from './checker.ts';
 import { requestStart, requestStop } from './cluster/ha-requests.ts';
 import type { Nodes } from './cluster/nodes.ts';
-import { parseConfigPath } from './guests/kind.ts';
-import { pct, type PctEnd } from './guests/container/pct.ts';
 import { shutdownNode } from './cluster/power.ts';
+import { createWorld } from './create-world.ts';
+import { pct, type PctEnd } from './guests/container/pct.ts';
+import { parseConfigPath } from './guests/kind.ts';
+import { addLoad, type LoadKind } from './guests/load.ts';
 import { carryOutOrder, type QuickOrder, type QuickResult } from './guests/shell.ts';
 import type { ServiceSpec } from './spec.ts';
 import { attachedTo, statusOf } from './status.ts';
@@ -22,7 +23,6 @@ import type {
   RunningCopy,
   Violation,
 } from './types.ts';
-import { createWorld } from './create-world.ts';
 import type { World } from './world.ts';
 
 /**

@@ -1,5 +1,8 @@
+import type { Lan } from './cluster/node-state.ts';
+import { followOtherLabs } from './hosted.ts';
 import { Lab } from './lab.ts';
 import type { WorldSpec } from './spec.ts';
+import type { SharedArchives } from './storage/shared-archives.ts';
 import type {
   LabControl,
   LabEvent,
@@ -10,9 +13,6 @@ import type {
   RunningCopy,
   Violation,
 } from './types.ts';
-import type { SharedArchives } from './storage/shared-archives.ts';
-import type { Lan } from './cluster/node-state.ts';
-import { followOtherLabs } from './hosted.ts';
 
 /** Opens one lab per world. The labs are independent but see the same backups, and one object controls them all. */
 export function openLabs(

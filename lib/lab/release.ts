@@ -1,4 +1,5 @@
 /** The version of Proxmox VE that the lab simulates. */
+
 import type { WorldSpec } from './spec.ts';
 
 /** The measured releases, by major version. */

@@ -1,4 +1,5 @@
 /** The specification of a simulated cluster: nodes, storages, guests, backups and permissions. */
+
 import type { Kind } from './guests/kind.ts';
 
 export interface ServiceSpec {

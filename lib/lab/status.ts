@@ -1,4 +1,5 @@
 /** The actual state of a lab, for `lab status`, scenarios and test assertions. */
+
 import { backupJobs } from './api/storage/backup-jobs.ts';
 import { parseConfig } from './guests/config.ts';
 import { nameOf } from './guests/kind.ts';

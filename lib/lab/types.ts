@@ -3,13 +3,14 @@
  * world and handles API requests. sockets/server.ts exposes it on real sockets, and dispatcher.ts through an in-memory
  * connection for virtual time.
  */
+
 import type { Clock } from '../util/clock.ts';
 import type { Checker } from './checker.ts';
+import type { Lan } from './cluster/node-state.ts';
 import type { Kind } from './guests/kind.ts';
 import type { QuickOrder, QuickResult } from './guests/shell.ts';
 import type { ServiceSpec, WorldSpec } from './spec.ts';
 import type { SharedArchives } from './storage/shared-archives.ts';
-import type { Lan } from './cluster/node-state.ts';
 
 export interface LabRequest {
   readonly method: string;

@@ -1,19 +1,19 @@
-import type { WorldSpec } from './spec.ts';
 import type { Auth } from './api/access/auth.ts';
-import type { Attached } from './guests/attached.ts';
 import type { Checker } from './checker.ts';
-import type { Core } from './core.ts';
-import type { ConfigLocks } from './guests/config-locks.ts';
 import type { Databases } from './cluster/databases.ts';
-import type { Guests } from './guests/guests.ts';
 import type { Ha } from './cluster/ha.ts';
+import type { Lan } from './cluster/node-state.ts';
 import type { Nodes } from './cluster/nodes.ts';
 import type { Pmxcfs } from './cluster/pmxcfs.ts';
 import type { Statd } from './cluster/statd.ts';
+import type { Watchdog } from './cluster/watchdog.ts';
+import type { Core } from './core.ts';
+import type { Attached } from './guests/attached.ts';
+import type { ConfigLocks } from './guests/config-locks.ts';
+import type { Guests } from './guests/guests.ts';
+import type { WorldSpec } from './spec.ts';
 import type { Storages } from './storage/storage.ts';
 import type { Tasks } from './tasks.ts';
-import type { Watchdog } from './cluster/watchdog.ts';
-import type { Lan } from './cluster/node-state.ts';
 
 /** The parts of one simulated cluster, so that each can reach the others. create-world.ts assembles them. */
 export interface World {

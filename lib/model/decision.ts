@@ -1,10 +1,11 @@
 /** The conclusions from an observation: copies, health, proofs, gates (preconditions), decisions, plans. */
+
 import * as z from 'zod';
-import type { GateName } from './gate-rules.ts';
-import { GuestKind } from './cluster/guest-kind.ts';
-import type { INTERNAL } from './internal.ts';
-import { SurvivingNode } from './cluster/two-node.ts';
 import { Startup } from './cluster/guest-config.ts';
+import { GuestKind } from './cluster/guest-kind.ts';
+import { SurvivingNode } from './cluster/two-node.ts';
+import type { GateName } from './gate-rules.ts';
+import type { INTERNAL } from './internal.ts';
 
 /** A copy of a guest in a cluster. */
 export const Copy = z.object({

@@ -2,10 +2,11 @@
  * Everything that is reported while a command runs. A new kind without a formatter does not compile
  * (progress/format.ts).
  */
+
 import type { Decision, Verdict } from './decision.ts';
+import type { INTERNAL } from './internal.ts';
 import type { Operation } from './operation.ts';
 import type { Ending } from './step-names.ts';
-import type { INTERNAL } from './internal.ts';
 
 export type Event =
   | {

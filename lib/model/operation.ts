@@ -1,10 +1,11 @@
 /** An operation as it is journaled and reported. */
+
 import * as z from 'zod';
-import { Autostart, FailoverAction, Copy } from './decision.ts';
 import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
 import { DrillResult } from './copies/drill.ts';
-import { Rehearsal } from './rehearsal.ts';
+import { Autostart, FailoverAction, Copy } from './decision.ts';
 import { Revision } from './inventory/checkout.ts';
+import { Rehearsal } from './rehearsal.ts';
 
 /** The process that executes an operation. If it has exited, the next run resumes the operation. */
 export const Lease = z.object({

@@ -3,6 +3,7 @@
  * status, its step names and five fields of its data, so the journals of every release have one. Only this file writes
  * the status and those fields. A transition changes the operation in memory, and the caller saves the journal.
  */
+
 import type { RollbackCause, Operation, StepRecord } from './operation.ts';
 
 /** The phases before the start of a copy is requested, in order. */

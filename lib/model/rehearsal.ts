@@ -1,4 +1,5 @@
 /** A rehearsal of a node failure. It is stored in the journal, so that any later run can revert everything. */
+
 import * as z from 'zod';
 import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
 

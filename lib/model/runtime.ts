@@ -1,8 +1,8 @@
 import type { Dispatcher } from 'undici';
 import type { Clock } from '../util/clock.ts';
 import type { ProbeResult } from './cluster/observation.ts';
-import type { ProbeSpec } from './inventory/probe.ts';
 import type { ShellConfig, Tls } from './inventory/inventory.ts';
+import type { ProbeSpec } from './inventory/probe.ts';
 import type { Lease } from './operation.ts';
 
 /** How many checks of each kind run concurrently: tcp, http and dns are `sockets`. */

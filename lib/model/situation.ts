@@ -1,5 +1,5 @@
-import type { Inventory } from './inventory/inventory.ts';
 import type { Observation } from './cluster/observation.ts';
+import type { Inventory } from './inventory/inventory.ts';
 import type { State } from './state/state.ts';
 
 /** Everything that a decision rests on: the inventory, the observation, the state, and the time (epoch ms). */

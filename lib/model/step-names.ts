@@ -1,4 +1,5 @@
 /** How steps and operations are displayed. Journals and JSON keep the stored names, which later runs look for. */
+
 import type { Operation } from './operation.ts';
 import { isWarning } from './step-note.ts';
 

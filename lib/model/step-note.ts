@@ -1,4 +1,5 @@
 /** What a step reports when it ends: a sentence for operators, and a result for the code. */
+
 import type { StepRecord } from './operation.ts';
 
 /** A plain sentence reports an ordinary success. */

@@ -1,11 +1,12 @@
 /** Reads the certificate of an HTTPS endpoint with a TLS handshake only; no request is sent. */
-import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
+
 import { isIP } from 'node:net';
-import { abortReason, withDeadline, type Clock } from '../util/clock.ts';
-import { FailedError } from '../util/errors.ts';
+import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import type { PeerCertificateInfo } from '../model/runtime.ts';
 import { describeNetworkError } from '../pve/http/failure.ts';
 import { vouchedNames } from '../system/certificate.ts';
+import { abortReason, withDeadline, type Clock } from '../util/clock.ts';
+import { FailedError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { hostIn } from '../util/url.ts';
 

@@ -2,6 +2,7 @@
  * What a refresh keeps. Evidence must be fresh, so only the newest read counts, even if it has found nothing. A fact
  * holds for the whole observation, unless a later read has a value for it. A field without an entry does not compile.
  */
+
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, NodeView } from '../model/cluster/observation.ts';
 import type { StorageView } from '../model/cluster/storage.ts';

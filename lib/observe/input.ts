@@ -1,8 +1,9 @@
 /** The input of an observation. */
+
 import type { Inventory } from '../model/inventory/inventory.ts';
-import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
+import type { PveReads } from '../pve/api.ts';
 import type { KnownResults } from './checks/schedule.ts';
 import type { TimeoutCache } from './checks/timeout-cache.ts';
 

@@ -1,23 +1,24 @@
 /** Reads everything that a run needs into one serialisable value. Read-only. */
-import { trackedClusters } from '../decide/copies/removed-guests.ts';
-import type { ClusterView, Observation } from '../model/cluster/observation.ts';
-import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+
 import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
 import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/read-cache.ts';
+import { trackedClusters } from '../decide/copies/removed-guests.ts';
 import { withLastUpsState } from '../decide/health/battery.ts';
 import { withConfirmationsSince } from '../decide/nodes/silent-peer.ts';
 import { unreachableForMs } from '../decide/nodes/unreachable-since.ts';
-import { withOtherNode } from './nodes/booted-alone.ts';
-import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './checks/timeout-cache.ts';
-import type { ViewDeps } from './cluster/view.ts';
-import { withDetails } from './cluster/detail-reads.ts';
-import type { ObserveInput } from './input.ts';
-import { withConfirmedOutdated, withSuspectedOutdated } from './cluster/outdated.ts';
-import { withOperatorChanges } from './cluster/operator-changes.ts';
+import type { ClusterView, Observation } from '../model/cluster/observation.ts';
+import { withViews } from '../model/cluster/reading.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { withBackupFacts } from './backups/backup-facts.ts';
+import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './checks/timeout-cache.ts';
+import { withDetails } from './cluster/detail-reads.ts';
+import { withOperatorChanges } from './cluster/operator-changes.ts';
+import { withConfirmedOutdated, withSuspectedOutdated } from './cluster/outdated.ts';
+import type { ViewDeps } from './cluster/view.ts';
+import type { ObserveInput } from './input.ts';
+import { withOtherNode } from './nodes/booted-alone.ts';
 import { pollCluster, runChecks, type ResolvedInput } from './poll.ts';
 import { withFreshEvidence } from './refresh.ts';
-import { withViews } from '../model/cluster/reading.ts';
 
 /**
  * Makes an observation: cluster views, checks and canaries concurrently, then the details of everything unhealthy. With

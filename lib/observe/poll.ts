@@ -1,20 +1,21 @@
 /** Polls a cluster, and runs the checks and canaries: the first round of an observation's reads. Read-only. */
-import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
-import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+
+import { withoutDoubtfulResults } from '../decide/health/check-intervals.ts';
 import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
-import { pingNode } from './nodes/node-ping.ts';
-import { type KeyedProbe, probeAll } from './checks/probe-pool.ts';
+import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
+import { withReadings } from '../model/cluster/reading.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './checks/check-timeouts.ts';
-import { readHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
+import { withCopy } from './checks/guest-probes.ts';
+import { type KeyedProbe, probeAll } from './checks/probe-pool.ts';
+import { completeResults } from './checks/schedule.ts';
 import type { TimeoutCache } from './checks/timeout-cache.ts';
 import { readOfflineLineages } from './cluster/offline-configs.ts';
 import { clusterView, type ViewDeps } from './cluster/view.ts';
 import type { ObserveInput } from './input.ts';
-import { withCopy } from './checks/guest-probes.ts';
+import { pingNode } from './nodes/node-ping.ts';
 import { withPairView } from './nodes/pair.ts';
-import { completeResults } from './checks/schedule.ts';
-import { withoutDoubtfulResults } from '../decide/health/check-intervals.ts';
-import { withReadings } from '../model/cluster/reading.ts';
+import { readHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
 
 export type ResolvedInput = ObserveInput & { readonly timeouts: TimeoutCache };
 

@@ -1,17 +1,18 @@
 /** Repeats the reads of an observation that have become too old for a proof. Read-only. */
+
 import type { Assessment } from '../decide/decision-input.ts';
 import { isFresh } from '../decide/proof/evidence.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
+import { withReadings } from '../model/cluster/reading.ts';
 import { withFailedStorages } from './backups/storage-hosts.ts';
 import { repeatUnansweredChecks } from './checks/check-timeouts.ts';
 import { planDetailReads, unresponsiveNodesOf, withPlannedGuests } from './cluster/detail-reads.ts';
 import { prefetchDetails } from './cluster/prefetch.ts';
+import { readBootTimes } from './cluster/view-details.ts';
 import { mapViews, type ViewDeps } from './cluster/view.ts';
 import { withFacts } from './facts.ts';
 import { readFences, watchdogReads } from './nodes/fences.ts';
 import { pollCluster, runChecks, type ResolvedInput } from './poll.ts';
-import { withReadings } from '../model/cluster/reading.ts';
-import { readBootTimes } from './cluster/view-details.ts';
 
 /** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
 const REFRESH_AFTER_MS = 7_500;

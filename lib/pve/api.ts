@@ -2,20 +2,21 @@
  * The requests that the rest of the program may make to a Proxmox VE cluster. There is one object per cluster;
  * client.ts implements it.
  */
+
+import type { Bridge } from '../model/cluster/guest-config.ts';
+import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/cluster/ha.ts';
 import type { NodeHardware } from '../model/cluster/node-hardware.ts';
+import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/cluster/observation.ts';
+import type { WitnessReport } from '../model/cluster/pair.ts';
+import type { BackupView, StorageView, StorageStatus, Volume } from '../model/cluster/storage.ts';
+import type { CallOptions } from './http/transport.ts';
+import type { TaskListEntry } from './replies/guest.ts';
+import type { GuestConfig } from './replies/raw-config.ts';
+import type { VzdumpRequest, ConfigChanges, RestoreRequest, NewVm } from './requests.ts';
 import type { Accounts } from './resources/accounts.ts';
 import type { GuestAgent } from './resources/agent.ts';
 import type { Inspection } from './resources/inspect.ts';
-import type { GuestConfig } from './replies/raw-config.ts';
 import type { Survey } from './resources/survey.ts';
-import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/cluster/observation.ts';
-import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/cluster/ha.ts';
-import type { BackupView, StorageView, StorageStatus, Volume } from '../model/cluster/storage.ts';
-import type { Bridge } from '../model/cluster/guest-config.ts';
-import type { CallOptions } from './http/transport.ts';
-import type { WitnessReport } from '../model/cluster/pair.ts';
-import type { VzdumpRequest, ConfigChanges, RestoreRequest, NewVm } from './requests.ts';
-import type { TaskListEntry } from './replies/guest.ts';
 
 export interface TaskStatus {
   readonly upid: string;

@@ -2,11 +2,12 @@
  * Builds every call that changes something, with the exact parameters. They never contain `skiplock`, `unique` or
  * `start`.
  */
+
 import { guestLabel, type GuestRef } from '../model/cluster/guest-kind.ts';
 import { storageOf } from '../model/cluster/volid.ts';
 import { PveError } from '../util/errors.ts';
-import type { ConfigChanges, NewVm, RestoreRequest, VzdumpRequest } from './requests.ts';
 import type { Call } from './http/transport.ts';
+import type { ConfigChanges, NewVm, RestoreRequest, VzdumpRequest } from './requests.ts';
 
 /**
  * Joins encoded segments to a path. Throws PveError (not sent) for a segment that would lead elsewhere: in a URL, `..`

@@ -1,26 +1,27 @@
 /** The Proxmox VE API client: one object per cluster, which combines the calls in resources/. */
+
+import { guestKindOfVolid } from '../model/cluster/volid.ts';
 import type { Tls } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { guestKindOfVolid } from '../model/cluster/volid.ts';
-import { createAccounts } from './resources/accounts.ts';
-import { agentMethods } from './resources/agent.ts';
 import type { PveApi } from './api.ts';
 import { archivedCall, getCall } from './calls.ts';
-import { guestChangeMethods } from './resources/guest-changes.ts';
-import { detailMethods } from './resources/detail.ts';
+import { createRotation } from './http/endpoint-rotation.ts';
+import { createLogin, identityOf, type PveCredentials } from './http/login.ts';
+import { createTransport } from './http/transport.ts';
+import { createGuestKindCache } from './kinds.ts';
 import { parseArchivedConfig } from './replies/guest.ts';
+import { ExtractedConfigReply, PermissionsReply, VersionReply } from './replies/schemas.ts';
+import { createAccounts } from './resources/accounts.ts';
+import { agentMethods } from './resources/agent.ts';
+import { detailMethods } from './resources/detail.ts';
+import { guestChangeMethods } from './resources/guest-changes.ts';
 import { haMethods } from './resources/ha.ts';
 import { createInspection } from './resources/inspect.ts';
-import { createGuestKindCache } from './kinds.ts';
-import { createLogin, identityOf, type PveCredentials } from './http/login.ts';
 import { nodeMethods } from './resources/nodes.ts';
 import { powerTaskMethods } from './resources/power-tasks.ts';
-import { createRotation } from './http/endpoint-rotation.ts';
-import { ExtractedConfigReply, PermissionsReply, VersionReply } from './replies/schemas.ts';
 import { storageMethods } from './resources/storages.ts';
 import { createSurvey } from './resources/survey.ts';
 import { taskMethods } from './resources/tasks.ts';
-import { createTransport } from './http/transport.ts';
 
 export interface PveClientOptions {
   readonly cluster: string;

@@ -1,4 +1,5 @@
 /** The calls that change Proxmox VE's HA manager: entries, groups and rules. */
+
 import type { PveApi } from './api.ts';
 import { path } from './calls.ts';
 import type { Call } from './http/transport.ts';

@@ -1,12 +1,13 @@
 /** Remembers which vmid is a container and which a virtual machine, since their calls differ in the path. */
+
 import type { GuestKind } from '../model/cluster/guest-kind.ts';
 import type { PveApi } from './api.ts';
 import { getCall } from './calls.ts';
-import { resourcesFrom } from './resources/cluster.ts';
-import { isConfigMissing } from './http/failure.ts';
 import type { EndpointRotation } from './http/endpoint-rotation.ts';
-import { ResourcesReply } from './replies/schemas.ts';
+import { isConfigMissing } from './http/failure.ts';
 import type { CallOptions } from './http/transport.ts';
+import { ResourcesReply } from './replies/schemas.ts';
+import { resourcesFrom } from './resources/cluster.ts';
 
 export interface GuestKindCache {
   /** Reads the cluster's list, and remembers the kinds in it. */

@@ -2,16 +2,17 @@
  * Determines whether a VM's guest system is running. Proxmox VE reports a VM as running whenever its QEMU process
  * exists (docs/dev/proxmox.md, “Virtual machines”).
  */
+
 import type * as z from 'zod';
-import { rethrowUnlessRequestFailed } from '../util/errors.ts';
-import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
 import { isTask } from '../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../model/cluster/observation.ts';
+import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
+import { rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { DAY_MS } from '../util/units.ts';
 import type { PveReads } from './api.ts';
+import type { CallOptions } from './http/transport.ts';
 import { type TaskListEntry, isSuccessStatus } from './replies/guest.ts';
 import type { GuestStatusReply } from './replies/schemas.ts';
-import type { CallOptions } from './http/transport.ts';
-import { DAY_MS } from '../util/units.ts';
 
 /** How long a backup job may take. */
 const MAX_JOB_MS = DAY_MS;

@@ -1,4 +1,5 @@
 /** Finds an endpoint that may be written to: one whose view is quorate. */
+
 import type { PveApi } from './api.ts';
 
 type Endpoint = Awaited<ReturnType<PveApi['endpointView']>>;

@@ -1,4 +1,5 @@
 /** The parameters of the calls that change guests. */
+
 import type { GuestKind } from '../model/cluster/guest-kind.ts';
 
 export interface VzdumpRequest {

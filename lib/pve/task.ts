@@ -1,14 +1,15 @@
 /** Waits for a task, and reads its log. */
+
 import { guestLabel, type GuestKind } from '../model/cluster/guest-kind.ts';
 import { abortReason, type Clock } from '../util/clock.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { waitingFor } from '../util/waits.ts';
 import type { PveApi, TaskStatus } from './api.ts';
-import { isSuccessStatus } from './replies/guest.ts';
+import { explainPveError } from './http/error-explanations.ts';
 import { missingPrivilegeText } from './http/messages.ts';
+import { isSuccessStatus } from './replies/guest.ts';
 import { rootCauseLine, failureLine } from './replies/task-log.ts';
 import { parseUpid } from './replies/upid.ts';
-import { explainPveError } from './http/error-explanations.ts';
-import { waitingFor } from '../util/waits.ts';
 
 /**
  * The end of a task is noticed late by at most this share of its duration, so a two-second restore doesn't take ten,

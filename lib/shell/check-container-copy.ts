@@ -3,6 +3,7 @@
  * address only on a link with a carrier, so the copy gets one: its link is on no bridge, and the host end neither
  * responds nor forwards (docs/dev/proxmox.md, “Network isolation of test restores”).
  */
+
 import type { InGuestProbe, ShellCommand } from '../model/runtime.ts';
 
 /**

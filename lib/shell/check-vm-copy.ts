@@ -4,6 +4,7 @@
  * “Network isolation of test restores”). The copy's config keeps `link_down=1`, so that the machine stays isolated if
  * it is started again.
  */
+
 import { isIPv6 } from 'node:net';
 import type { ShellCommand } from '../model/runtime.ts';
 import { CHECK_FUNCTION, CHECK_PROGRAM, checkArguments } from './check-container-copy.ts';

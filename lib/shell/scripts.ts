@@ -3,16 +3,17 @@
  * line of output reports the outcome: `not begun` (guaranteed to have changed nothing), `begun`, or `ended` with an
  * exit code.
  */
+
 import {
   HOLD_FILE,
   HOLD_INSTALLED,
   installHoldCommand,
   removeHoldCommand,
 } from '../model/cluster/boot-hold.ts';
+import { DRILL_POOL } from '../model/cluster/roles.ts';
 import { QDEVICE_STOPPED_MARKER, SAME_BOOT_MS } from '../model/cluster/two-node.ts';
 import { ONBOOT_MARK } from '../model/copies/onboot-note.ts';
 import type { ShellCommand } from '../model/runtime.ts';
-import { DRILL_POOL } from '../model/cluster/roles.ts';
 import { CHECK_CONTAINER_SCRIPT, askArguments } from './check-container-copy.ts';
 import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './check-vm-copy.ts';
 

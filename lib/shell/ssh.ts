@@ -2,15 +2,16 @@
  * Opens a root shell on a node, locally or by ssh, through zx. It never asks for input, and never trusts an unknown
  * host key. It runs the scripts of scripts.ts.
  */
+
 import { hostname } from 'node:os';
-import { readRegularFile } from '../util/read-file.ts';
 import type { ShellConfig } from '../model/inventory/inventory.ts';
 import type { ShellRequest, ShellResult } from '../model/runtime.ts';
 import { shellQuote, sh, type CommandResult } from '../system/sh.ts';
+import { errnoOf } from '../util/errors.ts';
+import { readRegularFile } from '../util/read-file.ts';
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';
 import { scriptOf } from './scripts.ts';
-import { errnoOf } from '../util/errors.ts';
 
 const CONNECT_SECONDS = 10;
 const TIMEOUT_MS = 60_000;

@@ -3,13 +3,14 @@
  * writes only today's. No lock is taken, so one of two simultaneous runs may lose its numbers. No decision depends on
  * them.
  */
+
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { errnoOf, StateError } from '../util/errors.ts';
 import { createSubdirectory } from '../util/directory.ts';
-import { DurableJson, fileFailure, removeStaleTempFiles } from './durable.ts';
+import { errnoOf, StateError } from '../util/errors.ts';
 import { DAY_MS } from '../util/units.ts';
+import { DurableJson, fileFailure, removeStaleTempFiles } from './durable.ts';
 
 /** How many days are kept, today included. */
 export const RETENTION_DAYS = 90;

@@ -1,4 +1,5 @@
 /** checks.json: the last results of checks that run less often than the polls. Without it, every check is due. */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { ProbeResult } from '../model/cluster/observation.ts';

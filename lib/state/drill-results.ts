@@ -2,12 +2,13 @@
  * drilled.json: the results of each guest's latest drills. It is a separate file because earlier versions, which may
  * share the state, don't touch it.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../util/clock.ts';
 import { DrillResult, type DrillHistory } from '../model/copies/drill.ts';
-import { DurableJson } from './durable.ts';
+import type { Clock } from '../util/clock.ts';
 import { stateLocation } from './directory/location.ts';
+import { DurableJson } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 
 const DrillsFile = z.object({

@@ -2,20 +2,21 @@
  * Writes files that survive a power loss and a full disk: a reader sees the old text or the new one, never a part.
  * Everything is synchronous: scenarios run on a virtual clock that must not have to wait for real I/O.
  */
+
 import { lstatSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
+import { syncDirectory } from '../util/directory.ts';
 import { errnoOf, ReadOnlyStateError, StateError } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
-import { syncDirectory } from '../util/directory.ts';
 import { plainText } from '../util/text.ts';
+import { HOUR_MS } from '../util/units.ts';
 import { replaceFile } from '../util/write-file.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
-import { giveToOwner } from './directory/owner.ts';
-import { HOUR_MS } from '../util/units.ts';
 
 /** A readable reason and the next step for each file system error. */
 const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]>> = {

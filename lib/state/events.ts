@@ -1,4 +1,5 @@
 /** events.ndjson: an operator-facing log of transitions only, one JSON object per line. Rotation limits its size. */
+
 import {
   closeSync,
   fstatSync,
@@ -10,12 +11,12 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { EventRecord } from '../model/operation.ts';
 import { systemClock } from '../util/clock.ts';
 import { syncDirectory } from '../util/directory.ts';
+import { errnoOf } from '../util/errors.ts';
 import { fileFailure, readText } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
-import { EventRecord } from '../model/operation.ts';
-import { errnoOf } from '../util/errors.ts';
 
 /** The file is rotated at this size. Two old files are kept. */
 export const EVENTS_MAX_BYTES = 5 * 1024 * 1024;

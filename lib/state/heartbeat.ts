@@ -2,6 +2,7 @@
  * heartbeat.json: the latest calls to the heartbeat monitor. Shared by all runs on this host; if the file is lost, the
  * monitor gets one extra call.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { StateError } from '../util/errors.ts';

@@ -1,12 +1,13 @@
 /** Reads the journal files, one per operation. */
+
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
-import { errnoOf, StateError } from '../util/errors.ts';
-import { plainText } from '../util/text.ts';
-import { DurableJson, fileFailure, readText } from './durable.ts';
 import { Operation } from '../model/operation.ts';
 import { createSubdirectory } from '../util/directory.ts';
+import { errnoOf, StateError } from '../util/errors.ts';
+import { plainText } from '../util/text.ts';
 import { WEEK_MS } from '../util/units.ts';
+import { DurableJson, fileFailure, readText } from './durable.ts';
 
 export type JournalFile = DurableJson<Operation>;
 

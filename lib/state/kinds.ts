@@ -3,6 +3,7 @@
  * the state drops unknown fields there, whereas it doesn't touch this file. The file doesn't exist without virtual
  * machines.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { GuestKind } from '../model/cluster/guest-kind.ts';

@@ -1,6 +1,7 @@
 /**
  * `glanced`: an empty file whose mtime is the last healthy quick poll, so that quick polls need not write the state.
  */
+
 import { closeSync, futimesSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errnoOf } from '../util/errors.ts';

@@ -2,11 +2,12 @@
  * last-valid.json: the source of the inventory that the last full run used, as a fallback if the inventory becomes
  * invalid. It stays on this host even if the state is on pmxcfs, where an inventory may exceed the file size limit.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { DurableJson, readHead } from './durable.ts';
 import { stateLocation } from './directory/location.ts';
+import { DurableJson, readHead } from './durable.ts';
 
 const LastValidFile = z.object({
   version: z.literal(1),

@@ -2,10 +2,11 @@
  * Converts between the state and its stored form. Hosts that share a state are upgraded one at a time, and earlier
  * releases drop the fields that they don't know. So some data is stored where those releases preserve or obey it.
  */
+
 import * as z from 'zod';
+import type { FenceSuspicion } from '../model/cluster/fence-status.ts';
 import { StoredGuestState, StoredState, type GuestState, type State } from '../model/state/state.ts';
 import type { Kinds } from './kinds.ts';
-import type { FenceSuspicion } from '../model/cluster/fence-status.ts';
 
 /**
  * Keeps the fields of later releases, at the top level and in a guest's record. This release does not update them, so

@@ -1,12 +1,13 @@
 /** observation.json: everything that the last full poll has read. partial-polls.json has the polls of selected guests. */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { Observation } from '../model/cluster/observation.ts';
-import { StateError, InconclusiveError } from '../util/errors.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
-import { DurableJson } from './durable.ts';
-import { formatDuration } from '../util/units.ts';
+import { StateError, InconclusiveError } from '../util/errors.ts';
 import type { Immutable } from '../util/immutable.ts';
+import { formatDuration } from '../util/units.ts';
+import { DurableJson } from './durable.ts';
 
 /** The advice when there is no usable observation. */
 export const RUN_CHECK_HINT = 'run `proxwarden check` first';

@@ -2,8 +2,10 @@
  * operations/<id>.json: the journal of each operation, and its owner. All writes are synchronous and under the lock: a
  * journal is written between the decision to send a request and the request itself.
  */
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Operation } from '../model/operation.ts';
 import type { Clock } from '../util/clock.ts';
 import {
   BlockedError,
@@ -14,21 +16,10 @@ import {
   messageOf,
   StateError,
 } from '../util/errors.ts';
+import { stateLocation } from './directory/location.ts';
+import { isOffline } from './directory/members.ts';
 import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { fileFailure } from './durable.ts';
-import { withLockSync } from './lock/lock.ts';
-import { isOffline } from './directory/members.ts';
-import type { Operation } from '../model/operation.ts';
-import { stateLocation } from './directory/location.ts';
-import {
-  describeOwner,
-  livenessOf,
-  isLeaseValid,
-  sameOwner,
-  thisProcess,
-  type Liveness,
-  type Owner,
-} from './lock/owner.ts';
 import {
   journalFile,
   readJournal,
@@ -39,6 +30,16 @@ import {
   guestNameInJournal,
   type JournalFile,
 } from './journals.ts';
+import { withLockSync } from './lock/lock.ts';
+import {
+  describeOwner,
+  livenessOf,
+  isLeaseValid,
+  sameOwner,
+  thisProcess,
+  type Liveness,
+  type Owner,
+} from './lock/owner.ts';
 
 /** How many ended journals are kept as the audit trail. */
 const MAX_JOURNALS = 200;

@@ -1,14 +1,15 @@
 /**
  * plans/<id>.json: the actions that `decide` has proposed, so that `failover --plan ID` does exactly those or refuses.
  */
+
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Plan } from '../model/decision.ts';
+import { createSubdirectory } from '../util/directory.ts';
 import { BlockedError, errnoOf, InputError, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
-import { DurableJson, fileFailure } from './durable.ts';
-import { createSubdirectory } from '../util/directory.ts';
 import { DAY_MS } from '../util/units.ts';
+import { DurableJson, fileFailure } from './durable.ts';
 
 /** An id becomes a file name. */
 const PLAN_ID = /^[0-9a-z]{4,64}$/;

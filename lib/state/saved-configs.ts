@@ -3,6 +3,7 @@
  * secrets, so its text is never printed. The files are on this machine's own disk even if the state is on pmxcfs, where
  * they would be lost together with the configs.
  */
+
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createDirectory } from '../util/directory.ts';

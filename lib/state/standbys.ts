@@ -2,12 +2,13 @@
  * standbys.json: the standbys that were last seen, and why a guest has no standby of its newest backup. The cluster is
  * the source of truth: if this file is lost, the standbys are rediscovered from the marker lines in their notes.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../util/clock.ts';
 import { Standby } from '../model/copies/standby.ts';
-import { DurableJson } from './durable.ts';
+import type { Clock } from '../util/clock.ts';
 import { stateLocation } from './directory/location.ts';
+import { DurableJson } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 
 const StoredStandby = Standby.extend({

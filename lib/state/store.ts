@@ -1,22 +1,23 @@
 /** state.json: the data that persists between runs, stored with lowdb. Read without the lock, changed under it. */
+
 import { existsSync, lstatSync, type Stats } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { LowSync } from 'lowdb';
+import { emptyState, SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
+import type { State, StoredState } from '../model/state/state.ts';
 import type { Clock } from '../util/clock.ts';
+import { createDirectory } from '../util/directory.ts';
 import { errnoOf, InputError, StateError } from '../util/errors.ts';
+import { shellWord } from '../util/text.ts';
+import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
+import { assertQuorum } from './directory/members.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { DurableJson, fileFailure, deepFreeze, removeStaleTempFiles } from './durable.ts';
 import { kindsFile, type Kinds } from './kinds.ts';
 import { decodeState, encodeKinds, encodeState, StateFile } from './legacy.ts';
 import { withLock } from './lock/lock.ts';
-import { assertQuorum } from './directory/members.ts';
-import { emptyState, SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
-import type { State, StoredState } from '../model/state/state.ts';
-import { giveToOwner } from './directory/owner.ts';
-import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
-import { createDirectory } from '../util/directory.ts';
-import { shellWord } from '../util/text.ts';
 
 export interface StateStore {
   /** Absolute path of the state directory. */

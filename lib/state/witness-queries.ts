@@ -2,6 +2,7 @@
  * witness.json: the last query to each witness of a pair. It is a separate file because commands that never write the
  * state query a witness too.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { WitnessReport } from '../model/cluster/pair.ts';

@@ -2,12 +2,13 @@
  * Lets root run programs as another user. That takes a child process, since Debian's Node.js refuses to change its own
  * user. setpriv (util-linux) starts it, since the `uid` option of `spawn` drops the supplementary groups.
  */
+
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import type { Runtime } from '../model/runtime.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../util/errors.ts';
-import { sh } from './sh.ts';
 import { SERVICE_DIRS, SERVICE_FILES } from './service-paths.ts';
+import { sh } from './sh.ts';
 
 export interface User {
   readonly uid: number;

@@ -1,4 +1,5 @@
 /** Runs an operation in a detached process. */
+
 import { spawn } from 'node:child_process';
 import { fstatSync } from 'node:fs';
 import type { Runtime } from '../model/runtime.ts';

@@ -2,12 +2,13 @@
  * Creates connections to HTTP APIs. If an endpoint's certificate does not match, the connection is closed before any
  * part of a request, and so the token, is sent.
  */
+
 import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { Agent, buildConnector, Pool, type Dispatcher } from 'undici';
-import { FingerprintError, InputError } from '../util/errors.ts';
 import type { Tls } from '../model/inventory/references.ts';
+import { FingerprintError, InputError } from '../util/errors.ts';
 import { once } from '../util/once.ts';
 import { beginWait } from '../util/waits.ts';
 import { certificateOptions, fingerprintMismatch } from './certificate.ts';

@@ -3,11 +3,12 @@
  * never through a shell. These are real processes, so the timers here use real time; all other code uses the injected
  * clock.
  */
+
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
+import type { ExecRequest, ExecResult } from '../model/runtime.ts';
 import { abortReason } from '../util/clock.ts';
 import { errnoOf, messageOf } from '../util/errors.ts';
-import type { ExecRequest, ExecResult } from '../model/runtime.ts';
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';
 

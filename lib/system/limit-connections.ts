@@ -1,4 +1,5 @@
 /** Limits the number of connections: a handshake costs both sides more than most responses do. */
+
 import type { Dispatcher } from 'undici';
 import { forwardingHandler } from './forward-handler.ts';
 

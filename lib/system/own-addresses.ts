@@ -1,4 +1,5 @@
 /** The network addresses of the machine that ProxWarden runs on. */
+
 import { networkInterfaces } from 'node:os';
 
 /** This host's IP addresses and MAC addresses (upper case, with colons). */

@@ -1,4 +1,5 @@
 /** Reads the route to a host from Linux's network tables. If a table is missing, that part is unknown. */
+
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';

@@ -1,4 +1,5 @@
 /** Where `install` writes the service, and which directories an installed service uses. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -2,6 +2,7 @@
  * Runs ProxWarden's own command lines (git, systemctl, ssh) with zx. Programs that an inventory names are started by
  * exec.ts, without a shell. By default zx needs bash and uses bash-only quoting; here any POSIX `sh` is enough.
  */
+
 import { createInterface } from 'node:readline';
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';

@@ -3,18 +3,19 @@
  * stop. There is no start ping: healthchecks.io drops more than five calls a minute, so results would be lost. A ping
  * never fails a run, and delays it only briefly.
  */
+
 import { request } from 'undici';
-import { withDeadline } from '../util/clock.ts';
-import { EXIT, FailedError, messageOf, type ExitCode } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import type { MonitorEndpoint } from '../model/inventory/references.ts';
-import { redact } from '../util/redact.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { writeHeartbeatRecord, readHeartbeatRecord, type HeartbeatRecord } from '../state/heartbeat.ts';
 import { withCertificateHint } from '../system/certificate.ts';
+import { withDeadline } from '../util/clock.ts';
+import { EXIT, FailedError, messageOf, type ExitCode } from '../util/errors.ts';
+import { redact } from '../util/redact.ts';
+import { MINUTE_MS } from '../util/units.ts';
 import { waitingFor } from '../util/waits.ts';
 import { errorInResponse } from './response-errors.ts';
-import { MINUTE_MS } from '../util/units.ts';
 
 const TIMEOUT_MS = 5_000;
 /** healthchecks.io stores this much of a body. */

@@ -2,6 +2,7 @@
  * Detects errors from services that always respond with 200. healthchecks.io returns "OK (not found)" or "OK (rate
  * limited)"; the APIs of Uptime Kuma, Slack and Telegram return `{"ok":false}` with a reason.
  */
+
 import * as z from 'zod';
 import { plainText } from '../util/text.ts';
 

@@ -1,4 +1,5 @@
 /** Classifies addresses: public, loopback, or in the same subnet. */
+
 import { BlockList, isIP } from 'node:net';
 
 const privateRanges = new BlockList();

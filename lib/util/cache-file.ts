@@ -2,6 +2,7 @@
  * Cache files that save the next command from repeating work. Anybody with write access could feed a run false data, so
  * a file is used only in a directory that nobody else can write to.
  */
+
 import { createHash } from 'node:crypto';
 import { lstatSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';

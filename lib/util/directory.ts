@@ -1,4 +1,5 @@
 /** Creates directories, and makes changes in them survive a power loss. */
+
 import { realpathSync, closeSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { basename, join, dirname } from 'node:path';
 import { errnoOf } from './errors.ts';

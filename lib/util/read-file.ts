@@ -1,4 +1,5 @@
 /** Reads files safely, even if another user has replaced them with a different kind of file. */
+
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 
 /** For reads past the size that a file reports: it may be growing, or be in /proc. */

@@ -1,4 +1,5 @@
 /** Helpers for messages: sanitizing untrusted text, and formatting counts, lists and ages. */
+
 import { DAY_MS, HOUR_MS } from './units.ts';
 
 /** Escape sequences of terminals: CSI (colours, cursor), OSC (titles, links), and the two-character ones. */

@@ -1,4 +1,5 @@
 /** Converts durations and sizes between human-readable notation and milliseconds or bytes. */
+
 import { InputError } from './errors.ts';
 
 export const MINUTE_MS = 60_000;

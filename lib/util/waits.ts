@@ -2,6 +2,7 @@
  * Remembers what the program is waiting for, so that a terminal can show it (cli/terminal/wait-line.ts). Nothing else
  * reads it.
  */
+
 import { redact } from './redact.ts';
 import { plainText } from './text.ts';
 import { formatDuration } from './units.ts';

@@ -2,6 +2,7 @@
  * Writes files atomically: a reader, a full disk or a power loss never finds a partial file. Throws the system's
  * errors.
  */
+
 import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
@@ -16,8 +17,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { NotAFileError } from './read-file.ts';
 import { syncDirectory } from './directory.ts';
+import { NotAFileError } from './read-file.ts';
 
 /**
  * Replaces a file, or a link, which is not followed. `mode` is subject to the umask. `beforeReplace` gets the path of

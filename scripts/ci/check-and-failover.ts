@@ -1,4 +1,5 @@
 /** Runs one poll. Operations run in processes that outlive the job, so the next job can monitor the other guests. */
+
 import { EXIT, type ExitCode } from '../../lib/util/errors.ts';
 import { codeBlock, report, setOutput, type Job } from './job.ts';
 import { privilegedProgram } from './program.ts';

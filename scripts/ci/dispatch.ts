@@ -2,6 +2,7 @@
  * A failover or failback in two runs of a workflow. The first shows a plan. The second, with its ID and a typed
  * confirmation, executes exactly that plan or refuses.
  */
+
 import { isActionable } from '../../lib/cli/move/move.ts';
 import { EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
 import { dryRun } from './dry-run.ts';

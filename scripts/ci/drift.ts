@@ -2,6 +2,7 @@
  * Opens a pull request that records the home nodes of guests that have moved, or an issue if that is not possible.
  * Closes it once every guest is on its home node. The service's own files are never edited.
  */
+
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { writeHomeNode } from '../../lib/cli/commands/drift.ts';

@@ -1,4 +1,5 @@
 /** Reads the JSON of `failover --dry-run` and `failback --dry-run`. */
+
 import * as z from 'zod';
 import { StoredDecision } from '../../lib/model/decision.ts';
 import type { ExitCode } from '../../lib/util/errors.ts';

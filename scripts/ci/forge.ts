@@ -1,4 +1,5 @@
 /** Comments, issues and pull requests, through the part of the API that GitHub, Gitea and Forgejo share. */
+
 import { request } from 'undici';
 import * as z from 'zod';
 import { withDeadline } from '../../lib/util/clock.ts';

@@ -1,4 +1,5 @@
 /** What a runner gives a job: variables, the event, a log, a summary and outputs. All forges use GitHub's names. */
+
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** `proxwarden ci JOB`: the only step of each workflow. The jobs run git and ProxWarden's own commands with zx. */
+
 import { defineCommand } from '../../lib/cli/command.ts';
 import { checkAndFailover } from './check-and-failover.ts';
 import { failback, failover } from './dispatch.ts';

@@ -1,4 +1,5 @@
 /** Runs ProxWarden's own commands for a job, and selects their inventory and state. */
+
 import { accessSync, constants } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SYSTEM_DIRS } from '../../lib/cli/directories.ts';

@@ -1,4 +1,5 @@
 /** Fetches the job's repository with git and the job's token, so that no action has to be downloaded. */
+
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { sh, type CommandResult } from '../../lib/system/sh.ts';

@@ -1,4 +1,5 @@
 /** The two jobs that comment on a pull request. Both read its inventory as text, and execute nothing from it. */
+
 import { join, resolve } from 'node:path';
 import { EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
 import { isOwnBranch, postComment } from './forge.ts';

@@ -4,8 +4,9 @@
  *   npm run bench -- --quick      small sizes, no thresholds (for CI)
  *   npm run bench -- outage       one benchmark
  */
-import { build } from 'esbuild';
+
 import { rmSync } from 'node:fs';
+import { build } from 'esbuild';
 import { isBuilt, node } from './built.ts';
 
 const outdir = `.build/bench-${process.pid}`;

@@ -1,8 +1,9 @@
 // Bundles the program and its packages into dist/proxwarden.js. `npm ci` runs this through prepare.mjs.
-import { build } from 'esbuild';
+
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { build } from 'esbuild';
 import { licencesOf } from './licences.mjs';
 
 /** Replaced by the bundle's digest, so that one build never uses the inventory cache of another. */

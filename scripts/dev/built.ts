@@ -1,6 +1,7 @@
 /**
  * Builds the command that tests and benchmarks start. zx is not used, since each `npm test` would wait for it to load.
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';

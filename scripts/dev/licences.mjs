@@ -1,4 +1,5 @@
 // Collects the licenses of all bundled packages. Most of them require their text to be shipped with the code.
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

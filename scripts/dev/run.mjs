@@ -1,9 +1,10 @@
 // Runs a TypeScript script, which Node 20 cannot do natively. From the project directory:
 //   node scripts/dev/run.mjs scripts/dev/test.ts WORDS…
-import { build } from 'esbuild';
+
 import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
 
 const [node = '', , script = '', ...words] = process.argv;
 const outfile = resolve('.build', `script-${process.pid}.mjs`);

@@ -3,9 +3,10 @@
  * files are searched for secrets, and they stay on loopback (preload/). With words, as in
  * `npm test -- inventory decide`, it runs the files whose path contains one of them.
  */
-import { build } from 'esbuild';
+
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { build } from 'esbuild';
 import { isBuilt, node } from './built.ts';
 
 /** Each directory of test/ that contains test files is a tier. These run without words. */

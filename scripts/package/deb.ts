@@ -2,6 +2,7 @@
  * Builds proxwarden_VERSION_all.deb in the given directory, from the current build and the files of the npm package,
  * and prints its path. The same commit gives the same bytes.
  */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -3,6 +3,7 @@
  * GITHUB_REF_NAME is the tag, GITHUB_REPOSITORY its repository, GH_TOKEN a token that may write its releases.
  *   node scripts/dev/run.mjs scripts/package/release.ts
  */
+
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Measures the recovery of all containers of a failed node. Times are virtual, and CPU time includes the lab's. */
+
 import assert from 'node:assert/strict';
 import { openOperations } from '../../lib/state/operations.ts';
 import type { Stage } from '../scenarios/harness/stage.ts';

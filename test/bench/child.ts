@@ -1,4 +1,5 @@
 /** Runs programs as users do, and measures their time. */
+
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 

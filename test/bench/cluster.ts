@@ -1,4 +1,5 @@
 /** The built program and a lab, in real processes and in real time. */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';

@@ -2,6 +2,7 @@
  * Measures how much time a failover takes in addition to Proxmox VE's own work. It runs in real time with real sockets, and
  * requests to a failed node take as long to time out as on a real network.
  */
+
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,5 @@
 /** Measures data loss, downtime and the bytes written per day with a five-minute job, with and without a standby. */
+
 import assert from 'node:assert/strict';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';

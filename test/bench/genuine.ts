@@ -2,6 +2,7 @@
  * A lab on the virtual clock with the speeds of real clusters (docs/dev/proxmox.md), so that every wait counts in full and a busy
  * machine changes nothing. ProxWarden's own CPU time is not included: failover.ts measures it in real time.
  */
+
 import { randomBytes } from 'node:crypto';
 import { plain } from '../scenarios/harness/programs.ts';
 import { Stage } from '../scenarios/harness/stage.ts';

@@ -1,16 +1,17 @@
 /** A cluster with real sockets and in its own process. HTTP requests control it. */
+
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import * as z from 'zod';
-import { systemClock } from '../../lib/util/clock.ts';
-import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import { Lab } from '../../lib/lab/lab.ts';
+import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import { startPlugs } from '../../lib/lab/sockets/plugs.ts';
 import { startLabServer } from '../../lib/lab/sockets/server.ts';
 import { startServices } from '../../lib/lab/sockets/services.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
 import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { tokenSecret } from '../secrets.ts';
 import { TOKEN_ID } from './cluster.ts';
 

@@ -1,12 +1,13 @@
 /** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. A full run updates docs/dev/measurements.md. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
-import { daily, standbys } from './resources.ts';
 import { batch, large } from './batch.ts';
 import { failover } from './failover.ts';
 import { frequent } from './frequent.ts';
 import { isMet, ms, type Bench, type Measure } from './measure.ts';
 import { outages } from './outage.ts';
+import { daily, standbys } from './resources.ts';
 
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {

@@ -1,4 +1,5 @@
 /** Measures the downtime after a node loses power, and the duration of a test restore. */
+
 import assert from 'node:assert/strict';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';

@@ -1,9 +1,10 @@
 /** A minimal failover script for comparison: the same API calls in the same order, and nothing else. */
-import { readFileSync } from 'node:fs';
+
 import { Resolver } from 'node:dns/promises';
-import { systemClock } from '../../lib/util/clock.ts';
+import { readFileSync } from 'node:fs';
 import { Agent, request } from 'undici';
 import * as z from 'zod';
+import { systemClock } from '../../lib/util/clock.ts';
 import { tokenSecret } from '../secrets.ts';
 import { TOKEN_ID } from './cluster.ts';
 

@@ -1,4 +1,5 @@
 /** Measures what the installed service costs its host, with real processes. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';

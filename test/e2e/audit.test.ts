@@ -1,4 +1,5 @@
 /** Tests `audit --with`: it shows the effect of an inventory change, but runs no new hook and contacts no new host. */
+
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';

@@ -1,4 +1,5 @@
 /** Tests problems with the API and its token: each gets a clear message, and nothing is left half-done. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -9,9 +10,9 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
+import { tokenSecret } from '../secrets.ts';
 import { inProcess, openInside } from './in-process.ts';
 import { assertRefused, assertUntouched, keepSecret, told, type Ran } from './stage.ts';
-import { tokenSecret } from '../secrets.ts';
 
 const ENDPOINTS = /(?: {4}- https:.*\n)+/;
 

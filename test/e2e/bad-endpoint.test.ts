@@ -1,4 +1,5 @@
 /** Lists faulty endpoints of every kind before the working ones, which must still be used. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';

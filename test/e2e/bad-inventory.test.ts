@@ -1,4 +1,5 @@
 /** Tests invalid inventories, names and flags: one clear message, exit code 2, and no change. */
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

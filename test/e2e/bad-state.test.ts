@@ -1,4 +1,5 @@
 /** Tests a corrupt or unwritable state directory: nothing is lost, and no task is started in the cluster. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import {

@@ -1,4 +1,5 @@
 /** Tests unusable storages, vmids, backups and plans: each gets a clear message, and nothing is left half-done. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Makes a valid inventory invalid: the next runs report that, keep protecting guests, and accept safety commands. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

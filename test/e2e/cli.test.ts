@@ -1,4 +1,5 @@
 /** Tests the command line: help, flags, exit codes, and behavior in pipes and terminals. */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
-import { COMMANDS } from '../../scripts/commands.ts';
 import { formatHelp } from '../../lib/cli/arguments/help.ts';
 import { wrapLines } from '../../lib/tell/formats/wrap.ts';
+import { COMMANDS } from '../../scripts/commands.ts';
 import { assertRefused, COMMAND, proxwarden } from './stage.ts';
 
 describe('the command line', { concurrency: 3 }, () => {

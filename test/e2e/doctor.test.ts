@@ -1,4 +1,5 @@
 /** Tests `doctor` as a process: its exit codes, its JSON, and that it changes nothing. */
+
 import assert from 'node:assert/strict';
 import { chmodSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

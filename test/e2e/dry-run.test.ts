@@ -1,4 +1,5 @@
 /** Tests that a dry run cannot be mistaken for a real one, and that a failback is recorded as one. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openState } from '../../lib/state/store.ts';

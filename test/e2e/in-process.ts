@@ -3,6 +3,7 @@
  * command saves the third of a second that a process needs to start. Signals, pipes and process exit are tested with
  * real processes, in cli, story, interrupt and kill.
  */
+
 import { setMaxListeners } from 'node:events';
 import { tmpdir } from 'node:os';
 import { main } from '../../lib/cli/main.ts';

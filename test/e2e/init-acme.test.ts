@@ -1,4 +1,5 @@
 /** `init` on nodes with ACME certificates: publicly trusted, for a name only, and replaced every few weeks. */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -9,8 +10,8 @@ import { Lab } from '../../lib/lab/lab.ts';
 import { startLabServer } from '../../lib/lab/sockets/server.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { SECRET, TOKEN } from '../integration/cli/init-cluster.ts';
-import { countingHex } from '../unit/lab/world.ts';
 import { identity, tempFolder, type Identity } from '../integration/observe/probe-helpers.ts';
+import { countingHex } from '../unit/lab/world.ts';
 import { network } from './init-stage.ts';
 import { proxwarden, told } from './stage.ts';
 

@@ -1,4 +1,5 @@
 /** A lab whose containers have separate loopback addresses, for `init` to discover. */
+
 import { randomInt } from 'node:crypto';
 import type { ContainerSpec, WorldSpec } from '../../lib/lab/spec.ts';
 import { openStage, type Stage } from './stage.ts';

@@ -1,13 +1,14 @@
 /** Tests `init` against a lab, with flags and interactively. Its decisions are tested in test/integration/cli/init.test.ts. */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, after, describe, test } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { haveTerminal, talk } from './pty.ts';
-import { initStage, type InitStage } from './init-stage.ts';
 import { inProcess } from './in-process.ts';
+import { initStage, type InitStage } from './init-stage.ts';
+import { haveTerminal, talk } from './pty.ts';
 import { assertRefused, told } from './stage.ts';
 
 describe('init', { concurrency: 3 }, () => {

@@ -1,4 +1,5 @@
 /** Tests Ctrl-C and SIGTERM: the process exits promptly and reports its progress, and the next run resumes from there. */
+
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** Tests `--json`: every command prints only JSON on both streams, and adds an ISO form of each timestamp. */
+
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { COMMANDS } from '../../scripts/commands.ts';

@@ -2,6 +2,7 @@
  * Kills real runs with `kill -9` at random points of a failover, in real time and with real sockets. The next runs must
  * complete the failover. test/faults/kill.test.ts covers every point, on virtual time.
  */
+
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';

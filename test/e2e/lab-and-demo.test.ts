@@ -1,4 +1,5 @@
 /** Tests `lab` and `demo` as a user runs them in a clone. */
+
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** Tests the lab's mutual pair, in which a variable chooses the node that runs a command. */
+
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** Tests a two-node lab without a QDevice: the surviving node continues alone. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -2,6 +2,7 @@
  * Tests the timer of the container image: it starts a run each minute, even while an earlier one is still running, and
  * SIGTERM reaches all of them.
  */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

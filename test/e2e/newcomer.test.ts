@@ -1,12 +1,13 @@
 /** Tests a first setup on an 80-column terminal: from `init` to the first test restore, with at most twelve prompts. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { openNewcomer } from './newcomer.ts';
 import { inProcess } from './in-process.ts';
+import { openNewcomer } from './newcomer.ts';
 import { haveTerminal, talk } from './pty.ts';
 import { keepSecret, told } from './stage.ts';
 

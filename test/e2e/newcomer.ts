@@ -1,4 +1,5 @@
 /** The lab of a new user, who has the root password but no API token. */
+
 import type { TestContext } from 'node:test';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { password } from '../secrets.ts';

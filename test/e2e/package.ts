@@ -1,4 +1,5 @@
 /** Installs the package as users do: packed by npm, and installed from the tarball into a separate directory. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Tests password authentication against the lab, from the first check to a planned move. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

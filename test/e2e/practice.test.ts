@@ -1,4 +1,5 @@
 /** Practices `init` in the lab on an 80-column terminal, using only the output of `lab up`. */
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** Runs `proxwarden` on a pseudo-terminal created by `script`, and answers its prompts. */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** Tests that a command asks for confirmation before it stops a running guest. `script` creates the terminals. */
+
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { haveTerminal, talk } from './pty.ts';

@@ -1,4 +1,5 @@
 /** Enters the README's four uses line by line, in a git repository that has the lab's inventory. */
+
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';

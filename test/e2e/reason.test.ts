@@ -1,4 +1,5 @@
 /** Tests `--reason`. Every run shows the text, so it must not be able to imitate other output. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

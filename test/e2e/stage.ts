@@ -2,6 +2,7 @@
  * Runs the built command as real processes, against a lab on loopback that runs in the test's process. All output is
  * checked: it never contains a secret, a stack trace or an escape sequence.
  */
+
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,13 +19,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FailedError } from '../../lib/util/errors.ts';
 import { labUp, type RunningLab } from '../../lib/lab/control/control.ts';
-import { EXAMPLE_TOKEN_ID, examplePorts } from '../../lib/lab/control/example.ts';
 import { exampleInventory } from '../../lib/lab/control/example-inventory.ts';
+import { EXAMPLE_TOKEN_ID, examplePorts } from '../../lib/lab/control/example.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
-import { freePort } from '../unit/lab/sockets.ts';
+import { FailedError } from '../../lib/util/errors.ts';
 import { tokenSecret } from '../secrets.ts';
+import { freePort } from '../unit/lab/sockets.ts';
 
 /** `npm run build` writes the command there. The variable names another build to test. */
 export const COMMAND = resolve(process.env['PROXWARDEN_BIN'] ?? 'dist/proxwarden.js');

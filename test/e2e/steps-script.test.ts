@@ -1,4 +1,5 @@
 /** Runs the example script as an owner does: a copy of it, with only the built program. */
+
 import assert from 'node:assert/strict';
 import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

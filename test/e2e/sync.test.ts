@@ -1,4 +1,5 @@
 /** Tests `sync` beside polls and operations, under kill -9, and as `install` schedules it. */
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,9 +9,9 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { listen, tempFolder } from '../integration/observe/probe-helpers.ts';
 import { cluster, git, guest, publish, repository, write } from '../integration/sync/repository.ts';
+import { scratchFolder } from '../scratch.ts';
 import { inProcess, openInside } from './in-process.ts';
 import { COMMAND, proxwarden, told, until } from './stage.ts';
-import { scratchFolder } from '../scratch.ts';
 
 const AS_ROOT = { skip: process.getuid?.() !== 0 && 'needs root' };
 

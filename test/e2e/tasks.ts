@@ -1,4 +1,5 @@
 /** Reads the task lists of the lab's cluster, as evidence that does not depend on a run's output. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXAMPLE_TOKEN_ID } from '../../lib/lab/control/example.ts';

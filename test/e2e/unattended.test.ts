@@ -1,4 +1,5 @@
 /** Tests what cron and scripts depend on: a silent healthy run, and commands that are chained. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openInside } from './in-process.ts';

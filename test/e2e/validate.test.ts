@@ -1,4 +1,5 @@
 /** Tests `validate` for pull requests: it compares with a version in git, and annotates lines in GitHub Actions. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Tests the temporary terminal line that shows what a command is waiting for. It is never written to a pipe. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

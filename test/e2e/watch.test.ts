@@ -1,9 +1,10 @@
 /** Tests `status --watch` on real terminals: it fits any size, and restores the terminal afterwards. */
+
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { systemClock } from '../../lib/util/clock.ts';
 import { openState } from '../../lib/state/store.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { tempFolder } from '../integration/observe/probe-helpers.ts';
 import { haveTerminal, resize, talk, type Answer, type Talk } from './pty.ts';
 import { proxwarden, told } from './stage.ts';

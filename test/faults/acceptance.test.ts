@@ -1,4 +1,5 @@
 /** Plays the sequences of `npm run test:real` in the lab. SEQUENCE=a,b selects by label; SHOW=1 prints the transcripts. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { messageOf } from '../../lib/util/errors.ts';

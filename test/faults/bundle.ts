@@ -1,4 +1,5 @@
 /** Bundles the program that world.ts starts into one file, and adds its loader. */
+
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import type { Bundle } from './world.ts';

@@ -5,20 +5,21 @@
  *
  * A normal run tests each step once, and every fourth of those that another scenario also has; SOAK=1 tests all.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
+import type { QuickOrder } from '../../lib/lab/guests/shell.ts';
 import type { LabRequest } from '../../lib/lab/types.ts';
 import { isDrillVmid } from '../../lib/model/copies/drill.ts';
-import type { QuickOrder } from '../../lib/lab/guests/shell.ts';
-import { assertWell, playOn } from './staged.ts';
 import { here } from '../scenarios/harness/programs.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { TOKEN, WorldFile } from '../scenarios/harness/world.ts';
+import { assertWell, playOn } from './staged.ts';
 
 const FOLDER = join('test', 'faults', 'cut');
 

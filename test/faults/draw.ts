@@ -1,4 +1,5 @@
 /** Chooses points if not all of them are tested. */
+
 import type { Point } from './wire.ts';
 
 export function draw<T>(many: readonly T[], count: number, random: () => number): T[] {

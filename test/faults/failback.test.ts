@@ -3,13 +3,14 @@
  * `npm test` plays a sample, SOAK=1 every point, KILL_SAMPLE=5 that many of each setup, and
  * `FAILBACK='mutual web pve1 5 0'` replays one.
  */
+
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { hasRequestedStart } from '../../lib/model/phase.ts';
-import { readOperation } from '../scenarios/harness/journals.ts';
 import { numbers } from '../numbers.ts';
+import { readOperation } from '../scenarios/harness/journals.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { draw } from './draw.ts';
 import { Owner } from './random/default-setup/advice.ts';

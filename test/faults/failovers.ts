@@ -1,4 +1,5 @@
 /** Stories of failovers, for `STORIES`. */
+
 import { DEAD, lean, type Story } from './story.ts';
 
 export const FAILOVERS: readonly Story[] = [

@@ -7,6 +7,7 @@
  * `npm run test:fast` only its requests and hooks. SOAK=1 takes all, and repeats them with another event before the next run;
  * KILL_PART=2/8 takes the second eighth; KILL_STORY=word only the stories with that word.
  */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

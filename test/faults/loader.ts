@@ -2,6 +2,7 @@
  * Starts a bundle in a third of the time. The first process that reaches its end writes V8's compiled code into a file, and the
  * others use that. `node loader.cjs BUNDLE CACHE`.
  */
+
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Script } from 'node:vm';

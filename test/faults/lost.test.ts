@@ -3,6 +3,7 @@
  * outcome is the same. Covers every writing call of a few stories: POST, PUT and DELETE, for tasks and settings. `npm test`
  * plays every eighth loss, and `npm run soak` all of them.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,16 +2,17 @@
  * Interrupts each operation of a mutual pair right after one of its writes to the state or the API, while the other
  * instance keeps polling. `npm test` plays a sample, SOAK=1 every point with every fault, and KILL_SAMPLE=50 that many.
  */
+
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import * as z from 'zod';
 import { count } from '../integration/contract/count.ts';
 import { numbers } from '../numbers.ts';
-import { playMutual } from './random/play-mutual.ts';
-import { mutualWorldOf } from './random/standalone-worlds.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { draw } from './draw.ts';
+import { playMutual } from './random/play-mutual.ts';
+import { mutualWorldOf } from './random/standalone-worlds.ts';
 import { playOn } from './staged.ts';
 
 const POLL = ['cron on pve1 pve2', 'join'];

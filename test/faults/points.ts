@@ -2,6 +2,7 @@
  * Numbers the places where a process can be killed, in the order in which its run reaches them: around every write below the
  * state directory, and around every request to the world.
  */
+
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname } from 'node:path';

@@ -2,17 +2,18 @@
  * The process that a test kills. It runs the real commands, but their clock, network, hooks and shells are in the world at the
  * other end of two pipes. Files are real: inventory, state, journals and lock.
  */
+
 import { setMaxListeners } from 'node:events';
 import { writeSync } from 'node:fs';
-import * as z from 'zod';
 import { Socket } from 'node:net';
-import { abortReason, type Clock } from '../../lib/util/clock.ts';
-import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
+import * as z from 'zod';
 import { main } from '../../lib/cli/main.ts';
+import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
-import { FailedError } from '../../lib/util/errors.ts';
 import { LabUnreachable, type LabRequest, type LabResponse } from '../../lib/lab/types.ts';
 import type { Runtime } from '../../lib/model/runtime.ts';
+import { abortReason, type Clock } from '../../lib/util/clock.ts';
+import { FailedError } from '../../lib/util/errors.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
 import { countingHex } from '../scenarios/harness/hex.ts';
 import { Points, watchFiles } from './points.ts';

@@ -1,4 +1,5 @@
 /** Plays each story on a separate stage and checks its end state, for tests that kill or stop a process. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The stories in which a process is killed. Other files choose the moment. */
+
 import { FAILOVERS } from './failovers.ts';
 import { DEAD, lean, type Story } from './story.ts';
 

@@ -1,4 +1,5 @@
 /** Plays a story, perhaps with the process killed somewhere in it, and compares its end with the undisturbed one. */
+
 import assert from 'node:assert/strict';
 import { utimesSync } from 'node:fs';
 import * as z from 'zod';

@@ -2,16 +2,17 @@
  * Runs the commands that ProxWarden advises: each `→ … \`proxwarden …\`` in a scenario's log is run where it was shown, in a
  * lab that has had the same events. Advice that differs only in names and numbers is tried once.
  */
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import * as z from 'zod';
 import { parse, stringify } from 'yaml';
+import * as z from 'zod';
 import { readInventory } from '../scenarios/harness/inventory.ts';
+import { here } from '../scenarios/harness/programs.ts';
 import { Recordings } from '../scenarios/harness/recording.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
-import { here } from '../scenarios/harness/programs.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { WorldFile } from '../scenarios/harness/world.ts';

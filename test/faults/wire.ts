@@ -2,6 +2,7 @@
  * The messages between a real process and the world that it runs in: one JSON document per line, over two pipes. Both ends are
  * this very program, so only the shapes are checked.
  */
+
 import * as z from 'zod';
 import { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';

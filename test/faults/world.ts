@@ -1,4 +1,5 @@
 /** Runs a command line in a separate process, which uses the stage's world and can be killed at any of its points. */
+
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { Readable, Writable } from 'node:stream';

@@ -1,4 +1,5 @@
 /** Tests the content of the Debian package, and that the program runs where it is unpacked. */
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Follows root from `apt install` to `apt remove` on Debian 13, and from the tarball on newer versions of Node.js. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** `npm install -g` from a git URL and from a tarball. npm stays offline: its cache has the packages since `npm ci`. */
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';

@@ -2,6 +2,7 @@
  * A plain Debian 13 with Debian's Node.js, in memory and in its own namespaces, with only a loopback network. It needs
  * mmdebstrap, and root or sudo without a password.
  */
+
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';

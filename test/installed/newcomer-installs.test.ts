@@ -1,4 +1,5 @@
 /** Tests the last step of `init`: it installs the service in a mount namespace, and the service works there. */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import {

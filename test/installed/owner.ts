@@ -1,4 +1,5 @@
 /** What an owner does on a test machine, against a lab that runs there too. */
+
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';

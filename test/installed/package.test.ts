@@ -1,14 +1,15 @@
 /** Installs the package from `npm pack` in another directory, and tests what it reads, prints and writes there. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { freeBase } from '../unit/lab/sockets.ts';
-import { CHROMIUM, openBrowser } from '../integration/tell/report/browser.ts';
 import { installPackage, type Installed } from '../e2e/package.ts';
 import { GARBLED, openStage, proxwarden, told, type Options, type Ran } from '../e2e/stage.ts';
+import { CHROMIUM, openBrowser } from '../integration/tell/report/browser.ts';
+import { freeBase } from '../unit/lab/sockets.ts';
 
 const skip = CHROMIUM === undefined ? 'needs Chromium (apt install chromium)' : false;
 

@@ -2,6 +2,7 @@
  * Runs the steps of the release workflow, with a `docker` that only records its calls, and a `gh` as strict as the real
  * one.
  */
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import {

@@ -2,6 +2,7 @@
  * Runs checks in a test restore as its guest agent does, with real programs against servers on loopback. Requests and
  * responses have the format of Proxmox VE (VM recordings 06 and 28).
  */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -11,12 +12,12 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type * as z from 'zod';
 import { checkViaAgent } from '../../lib/features/drill/act/agent-check.ts';
-import { systemClock } from '../../lib/util/clock.ts';
 import type { CheckOutcome } from '../../lib/features/drill/decide/agent-programs.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
-import { agentMethods } from '../../lib/pve/resources/agent.ts';
-import type { Call } from '../../lib/pve/http/transport.ts';
 import { RequestError } from '../../lib/pve/http/failure.ts';
+import type { Call } from '../../lib/pve/http/transport.ts';
+import { agentMethods } from '../../lib/pve/resources/agent.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import {
   closedPort,
   identity,

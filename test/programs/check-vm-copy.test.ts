@@ -2,6 +2,7 @@
  * Checks a test restore of a VM at its real address. Runs the real scripts, with network namespaces in place of
  * node and VM.
  */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

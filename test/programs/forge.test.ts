@@ -1,4 +1,5 @@
 /** Runs forge/story.ts, in which real Gitea, act and cron run the shipped workflows beside an installed service. */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

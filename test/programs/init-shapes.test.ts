@@ -1,4 +1,5 @@
 /** Tests `init` on each topology of the lab: `validate` and `doctor` accept the inventories that it writes. */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,9 +9,9 @@ import { describe, test } from 'node:test';
 import { labUp } from '../../lib/lab/control/control.ts';
 import { writeExample } from '../../lib/lab/control/inventory.ts';
 import { topologyFlags, DEFAULT_TOPOLOGY, type Topology } from '../../lib/lab/control/topology.ts';
-import { freeBase } from '../unit/lab/sockets.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { told, type Ran } from '../e2e/stage.ts';
+import { freeBase } from '../unit/lab/sockets.ts';
 
 /** `warnings`: the expected findings of `doctor`, besides the missing notification target. */
 const SHAPES: readonly (Partial<Topology> & { pve?: 8; warnings?: string[] })[] = [

@@ -1,4 +1,5 @@
 /** Checks a test restore from inside its network. Runs the real script, with network namespaces in place of node and guest. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Runs the buttons against the real ntfy server on loopback, and presses them in its web app if the build has one. */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,6 +16,7 @@ import { callNtfy, pollReplies } from '../../lib/features/phone/tell/ntfy.ts';
 import { testReplyPath } from '../../lib/features/phone/tell/round-trip.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
+import { CHROMIUM, openBrowser, type Browser } from '../integration/tell/report/browser.ts';
 import { readInventory } from '../scenarios/harness/inventory.ts';
 import { NTFY_TOPIC } from '../scenarios/harness/ntfy.ts';
 import { here } from '../scenarios/harness/programs.ts';
@@ -22,7 +24,6 @@ import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { WorldFile } from '../scenarios/harness/world.ts';
 import { scratchFolder } from '../scratch.ts';
-import { CHROMIUM, openBrowser, type Browser } from '../integration/tell/report/browser.ts';
 
 /** Without NTFY_ variables, which would configure the server. */
 const ENV = { PATH: process.env['PATH'] };

@@ -1,12 +1,13 @@
 /** Tests the page in a real browser: light and dark, phone and desktop, keyboard and screen reader. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import * as z from 'zod';
 import { reportPage } from '../../lib/features/report/tell/page.ts';
 import { CHROMIUM, openBrowser, type Browser } from '../integration/tell/report/browser.ts';

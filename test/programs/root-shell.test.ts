@@ -1,6 +1,9 @@
 /** Tests the root shell against a real sshd on loopback, with dedicated keys and host keys. */
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import {
   chmodSync,
   copyFileSync,
@@ -11,17 +14,15 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { hostname, tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { rootShell } from '../../lib/shell/ssh.ts';
-import { Bench, WORLD } from '../unit/lab/world.ts';
 import { QDEVICE_STOPPED_MARKER } from '../../lib/model/cluster/two-node.ts';
 import type { ShellCommand, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
+import { rootShell } from '../../lib/shell/ssh.ts';
+import { Bench, WORLD } from '../unit/lab/world.ts';
 
 const SSHD = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path));
 // If sshd runs as another user than root, it accepts only that user, which is enough here; CI installs it.

@@ -1,4 +1,5 @@
 /** Steps that the sequences about the boot hold share. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { removeHoldCommand } from '../../lib/model/cluster/boot-hold.ts';

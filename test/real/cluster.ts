@@ -1,4 +1,5 @@
 /** The cluster as its administrator controls it: power, cables, the API and a shell as root. */
+
 import { readFileSync } from 'node:fs';
 import { request } from 'undici';
 import * as z from 'zod';

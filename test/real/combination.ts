@@ -1,4 +1,5 @@
 /** The guest kinds and storages that a sequence runs on. */
+
 import type { Site } from './driver.ts';
 
 export const KINDS = ['container', 'vm'] as const;

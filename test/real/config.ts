@@ -1,4 +1,5 @@
 /** The config file of `npm run test:real`. It describes one cluster. */
+
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';

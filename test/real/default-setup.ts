@@ -2,6 +2,7 @@
  * The setup of the manual, on real nodes: the Debian package with the nodes' own Node.js and systemd, the inventory as
  * `init` writes it, and no plug. Its owner runs the commands in the notifications.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { Answers } from './driver.ts';

@@ -1,4 +1,5 @@
 /** The smart plugs and the notification receiver that ProxWarden reaches over HTTP. */
+
 import * as z from 'zod';
 import { SimulatedNtfy } from '../scenarios/harness/ntfy.ts';
 

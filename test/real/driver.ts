@@ -1,7 +1,8 @@
 /** What a sequence needs from its surroundings. real-driver.ts provides it on real nodes, lab-driver.ts in the lab. */
+
 import type { Dispatcher } from 'undici';
-import type { Clock } from '../../lib/util/clock.ts';
 import type { Lab } from '../../lib/lab/lab.ts';
+import type { Clock } from '../../lib/util/clock.ts';
 import type { Combination } from './combination.ts';
 import type { Devices } from './devices.ts';
 import type { Copy, Observer } from './observer.ts';

@@ -1,4 +1,5 @@
 /** A container or VM of a sequence. It serves one page, which shows whose data a copy has. */
+
 import assert from 'node:assert/strict';
 import { pathOf, type Cluster, type Params } from './cluster.ts';
 import type { Kind } from './combination.ts';

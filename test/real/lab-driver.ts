@@ -1,4 +1,5 @@
 /** Runs sequences against a fresh lab on the virtual clock. ProxWarden runs in this process, as it does in scenarios. */
+
 import { setMaxListeners } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** `npm run test:real`: installs the packed tarball and plays the sequences against the cluster of a config file. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

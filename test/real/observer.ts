@@ -1,4 +1,5 @@
 /** Detects split-brain from what the nodes themselves report. It uses neither ProxWarden nor the Proxmox API. */
+
 import type { Clock } from '../../lib/util/clock.ts';
 import type { Kind } from './combination.ts';
 

@@ -1,4 +1,5 @@
 /** Steps that the sequences share in which ProxWarden is installed on the nodes. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';

@@ -1,4 +1,5 @@
 /** Runs the installed command as a process, with pipes or at a terminal. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';

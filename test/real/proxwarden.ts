@@ -1,4 +1,5 @@
 /** ProxWarden as its user operates it: the command line and the inventory file. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

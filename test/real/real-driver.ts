@@ -1,4 +1,5 @@
 /** Runs a sequence against real nodes, with the installed package as separate processes. */
+
 import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, readFileSync } from 'node:fs';
 import { createServer, get } from 'node:http';
@@ -6,9 +7,9 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { Agent } from 'undici';
 import * as z from 'zod';
+import { shellQuote, sh } from '../../lib/system/sh.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { messageOf } from '../../lib/util/errors.ts';
-import { shellQuote, sh } from '../../lib/system/sh.ts';
 import { Cluster } from './cluster.ts';
 import type { Config } from './config.ts';
 import { Devices } from './devices.ts';

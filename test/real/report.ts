@@ -1,4 +1,5 @@
 /** The end of the suite's report: the results on each combination, and which of its parts were real. */
+
 import { groupBy } from '../../lib/util/lists.ts';
 import { nameOf, type Combination } from './combination.ts';
 import type { Variant } from './sequence.ts';

@@ -1,9 +1,10 @@
 /** Makes sure that a real cluster is a throwaway one, and removes what sequences have left in it. */
+
 import * as z from 'zod';
-import { InputError } from '../../lib/util/errors.ts';
-import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { frequentStorageOf } from '../../lib/model/cluster/frequent-storage.ts';
 import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
+import { InputError } from '../../lib/util/errors.ts';
 import type { Cluster } from './cluster.ts';
 import { storagesOf } from './combination.ts';
 import type { Driver } from './driver.ts';

@@ -1,4 +1,5 @@
 /** A sequence is a script that runs unchanged on real nodes and in the lab. Each file in sequences/ exports one or more. */
+
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
 /** Makes the restore of a tiny container last long enough to interrupt or to time it. */
+
 import type { Guest } from './guest.ts';
 import type { Context } from './sequence.ts';
 

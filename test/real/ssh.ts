@@ -1,4 +1,5 @@
 /** The suite's own root shell on real nodes. It logs in with root's password, so the nodes need no preparation. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Bounded waiting on the driver's clock. */
+
 import { messageOf } from '../../lib/util/errors.ts';
 import type { Driver } from './driver.ts';
 

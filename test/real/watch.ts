@@ -1,4 +1,5 @@
 /** Feeds the observer from a real node: live over ssh, and afterwards from a record of the time without a connection. */
+
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shellQuote } from '../../lib/system/sh.ts';

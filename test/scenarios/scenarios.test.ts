@@ -3,6 +3,7 @@
  * test -- scenarios/scenarios` rewrites the logs and the phrasebook; review the changes before you commit them.
  * `SCENARIO=node,plug npm test -- scenarios/scenarios` plays only those with one of these words in their name.
  */
+
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

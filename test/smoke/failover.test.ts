@@ -1,4 +1,5 @@
 /** One failover by the built program over real sockets, without a fence device and with automatic failover off. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openStage, told } from '../e2e/stage.ts';

@@ -1,4 +1,5 @@
 /** Checks the direction of imports: between layers, between the core and the features, and from scripts/. Types count, too. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Tests the error policies, and that catch clauses use them. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

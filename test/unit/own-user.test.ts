@@ -1,4 +1,5 @@
 /** Debian's Node.js refuses to change the user or the groups of its process. lib/system/as-user.ts starts a child. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -1,14 +1,15 @@
 /**
  * Keeps a guest running until its node can back it up. A node runs one backup at a time, and others may wait for hours.
  */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { waitingFor } from '../../util/waits.ts';
-import type { FailoverAction, Copy } from '../../model/decision.ts';
+
 import { dueJob, runningBackupText, type DueJob } from '../../decide/backups/node-busy.ts';
-import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun, phaseOf } from '../../model/phase.ts';
+import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { formatDuration, HOUR_MS } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { progressOf } from '../operation/progress.ts';
 import { byQueueOrder, holdsQueuePosition } from '../operation/restore-slot.ts';

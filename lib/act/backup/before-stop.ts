@@ -1,17 +1,18 @@
 /** Checks that a running guest's backup would be accepted, before the guest is stopped to be backed up and moved. */
+
 import type { FailoverAction } from '../../model/decision.ts';
+import { hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import {
   rethrowUnlessStepFailed,
   BlockedError,
   messageOf,
   rethrowUnlessRequestFailed,
 } from '../../util/errors.ts';
-import { withLastBackupAdvice } from './last-backup-advice.ts';
 import { runStep, type OperationContext, quorateApi } from '../operation/steps.ts';
+import { storageOfMove } from './destination.ts';
+import { withLastBackupAdvice } from './last-backup-advice.ts';
 import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
-import { storageOfMove } from './destination.ts';
-import { hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 
 /**
  * Returns once the backup server is known to accept backups of the source. If the write check is inconclusive, backs up

@@ -3,21 +3,22 @@
  * archive, it is marked as damaged and the next usable backup is used. If only one node is left, the next backup is
  * used too, but nothing is marked.
  */
+
 import { acceptLossCommand, chooseBackup } from '../../decide/backups/choose.ts';
 import { usableInGroup } from '../../decide/backups/chunk-search.ts';
 import { verificationAdvice, withDamageMark } from '../../decide/backups/damaged.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
-import type { FailoverAction } from '../../model/decision.ts';
-import type { StepRecord } from '../../model/operation.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
-import { chooseOlderBackup, listAround, type BackupListing } from './older-backup.ts';
-import { diagnoseReadFailure, type RestoreReadFailure } from './restore-read-errors.ts';
-import { protectBackup, releaseReplacedBackup } from './protect.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { hasSeveralStorages, isSameBackup } from '../../model/inventory/backup-storages.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { hasSeveralStorages, isSameBackup } from '../../model/inventory/backup-storages.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { chooseOlderBackup, listAround, type BackupListing } from './older-backup.ts';
+import { protectBackup, releaseReplacedBackup } from './protect.ts';
+import { diagnoseReadFailure, type RestoreReadFailure } from './restore-read-errors.ts';
 
 /** How often a node tries the archive if there is no other node. */
 const TRIES_PER_NODE = 2;

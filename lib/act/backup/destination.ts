@@ -1,4 +1,5 @@
 /** Finds the storages for a new backup, and records when a guest still lacks one that would survive its node. */
+
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { runningBackupText } from '../../decide/backups/node-busy.ts';
 import {

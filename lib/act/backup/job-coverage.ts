@@ -1,4 +1,5 @@
 /** Checks, when due, whether backup and replication jobs cover guests that were moved to another vmid. Read-only. */
+
 import {
   deletedVmidAdvice,
   findUncoveredCopies,
@@ -8,15 +9,15 @@ import {
 import { missingReplication } from '../../decide/backups/replicas.ts';
 import { clustersOf, guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copy } from '../../model/decision.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { GuestState } from '../../model/state/state.ts';
-import type { ActContext } from '../operation/context.ts';
 import type { Operation } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { addTo, groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
+import type { ActContext } from '../operation/context.ts';
 
 /** After this time an uncovered copy is checked again, because the job may have been changed. */
 const RECHECK_MS = 15 * MINUTE_MS;

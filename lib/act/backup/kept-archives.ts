@@ -1,12 +1,13 @@
 /** Finds, records and releases a guest's kept archives (model/copies/kept-archive.ts). */
+
+import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { isKeptArchiveOf, recordedArchives } from '../../model/copies/kept-archive.ts';
 import type { Copy } from '../../model/decision.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
-import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
-import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { setProtection } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';

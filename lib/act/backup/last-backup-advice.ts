@@ -1,15 +1,16 @@
 /** Advises the operator to use the last backup when an online source cannot be stopped or backed up. */
+
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
+import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
+import { shellWord } from '../../util/text.ts';
 import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { ActionRequiredError } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
-import { shellWord } from '../../util/text.ts';
 
 /**
  * Chooses the error to throw after a step on an online source fails: `error` itself if the node has since failed or the

@@ -1,24 +1,25 @@
 /** Lists the backups of all of a guest's copies on its backup storages, with their archived configs. Read-only. */
-import { viewForBackups } from '../../observe/backups/backup-view.ts';
-import { lineAt } from '../../model/cluster/guest-lookup.ts';
-import type { BackupView } from '../../model/cluster/storage.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { Lineage } from '../../model/copies/lineage.ts';
-import { standbyVmids } from '../../model/copies/standby.ts';
-import { poolSize, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
+
+import { byPreference } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
-import { FailedError } from '../../util/errors.ts';
+import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
+import { lineAt } from '../../model/cluster/guest-lookup.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import type { Lineage } from '../../model/copies/lineage.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import type { Copy } from '../../model/decision.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { poolSize, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
+import { viewForBackups } from '../../observe/backups/backup-view.ts';
 import { readBackupStorage } from '../../observe/backups/backups.ts';
+import { withStorageHosts } from '../../observe/backups/storage-hosts.ts';
+import { FailedError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseOtherInstance, findCurrentCopy } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { byPreference } from '../../decide/backups/choose.ts';
-import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
-import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
-import { storageOf } from '../../model/cluster/volid.ts';
-import { withStorageHosts } from '../../observe/backups/storage-hosts.ts';
 
 export interface GuestBackups {
   readonly current: Copy;

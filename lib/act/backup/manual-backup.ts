@@ -1,29 +1,30 @@
 /** Creates a manual backup. Like every operation that sends requests to PVE, it is journaled. */
+
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { Copy } from '../../model/decision.ts';
-import { FailedError, messageOf, rethrowIfResumable } from '../../util/errors.ts';
+import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { FailedError, messageOf, rethrowIfResumable } from '../../util/errors.ts';
 import { formatDuration, formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
-import {
-  beginManualOperation,
-  endManualOperation,
-  leaveToNextRun,
-  cancelInterruptedTask,
-} from '../operation/manual-operation.ts';
-import { quorateApi, runStep, type Step } from '../operation/steps.ts';
-import { createBackup, resolveBackupMode } from './vzdump.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import {
   isUnmanaged,
   refuseOtherInstance,
   refuseMismatch,
   refuseOutdated,
 } from '../operation/current-copy.ts';
+import {
+  beginManualOperation,
+  endManualOperation,
+  leaveToNextRun,
+  cancelInterruptedTask,
+} from '../operation/manual-operation.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { quorateApi, runStep, type Step } from '../operation/steps.ts';
 import { findDestinations } from './destination.ts';
-import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
+import { createBackup, resolveBackupMode } from './vzdump.ts';
 
 /** Finds the guest's current copy. Throws FailedError if it cannot be backed up where it is. */
 async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Promise<Copy> {

@@ -1,4 +1,5 @@
 /** Chooses the backup that replaces an unreadable one during a failover (decide/backups/chunk-search.ts). */
+
 import {
   byPreference,
   chooseBackup,

@@ -1,4 +1,5 @@
 /** Finds guests whose backup is to be repeated, because it failed or could only be written to the guest's own node. */
+
 import { backupDestinations, type BackupDestination } from '../../decide/backups/storages.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -6,9 +7,9 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { withStorageHosts } from '../../observe/backups/storage-hosts.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findDestinations } from './destination.ts';
-import { MINUTE_MS } from '../../util/units.ts';
 
 /** After a failed attempt. A storage that appears active may hang, so it is not queried in every run. */
 const RETRY_MS = 15 * MINUTE_MS;

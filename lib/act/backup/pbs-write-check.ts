@@ -2,6 +2,7 @@
  * Checks that a Proxmox Backup Server accepts backups before a guest is stopped for one. It may refuse them while its
  * storage appears active: in maintenance mode, for a read-only user, or for a group with another owner.
  */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
 import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';

@@ -2,24 +2,25 @@
  * Protects the last backup from before an outage, however the outage is handled, and removes the protection when the
  * backup is no longer needed. That happens at the first failed check, because a frequent job prunes within minutes.
  */
-import { assess } from '../../decide/decide.ts';
-import { healthyUntil, lastBackupBefore } from '../../decide/backups/pre-outage.ts';
+
 import { isMarkedDamaged } from '../../decide/backups/damaged.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { GuestState, PreOutageBackup, State } from '../../model/state/state.ts';
-import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
-import { DeadlineError, withDeadline } from '../../util/clock.ts';
-import { withDueBackups } from '../../observe/backups/due-backups.ts';
-import type { BackupView } from '../../model/cluster/storage.ts';
-import type { Copy, Verdict } from '../../model/decision.ts';
-import { requestProtection, SnapshotLockedError } from '../operation/snapshot-lock.ts';
-import { nodesWithStorage } from '../../observe/backups/backups.ts';
-import type { ActContext } from '../operation/context.ts';
-import { NoQuorumError, quorateApi } from '../operation/steps.ts';
+import { healthyUntil, lastBackupBefore } from '../../decide/backups/pre-outage.ts';
+import { assess } from '../../decide/decide.ts';
 import { mayAct } from '../../decide/instances.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState, PreOutageBackup, State } from '../../model/state/state.ts';
+import { nodesWithStorage } from '../../observe/backups/backups.ts';
+import { withDueBackups } from '../../observe/backups/due-backups.ts';
+import { DeadlineError, withDeadline } from '../../util/clock.ts';
+import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ActContext } from '../operation/context.ts';
+import { requestProtection, SnapshotLockedError } from '../operation/snapshot-lock.ts';
+import { NoQuorumError, quorateApi } from '../operation/steps.ts';
 
 /** The backups are not needed for a decision yet, so a hung storage may delay the run only this long. */
 const EARLY_LISTING_MS = 15_000;

@@ -1,17 +1,18 @@
 /** Protects the backup that a copy was restored from against pruning, until the copy has its own backup. */
-import type { FailoverAction } from '../../model/decision.ts';
+
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
-import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 import type { Operation } from '../../model/operation.ts';
+import { phaseOf } from '../../model/phase.ts';
+import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
+import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { setProtection } from '../operation/read-back.ts';
 import { SnapshotLockedError } from '../operation/snapshot-lock.ts';
-import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
-import { isSameBackup } from '../../model/inventory/backup-storages.ts';
-import { phaseOf } from '../../model/phase.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /** Protects the chosen backup against pruning while it is in use, and remembers whether we set the protection. */
 export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<StepNote> {

@@ -1,16 +1,17 @@
 /** Removes backups, each with its own step in the journal. decide/backups/prune.ts decides which ones. */
+
 import { prunePlan, type PruneEntry } from '../../decide/backups/prune.ts';
 import { archiveOf, isPbsSnapshot, storageOf } from '../../model/cluster/volid.ts';
-import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ProtectedGuest, RetentionPolicy } from '../../model/inventory/inventory.ts';
+import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { waitForTask } from '../../pve/task.ts';
-import type { Operation, StepRecord } from '../../model/operation.ts';
-import { listingNode, type GuestBackups } from './list.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { MINUTE_MS } from '../../util/units.ts';
+import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
-import { MINUTE_MS } from '../../util/units.ts';
+import { listingNode, type GuestBackups } from './list.ts';
 
 /** Removing even a large file is quick, and a backup server only removes a reference. */
 const REMOVAL_LIMIT_MS = 10 * MINUTE_MS;

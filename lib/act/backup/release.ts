@@ -2,24 +2,25 @@
  * Removes the protection that a failover left on its backup. A failover protects the backup until the copy has its own.
  * If that backup was created later, or the storage did not respond at the end, the protection outlasts its purpose.
  */
+
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { isRecoveredAndBackedUp } from '../../decide/backups/pre-outage.ts';
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
-import { stillProtectedBackups, removeBackupProtection } from './protect.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { DAY_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginManualOperation, endManualOperation } from '../operation/manual-operation.ts';
-import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
-import type { StepNote } from '../../model/step-note.ts';
-import { refreshKeptArchives, mayHaveKeptArchives } from './kept-archives.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
-import { DAY_MS } from '../../util/units.ts';
+import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
+import { refreshKeptArchives, mayHaveKeptArchives } from './kept-archives.ts';
+import { stillProtectedBackups, removeBackupProtection } from './protect.ts';
 
 /**
  * Releases, once a day, the backups that are no longer needed. A backup is needed until a failover would choose another

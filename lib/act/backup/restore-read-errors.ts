@@ -1,15 +1,16 @@
 /**
  * Diagnoses a restore that failed while reading its archive: either the archive is damaged, or the node misreads it.
  */
-import { isTask } from '../../model/cluster/guest-kind.ts';
+
 import { badChunkIn, isMarkedDamaged, readErrorIn } from '../../decide/backups/damaged.ts';
-import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
+import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { parseUpid } from '../../pve/replies/upid.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { HOUR_MS } from '../../util/units.ts';
 import { drillJournals, standbyJournals } from '../operation/journals.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { isSameBackup } from '../../model/inventory/backup-storages.ts';
-import { HOUR_MS } from '../../util/units.ts';
 
 /** Within this time a node does not retry a backup that it failed to read. */
 const RECENT_MS = HOUR_MS;

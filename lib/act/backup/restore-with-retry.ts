@@ -1,11 +1,12 @@
 /** Tests a backup during a non-urgent restore, so that a damaged archive is found before a failover needs it. */
+
 import { verificationAdvice } from '../../decide/backups/damaged.ts';
-import { FailedError } from '../../util/errors.ts';
-import type { StepRecord } from '../../model/operation.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { FailedError } from '../../util/errors.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { diagnoseReadFailure, type RestoreReadFailure } from './restore-read-errors.ts';
 import { markDamaged } from './damaged.ts';
+import { diagnoseReadFailure, type RestoreReadFailure } from './restore-read-errors.ts';
 
 /** The restore failed while reading its backup. */
 export class DamagedBackupError extends FailedError {

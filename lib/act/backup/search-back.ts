@@ -1,15 +1,16 @@
 /** Ends a failover's search for a snapshot without a bad chunk: it tries the skipped ones, and keeps the newest good one. */
+
 import { isMarkedDamaged, verificationAdvice } from '../../decide/backups/damaged.ts';
-import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 import type { FailoverAction } from '../../model/decision.ts';
+import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { warning } from '../../model/step-note.ts';
 import { rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 import { chooseOlderBackup, listAround } from './older-backup.ts';
 import { keepInsteadOfDamaged } from './pre-outage.ts';
 import { protectBackup, releaseReplacedBackup } from './protect.ts';
-import { MINUTE_MS } from '../../util/units.ts';
 
 /** The guest stays down during the search, and each try is a full restore. No new one starts after this time. */
 const SEARCH_BACK_MS = 30 * MINUTE_MS;

@@ -1,21 +1,22 @@
 /** Backs up a guest with vzdump, and verifies that the backup is listed on its storage. */
+
+import { formatBackupNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
+import type { BackupDestination } from '../../decide/backups/storages.ts';
+import { backupMode, type BackupMode, type BackupModeChoice } from '../../decide/backups/vzdump-mode.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
-import { backupMode, type BackupMode, type BackupModeChoice } from '../../decide/backups/vzdump-mode.ts';
-import { formatBackupNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
-import { FailedError, PveError, rethrowUnlessRequestFailed, messageOf } from '../../util/errors.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { BackupDestination } from '../../decide/backups/storages.ts';
+import type { StepRecord } from '../../model/operation.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { storageOf } from '../../model/cluster/volid.ts';
 import { createdArchive } from '../../pve/task.ts';
-import { mayUseMetadataMode, pbsAcceptsBackups } from './pbs-write-check.ts';
-import type { StepRecord } from '../../model/operation.ts';
+import { FailedError, PveError, rethrowUnlessRequestFailed, messageOf } from '../../util/errors.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
-import { findDestinations, localBackupText, recordOwedBackup, storageOfMove } from './destination.ts';
 import { isBackupBusyError } from './backup-queue.ts';
+import { findDestinations, localBackupText, recordOwedBackup, storageOfMove } from './destination.ts';
+import { mayUseMetadataMode, pbsAcceptsBackups } from './pbs-write-check.ts';
 
 export interface BackupRequest {
   readonly cluster: string;

@@ -1,15 +1,16 @@
 /**
  * Records copies that an operation abandons and cannot delete, so that later runs recognize them as ProxWarden's own.
  */
+
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { attemptsOf, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
+import { hasCopy, hasTakenOver } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { requestedRestoreStep } from './restore/interrupted-restore.ts';
-import { plannedSource } from '../../model/copies/copy-source.ts';
-import { hasCopy, hasTakenOver } from '../../model/phase.ts';
 
 /** The record of the current attempt's copy; null if the operation has not touched that vmid. */
 export function asAttempt(

@@ -1,20 +1,21 @@
 /** The final steps of a failover, after the copy has started serving clients. They are never rolled back. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { stepLabel } from '../../model/step-names.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
-import { messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
-import { runHooks } from '../operation/hooks.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
-import { leaveTestPool } from './leave-pool.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { stepLabel } from '../../model/step-names.ts';
+import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
+import { messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { removeBackupProtection } from '../backup/protect.ts';
+import { createBackup } from '../backup/vzdump.ts';
+import { runHooks } from '../operation/hooks.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { leaveTestPool } from './leave-pool.ts';
 import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import { createBackup } from '../backup/vzdump.ts';
-import type { StepRecord } from '../../model/operation.ts';
-import { removeBackupProtection } from '../backup/protect.ts';
-import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 
 export function finalSteps(copy: AttemptCopy): Step[] {
   return [

@@ -5,14 +5,15 @@
  * `init` does not give the token Pool.Allocate for this: the same privilege would let it put any other guest into that
  * pool.
  */
-import { heldAt } from '../../model/cluster/privileges.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { heldAt } from '../../model/cluster/privileges.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../model/cluster/roles.ts';
-import { runShellCommand } from '../operation/shell.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { runShellCommand } from '../operation/shell.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /** Uses the root shell, or a token that happens to have the privilege. Otherwise it returns a warning. Idempotent. */
 export async function leaveTestPool(context: OperationContext, copy: AttemptCopy): Promise<StepNote> {

@@ -1,12 +1,13 @@
 /** Builds the tags and the notes, including the lineage line, that mark a copy. */
+
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyKey } from '../../decide/copies/names.ts';
-import type { FailoverAction } from '../../model/decision.ts';
-import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
-import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { withInstanceNote } from '../../model/copies/instance-note.ts';
+import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
+import type { FailoverAction } from '../../model/decision.ts';
 import { ownNote } from '../operation/claim.ts';
+import type { OperationContext } from '../operation/steps.ts';
 
 /** The tags that a copy inherits from its original, plus ProxWarden's tag. */
 export function copyTags(previous: readonly string[]): string[] {

@@ -3,12 +3,22 @@
  * `onboot: 0` into its config, with a note of the old value (docs/dev/proxmox.md). An HA entry would arm the watchdog of
  * the recovered node. If the other of two nodes then failed, the recovered node would reset itself.
  */
-import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
-import { allCopies, copiesOf } from '../../decide/copies/find-copies.ts';
+
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import { proofOf } from '../../decide/proof/proof.ts';
+import { allCopies, copiesOf } from '../../decide/copies/find-copies.ts';
 import { decideRetirement } from '../../decide/proof/autostart-block.ts';
+import { proofOf } from '../../decide/proof/proof.ts';
+import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { withViews } from '../../model/cluster/reading.ts';
+import { formatOnbootNote, parseOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { configFacts, configFromText } from '../../pve/replies/parse.ts';
 import {
   FailedError,
   messageOf,
@@ -16,19 +26,10 @@ import {
   rethrowUnlessExpected,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import { formatOnbootNote, parseOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
-import type { Operation } from '../../model/operation.ts';
-import type { PveApi } from '../../pve/api.ts';
-import { configFacts, configFromText } from '../../pve/replies/parse.ts';
 import type { ActContext } from '../operation/context.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { withViews } from '../../model/cluster/reading.ts';
 
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 type CallerContext = ActContext & { readonly op?: Operation };

@@ -1,4 +1,5 @@
 /** The fresh reads that decide whether an original may be overwritten although it may contain unique data. */
+
 import { backupSpaceProblem } from '../../decide/backups/fresh-backup.ts';
 import {
   lossesOf,
@@ -6,6 +7,8 @@ import {
   testPlaceOf,
   whyArchiveIsStale,
 } from '../../decide/leftovers/archive-plan.ts';
+import type { CopyContents } from '../../decide/leftovers/cleanup.ts';
+import type { Loss } from '../../decide/leftovers/unique-data.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { diskUsedBy } from '../../model/cluster/guest-lookup.ts';
@@ -14,14 +17,12 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { ARCHIVE_STEPS, UNVERIFIED } from '../../model/copies/kept-archive.ts';
 import type { Copy, OriginalArchive } from '../../model/decision.ts';
+import { backupStoragesIn, backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
-import { backupStoragesIn, backupStoragesText } from '../../model/inventory/backup-storages.ts';
-import type { CopyContents } from '../../decide/leftovers/cleanup.ts';
-import type { Loss } from '../../decide/leftovers/unique-data.ts';
 
 export type JournaledArchive = NonNullable<Operation<'failover'>['data']['archive']>;
 

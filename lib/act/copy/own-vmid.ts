@@ -4,26 +4,13 @@
  * container”). The retired copy with that vmid is replaced only if it contains no unique data, or if that data is in
  * a verified archive, apart from the losses that an operator has accepted by name.
  */
-import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
+
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { homeOf } from '../../decide/copies/home.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { homeOf } from '../../decide/copies/home.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { brokenReplicationAdvice, lossesOf } from '../../decide/leftovers/archive-plan.ts';
 import { haEntryObstacle, whyNotRemovable, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
-import { BlockedError } from '../../util/errors.ts';
-import { listed } from '../../util/text.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
-import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
-import { isArchiveVerified, planArchive, whyNotArchived, type Replacement } from './original-facts.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import type { ActContext } from '../operation/context.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { dataOf } from '../../model/operation.ts';
-import { readContents } from './unique-data.ts';
 import {
   lossNames,
   lossText,
@@ -31,6 +18,20 @@ import {
   whyIrreplaceable,
   type Loss,
 } from '../../decide/leftovers/unique-data.ts';
+import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
+import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { dataOf } from '../../model/operation.ts';
+import { BlockedError } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import type { ActContext } from '../operation/context.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { isArchiveVerified, planArchive, whyNotArchived, type Replacement } from './original-facts.ts';
+import { readContents } from './unique-data.ts';
 
 /** An operator's consent to archive and overwrite an original that may contain unique data. */
 export interface OverwriteConsent {

@@ -1,6 +1,10 @@
 /** Deletes or stops copies that exist next to a running original and are incomplete or no longer needed. */
-import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
+
 import { destroyPartialCopyCommand } from '../../decide/copies/half-restored.ts';
+import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
+import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import type { PveApi } from '../../pve/api.ts';
 import {
   messageOf,
   PveError,
@@ -8,9 +12,6 @@ import {
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
-import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
-import type { StepRecord } from '../../model/operation.ts';
-import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
 import { runShellCommand } from '../operation/shell.ts';
 import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';

@@ -2,10 +2,11 @@
  * Keeps the guest's own vmid occupied after a failback has failed. Deleting what is there would also delete that vmid's
  * permissions, pool membership and firewall rules. It becomes a retired copy instead, which the next failback replaces.
  */
+
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
-import { BlockedError, PveError } from '../../util/errors.ts';
-import type { StepNote } from '../../model/step-note.ts';
 import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import {
   composeDescription,
   isRetired,
@@ -13,14 +14,14 @@ import {
   RETIRED_TAG,
   PROXWARDEN_TAG,
 } from '../../model/copies/lineage.ts';
-import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { markCopyRemoved } from '../../model/phase.ts';
+import type { StepNote } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { BlockedError, PveError } from '../../util/errors.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { readCopy } from './restore/restore-once.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { isTaskRunning } from './restore/interrupted-restore.ts';
+import { readCopy } from './restore/restore-once.ts';
 
 /** Keeps the unlocked remains of a restore. Throws BlockedError while a restore of that vmid is running. Idempotent. */
 export async function keepPartialAsPlaceholder(

@@ -2,11 +2,19 @@
  * Promotes a standby to the next copy: one config write sets the lineage line, the original's network and the tags. The
  * write is conditional on the config's digest, so only one of two competing ProxWarden hosts gets the standby.
  */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
+
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { firstConnectedNet } from '../../model/cluster/nets.ts';
 import { netsMismatch, standbyName, whyStandbyUnusable } from '../../decide/standby/choose.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { firstConnectedNet } from '../../model/cluster/nets.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
+import { STANDBY_TAG } from '../../model/copies/standby.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { markRestored } from '../../model/phase.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import type { PveApi } from '../../pve/api.ts';
 import {
   FailedError,
   messageOf,
@@ -14,21 +22,14 @@ import {
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
-import type { FailoverAction } from '../../model/decision.ts';
-import { parseLineage } from '../../model/copies/lineage.ts';
-import { STANDBY_TAG } from '../../model/copies/standby.ts';
-import type { PveApi } from '../../pve/api.ts';
 import { protectBackup, removeBackupProtection } from '../backup/protect.ts';
-import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import { copyNotes, copyTags } from './notes.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import type { StepNote } from '../../model/step-note.ts';
-import { markRestored } from '../../model/phase.ts';
+import { copyNotes, copyTags } from './notes.ts';
 import { assertBridges } from './restore/bridges.ts';
 import { wasRestoredIncompletely } from './restore/incomplete-restore.ts';
+import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
 
 /** A concurrent config change may happen once, but is unlikely to recur. */
 const TRIES = 3;

@@ -1,17 +1,18 @@
 /** Deletes the test copy of a drill, a rehearsal or a failback. */
+
 import { isBareVm } from '../../decide/copies/half-restored.ts';
+import { whyUnstartedIsKept } from '../../decide/leftovers/unique-data.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { isDrillOf } from '../../model/copies/drill.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { isInterruptedRestore, startedRestoreStep } from './restore/interrupted-restore.ts';
 import { discardPartialCopy } from './partial-copy.ts';
 import { removeCopy, removePartialVm, type CopyRemoval } from './remove.ts';
+import { isInterruptedRestore, startedRestoreStep } from './restore/interrupted-restore.ts';
 import { readCopy } from './restore/restore-once.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import { whyUnstartedIsKept } from '../../decide/leftovers/unique-data.ts';
 
 /** Deletes a stopped copy if the operation created it and nobody has protected it. */
 export async function removeTestCopy(

@@ -3,26 +3,27 @@
  * has the checks for a copy that was never started. Drills and standbys have theirs in lib/features, and superseded
  * copies in ../original/cleanup.ts.
  */
+
 import { isBareVm } from '../../decide/copies/half-restored.ts';
-import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { whyUnstartedIsKept } from '../../decide/leftovers/unique-data.ts';
 import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
-import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
+import { markCopyRemoved, hasTakenOver } from '../../model/phase.ts';
+import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { tasksSinceRestore } from '../../pve/replies/guest.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { shellWord } from '../../util/text.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask, type TaskRequest } from '../operation/task.ts';
-import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import { isTaskRunning } from './restore/interrupted-restore.ts';
 import { runDiscardCommand } from './partial-copy.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
-import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
-import { markCopyRemoved, hasTakenOver } from '../../model/phase.ts';
-import { shellWord } from '../../util/text.ts';
-import { whyUnstartedIsKept } from '../../decide/leftovers/unique-data.ts';
+import { isTaskRunning } from './restore/interrupted-restore.ts';
+import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
 
 export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
   readonly copy: Omit<AttemptCopy, 'epoch'>;

@@ -3,29 +3,30 @@
  * until the guest is healthy (decide/copies/reusable.ts). Its lineage line shows this to all ProxWarden hosts, but only
  * those that share this state reuse it.
  */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { StepNote } from '../../model/step-note.ts';
-import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { parseLineage } from '../../model/copies/lineage.ts';
-import type { StepRecord } from '../../model/operation.ts';
-import { attemptsOf } from '../../model/copies/abandoned-copy.ts';
-import { isAttempt } from '../../decide/copies/find-copies.ts';
-import { archiveOf } from '../../model/cluster/volid.ts';
-import { markRestored } from '../../model/phase.ts';
-import { FailedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
+
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { setConfig } from '../operation/read-back.ts';
-import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
-import { originalHadOnboot } from './promote-standby.ts';
-import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
+import { isAttempt } from '../../decide/copies/find-copies.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { attemptsOf } from '../../model/copies/abandoned-copy.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import { removeUnstarted } from './remove.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { markRestored } from '../../model/phase.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { FailedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { setConfig } from '../operation/read-back.ts';
+import { repeatFailedReads } from '../operation/repeat-reads.ts';
+import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { forgetAttemptAt, recordAttempt } from './abandoned.ts';
 import { copyNotes } from './notes.ts';
-import type { GuestDetail } from '../../model/cluster/observation.ts';
-import type { PveApi } from '../../pve/api.ts';
-import { repeatFailedReads } from '../operation/repeat-reads.ts';
-import { plannedSource } from '../../model/copies/copy-source.ts';
+import { originalHadOnboot } from './promote-standby.ts';
+import { removeUnstarted } from './remove.ts';
+import { isCopyOfOperation, readCopy } from './restore/restore-once.ts';
 
 /**
  * Keeps the copy of an operation that is rolling back. Returns a message, or null if it must be deleted. Idempotent.

@@ -1,4 +1,6 @@
 /** How each kind of source (model/copies/copy-source.ts) becomes a copy. */
+
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import type { CopySource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -6,7 +8,6 @@ import type { StepNote } from '../../model/step-note.ts';
 import { protectBackup } from '../backup/protect.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { promoteStandby, protectStandbyBackup, switchToNewerBackup } from './promote-standby.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { restoreCopy } from './restore/restore.ts';
 import { adoptReusableCopy, removeConflictingCopy } from './reusable.ts';
 

@@ -1,4 +1,5 @@
 /** The fresh reads before an old copy is deleted or overwritten (decide/leftovers/unique-data.ts). */
+
 import { copyKey } from '../../decide/copies/names.ts';
 import { volumeUseBy, type CopyContents, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { copyHistory, describeOldCopy, type CopyHistory } from '../../decide/leftovers/copy-history.ts';

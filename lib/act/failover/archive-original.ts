@@ -2,8 +2,11 @@
  * The first steps of a failback over an original that may contain unique data: back it up, and verify that archive.
  * The current copy keeps serving meanwhile. The overwrite checks their result again (copy/own-vmid.ts).
  */
+
+import { backupOmissions } from '../../decide/target/omissions.ts';
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import { withLinksDown } from '../../model/cluster/nets.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import { heldAt } from '../../model/cluster/privileges.ts';
 import { isUsbKey } from '../../model/cluster/resource-mappings.ts';
 import { DRILL_POOL } from '../../model/cluster/roles.ts';
@@ -20,19 +23,17 @@ import {
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
-import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { pollUntil } from '../../util/poll.ts';
+import { formatDuration, MINUTE_MS } from '../../util/units.ts';
+import { recordKeptArchive, releaseKeptArchive } from '../backup/kept-archives.ts';
 import { createBackup } from '../backup/vzdump.ts';
-import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
+import { listBackupsOf, reusableArchive, testRecord } from '../copy/original-facts.ts';
 import { removeTestCopy } from '../copy/remove-test-copy.ts';
+import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { yieldingToFailover } from '../operation/yield-to-failover.ts';
-import { recordKeptArchive, releaseKeptArchive } from '../backup/kept-archives.ts';
-import { listBackupsOf, reusableArchive, testRecord } from '../copy/original-facts.ts';
-import { backupOmissions } from '../../decide/target/omissions.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** How long a backup server gets to verify a new snapshot, if there is no space for a test restore. */
 const SERVER_VERIFICATION_MS = 15 * MINUTE_MS;

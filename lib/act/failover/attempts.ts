@@ -1,8 +1,18 @@
 /** Runs the attempts of a failover, one target at a time, and handles copies that fail their checks. */
-import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
+
 import { vmidInOtherCluster, vmidsOutside } from '../../decide/copies/next-copy.ts';
-import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
+import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import {
+  BACKUP_SOURCE,
+  currentSource,
+  plannedSource,
+  type CopySource,
+} from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
+import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
+import type { Operation } from '../../model/operation.ts';
+import { closeAttempt, failAttempt, hasRequestedStart, phaseOf, hasTakenOver } from '../../model/phase.ts';
 import {
   BlockedError,
   FailedError,
@@ -10,11 +20,11 @@ import {
   rethrowUnlessStepFailed,
   rethrowIfResumable,
 } from '../../util/errors.ts';
-import type { Operation } from '../../model/operation.ts';
-import { closeAttempt, failAttempt, hasRequestedStart, phaseOf, hasTakenOver } from '../../model/phase.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { isAbandoned, copiesAbandonedBy } from '../copy/abandoned.ts';
+import { StandbyUnusableError } from '../copy/promote-standby.ts';
 import { restoreCopy } from '../copy/restore/restore.ts';
+import { driverOf } from '../copy/source-drivers.ts';
 import { startCopy, takeOverStopped } from '../copy/start/start.ts';
 import { verifyCopy, readStatus } from '../copy/start/verify.ts';
 import {
@@ -24,22 +34,13 @@ import {
   causeToError,
   type OperationOutcome,
 } from '../operation/outcome.ts';
+import { repeating } from '../operation/repeat-reads.ts';
+import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { movedConfigText } from '../original/move-config.ts';
-import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { preflight, recheckTarget } from './preflight.ts';
-import { StandbyUnusableError } from '../copy/promote-standby.ts';
-import { isAbandoned, copiesAbandonedBy } from '../copy/abandoned.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './rollback.ts';
-import { repeating } from '../operation/repeat-reads.ts';
-import {
-  BACKUP_SOURCE,
-  currentSource,
-  plannedSource,
-  type CopySource,
-} from '../../model/copies/copy-source.ts';
-import { driverOf } from '../copy/source-drivers.ts';
 
 /** The steps of one attempt on one target. */
 export function attemptSteps(

@@ -1,8 +1,17 @@
 /** Starts operations and resumes interrupted ones. */
-import { INTERNAL } from '../../model/internal.ts';
-import type { Decision } from '../../model/decision.ts';
-import { stepLabel } from '../../model/step-names.ts';
+
+import { isFailback } from '../../decide/gate.ts';
 import { startedText } from '../../decide/times/estimates.ts';
+import { withPinnedFiles } from '../../inventory/pin-files.ts';
+import type { Decision } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
+import { type Operation, dataOf } from '../../model/operation.ts';
+import { countDoneSteps, isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
+import { stepLabel } from '../../model/step-names.ts';
+import { describeOwner } from '../../state/lock/owner.ts';
 import {
   BlockedError,
   FailedError,
@@ -13,32 +22,24 @@ import {
   rethrowIfResumable,
 } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
-import { emptyGuestState } from '../../model/state/empty-state.ts';
-import { type Operation, dataOf } from '../../model/operation.ts';
-import { describeOwner } from '../../state/lock/owner.ts';
 import { formatAgo, HOUR_MS } from '../../util/units.ts';
-import { guestFromJournal } from '../operation/journal-guest.ts';
-import type { ActContext } from '../operation/context.ts';
 import { operationAgeMs, recordWait } from '../operation/age.ts';
+import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
+import type { ActContext } from '../operation/context.ts';
+import { createOperation } from '../operation/create.ts';
+import { finishOperation } from '../operation/end.ts';
 import { clearHandOver } from '../operation/hand-over.ts';
 import { withHeartbeat, waitForOwnerHeartbeat } from '../operation/heartbeat.ts';
+import { guestFromJournal } from '../operation/journal-guest.ts';
 import { estimatorFromJournals } from '../operation/journals.ts';
 import { finishInterrupted, runningTaskText } from '../operation/manual-operation.ts';
-import { finishOperation } from '../operation/end.ts';
+import type { OperationOutcome } from '../operation/outcome.ts';
+import { withNextStep } from '../operation/repeat-reads.ts';
+import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
+import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
 import { abandonCopy, actionOf, runFailover, failoverStepNames } from './failover.ts';
 import { inPlaceSteps, runInPlace } from './in-place.ts';
-import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
-import { isFailback } from '../../decide/gate.ts';
-import { createOperation } from '../operation/create.ts';
-import type { OperationOutcome } from '../operation/outcome.ts';
-import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
-import { withNextStep } from '../operation/repeat-reads.ts';
-import { countDoneSteps, isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
 import { endOnOutdatedView } from './outdated-resume.ts';
-import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
-import { withPinnedFiles } from '../../inventory/pin-files.ts';
 
 /** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
 const RESUME_LIMIT_MS = 2 * HOUR_MS;

@@ -3,49 +3,50 @@
  * `new-vmid` or `same-vmid` (move-config.ts). Every step is journaled first and is idempotent. A failover that cannot
  * finish is rolled back, as long as the copy's start has not been requested.
  */
+
 import { newerReplicaText, rememberedReplicas } from '../../decide/backups/replicas.ts';
-import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
-import { suspensionGate } from '../../decide/suspensions.ts';
-import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
 import { guardName } from '../../decide/copies/ha-guard.ts';
+import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
+import { requiredLevel } from '../../decide/proof/proof.ts';
+import { suspensionGate } from '../../decide/suspensions.ts';
+import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { type Operation, dataOf } from '../../model/operation.ts';
+import { hasBegun, isPastSafeRollback, hasTakenOver, phaseOf } from '../../model/phase.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
+import type { StepNote } from '../../model/step-note.ts';
 import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
-import { emptyGuestState } from '../../model/state/empty-state.ts';
-import { type Operation, dataOf } from '../../model/operation.ts';
-import { fenceNode } from '../fence/fence.ts';
-import { lowerVotes } from '../fence/lower-votes.ts';
-import type { FailoverAction } from '../../model/decision.ts';
-import { attemptSteps, copyOfAttempt, firstCopy, runAttempts } from './attempts.ts';
+import { waitForBackupSlot } from '../backup/backup-queue.ts';
 import { asAttempt, isAbandoned, recordAttempt } from '../copy/abandoned.ts';
 import { finalSteps, runFinalSteps } from '../copy/final-steps.ts';
-import { recordServiceUp } from '../operation/end.ts';
-import { waitForBackupSlot } from '../backup/backup-queue.ts';
-import { CancelledError, causeToError, type OperationOutcome } from '../operation/outcome.ts';
-import { checkConfigMovable, moveConfig } from '../original/move-config.ts';
-import { guardOriginal, guardSuperseded, retireOnline } from '../original/retire.ts';
-import { backUpSource, assertStillStopped, stopToMove } from '../original/source.ts';
-import { keepStoppedSteps } from '../original/returned.ts';
-import { takeOverGuard } from '../original/ha-guard.ts';
-import { pauseWithoutQuorum } from './quorum.ts';
-import { preflight } from './preflight.ts';
-import { proveOtherCopiesOff } from '../original/prove-off.ts';
-import { requiredLevel } from '../../decide/proof/proof.ts';
-import { rollBack } from './rollback.ts';
-import { runHooks } from '../operation/hooks.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { acquireRestoreSlot } from '../operation/restore-slot.ts';
-import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
-import type { StepNote } from '../../model/step-note.ts';
-import { hasBegun, isPastSafeRollback, hasTakenOver, phaseOf } from '../../model/phase.ts';
-import { archiveOriginal, archiveStepNames } from './archive-original.ts';
-import { vmidAdvice } from './vmid-advice.ts';
-import { repeating } from '../operation/repeat-reads.ts';
-import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { driverOf } from '../copy/source-drivers.ts';
 import { readStatus } from '../copy/start/verify.ts';
+import { fenceNode } from '../fence/fence.ts';
+import { lowerVotes } from '../fence/lower-votes.ts';
 import { claimSteps } from '../operation/claim.ts';
 import type { ActContext } from '../operation/context.ts';
+import { recordServiceUp } from '../operation/end.ts';
+import { runHooks } from '../operation/hooks.ts';
+import { CancelledError, causeToError, type OperationOutcome } from '../operation/outcome.ts';
+import { repeating } from '../operation/repeat-reads.ts';
+import { acquireRestoreSlot } from '../operation/restore-slot.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { takeOverGuard } from '../original/ha-guard.ts';
+import { checkConfigMovable, moveConfig } from '../original/move-config.ts';
+import { proveOtherCopiesOff } from '../original/prove-off.ts';
+import { guardOriginal, guardSuperseded, retireOnline } from '../original/retire.ts';
+import { keepStoppedSteps } from '../original/returned.ts';
+import { backUpSource, assertStillStopped, stopToMove } from '../original/source.ts';
+import { archiveOriginal, archiveStepNames } from './archive-original.ts';
+import { attemptSteps, copyOfAttempt, firstCopy, runAttempts } from './attempts.ts';
+import { preflight } from './preflight.ts';
+import { pauseWithoutQuorum } from './quorum.ts';
+import { rollBack } from './rollback.ts';
+import { vmidAdvice } from './vmid-advice.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
 function preparationSteps(

@@ -1,25 +1,26 @@
 /** Restarts a guest on its node if it stopped unexpectedly or its service hangs. Tried once, before a failover. */
-import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
-import type { PveApi } from '../../pve/api.ts';
+
 import { fullStorageText } from '../../decide/health/stalled-vm.ts';
 import { suspensionGate } from '../../decide/suspensions.ts';
+import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
-import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import type { Copy } from '../../model/decision.ts';
-import { FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { type StepRecord, dataOf } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { isWarning } from '../../model/step-note.ts';
-import { verifyCopy } from '../copy/start/verify.ts';
-import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { UnexpectedResponseError, type OperationOutcome } from '../operation/outcome.ts';
-import { waitForDependencies } from '../copy/start/dependencies.ts';
-import { retryWhileNodeBoots, waitForHigherPriority } from '../copy/start/start-order.ts';
-import { runTask } from '../operation/task.ts';
-import { blockOlderCopies } from '../original/unreachable-copies.ts';
-import { stopSource } from '../original/source.ts';
-import { gatedStart, stopGate, type StartGateInput } from '../copy/start/start-gate.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { startupDelaySteps, waitForBootOrder } from '../copy/start/boot-order.ts';
+import { waitForDependencies } from '../copy/start/dependencies.ts';
+import { gatedStart, stopGate, type StartGateInput } from '../copy/start/start-gate.ts';
+import { retryWhileNodeBoots, waitForHigherPriority } from '../copy/start/start-order.ts';
+import { verifyCopy } from '../copy/start/verify.ts';
+import { UnexpectedResponseError, type OperationOutcome } from '../operation/outcome.ts';
+import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { runTask } from '../operation/task.ts';
+import { stopSource } from '../original/source.ts';
+import { blockOlderCopies } from '../original/unreachable-copies.ts';
 
 /** How long a resumed guest needs to repeat its failed writes. */
 const WRITE_RETRY_MS = 3_000;

@@ -2,6 +2,7 @@
  * Ends an interrupted failover that resumes on an outdated view. A node that missed the failover does not know its
  * copy, so the remaining steps would fail as if the target were at fault, and the copy's newer data would be given up.
  */
+
 import { nodesThatMissedFailover, outdatedText } from '../../decide/copies/outdated-view.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { FailoverAction } from '../../model/decision.ts';

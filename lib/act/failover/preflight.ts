@@ -1,32 +1,33 @@
 /** Checks, just before an operation changes anything, that it is still needed and still possible. */
+
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { newestOnboot } from '../../decide/backups/onboot.ts';
+import { newerBackupDoubt, newerBackupWithOtherMac } from '../../decide/backups/storages.ts';
+import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { decide } from '../../decide/decide.ts';
+import { blockingGate } from '../../decide/gate.ts';
 import { graceLeftMs, graceOverlapMs } from '../../decide/health/grace.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
-import { copyKey, copyName } from '../../decide/copies/names.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { FailoverAction, FailoverRequest } from '../../model/decision.ts';
+import { originOf } from '../../decide/target/bridges.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
-import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { vmidOfVolid, archiveOf, storageOf } from '../../model/cluster/volid.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import type { FailoverAction, FailoverRequest } from '../../model/decision.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
-import { BlockedError, FailedError } from '../../util/errors.ts';
-import { waitingFor } from '../../util/waits.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
 import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
-import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { CancelledError } from '../operation/outcome.ts';
+import { BlockedError, FailedError } from '../../util/errors.ts';
+import { waitingFor } from '../../util/waits.ts';
 import { observeGuestFresh, withGuests } from '../operation/observe-fresh.ts';
-import { originOf } from '../../decide/target/bridges.ts';
-import { newestOnboot } from '../../decide/backups/onboot.ts';
-import { blockingGate } from '../../decide/gate.ts';
+import { CancelledError } from '../operation/outcome.ts';
 import { isConfirmedFailover, repeatFailedReads } from '../operation/repeat-reads.ts';
-import { newerBackupDoubt, newerBackupWithOtherMac } from '../../decide/backups/storages.ts';
-import { warning, type StepNote } from '../../model/step-note.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /**
  * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a

@@ -2,8 +2,9 @@
  * Lets a failover wait for quorum. Without quorum it can neither continue nor be rolled back, and no target is at
  * fault.
  */
-import { messageOf, DeferredError } from '../../util/errors.ts';
+
 import type { FailoverAction } from '../../model/decision.ts';
+import { messageOf, DeferredError } from '../../util/errors.ts';
 import { lostQuorum, NoQuorumError, type OperationContext } from '../operation/steps.ts';
 
 /**

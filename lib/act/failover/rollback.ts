@@ -2,14 +2,22 @@
  * Rolls back a failover. The original takes precedence until the copy's start is requested, and again once every
  * started copy has been abandoned.
  */
-import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { stepLabel } from '../../model/step-names.ts';
-import type { FailoverAction, Copy } from '../../model/decision.ts';
+
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { copyName } from '../../decide/copies/names.ts';
-import { requiredLevel } from '../../decide/proof/proof.ts';
 import { isBareVm } from '../../decide/copies/half-restored.ts';
+import { copyName } from '../../decide/copies/names.ts';
 import { powerOffAdvice } from '../../decide/nodes/power-off-advice.ts';
+import { requiredLevel } from '../../decide/proof/proof.ts';
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phase.ts';
+import { stepLabel } from '../../model/step-names.ts';
+import type { StepNote } from '../../model/step-note.ts';
 import {
   BlockedError,
   messageOf,
@@ -19,15 +27,7 @@ import {
   rethrowIfResumable,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
-import type { Target } from '../../model/inventory/inventory.ts';
-import type { StepRecord } from '../../model/operation.ts';
 import { removeBackupProtection } from '../backup/protect.ts';
-import { removeGuard } from '../original/ha-guard.ts';
-import { restoreOnbootByShell, startUnguarded } from '../original/restore-onboot.ts';
-import { isCopyOfOperation, readCopy } from '../copy/restore/restore-once.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import { hasOwnVmid, removePartialVm, removeUnstarted } from '../copy/remove.ts';
-import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
 import {
   asAttempt,
   forgetAttemptAt,
@@ -35,20 +35,21 @@ import {
   copiesAbandonedBy,
   recordAttempt,
 } from '../copy/abandoned.ts';
+import { hasOwnVmid, removePartialVm, removeUnstarted } from '../copy/remove.ts';
+import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
+import { isCopyOfOperation, readCopy } from '../copy/restore/restore-once.ts';
+import { retainForReuse } from '../copy/reusable.ts';
+import { hasCompetingCopy } from '../copy/start/competing-copy.ts';
+import { HiddenClusterError } from '../copy/start/start-gate.ts';
+import { fenceNode } from '../fence/fence.ts';
+import { errorToCause, ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
+import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { removeGuard } from '../original/ha-guard.ts';
+import { moveConfigBack } from '../original/move-config.ts';
+import { restoreOnbootByShell, startUnguarded } from '../original/restore-onboot.ts';
+import { restartSource, stopSource } from '../original/source.ts';
 import { unreachableCopies } from '../original/unreachable-copies.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
-import { retainForReuse } from '../copy/reusable.ts';
-import { fenceNode } from '../fence/fence.ts';
-import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { moveConfigBack } from '../original/move-config.ts';
-import { errorToCause, ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
-import { hasCompetingCopy } from '../copy/start/competing-copy.ts';
-import { restartSource, stopSource } from '../original/source.ts';
-import { HiddenClusterError } from '../copy/start/start-gate.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
-import type { StepNote } from '../../model/step-note.ts';
-import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phase.ts';
-import { plannedSource } from '../../model/copies/copy-source.ts';
 
 /**
  * Reverts every change and returns the outcome. `copy` may have been restored but its start was never requested, or it

@@ -1,13 +1,14 @@
 /** What the result of a move says about the guest's vmid, and the next command. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { hasOwnVmid } from '../copy/remove.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
-import type { OperationContext } from '../operation/steps.ts';
-import { isArchiveVerified } from '../copy/original-facts.ts';
 import { memberName } from '../../model/inventory/mutual.ts';
 import { dataOf } from '../../model/operation.ts';
+import { isArchiveVerified } from '../copy/original-facts.ts';
+import { hasOwnVmid } from '../copy/remove.ts';
+import type { OperationContext } from '../operation/steps.ts';
 
 export function vmidAdvice(context: OperationContext, action: FailoverAction, copy: AttemptCopy): string[] {
   const { op, guest, inventory } = context;

@@ -1,4 +1,5 @@
 /** Checks once a day that each node of a pair can reach the other. Without that, its "no route" would prove nothing. */
+
 import {
   CHECK_INTERVAL_MS,
   isPaired,
@@ -13,8 +14,8 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
 import type { PairCheck } from '../../model/cluster/pair.ts';
 import { checkPairMember } from '../../observe/nodes/pair.ts';
-import type { ActContext } from '../operation/context.ts';
 import { MINUTE_MS } from '../../util/units.ts';
+import type { ActContext } from '../operation/context.ts';
 
 /** A repaired firewall, privilege or plug setting counts after this time. */
 const RETRY_MS = 5 * MINUTE_MS;

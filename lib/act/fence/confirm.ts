@@ -1,12 +1,13 @@
 /** Records an operator's confirmation that a node is off, after checking that the node shows no sign of running. */
-import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+
+import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
+import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { formatUntil } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
-import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
-import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
-import type { State } from '../../model/state/state.ts';
 
 export interface NodeRef {
   readonly cluster: string;

@@ -1,12 +1,13 @@
 /** Finds and cancels operations that rely on a node being off. */
-import { BlockedError, ReadOnlyStateError, StateError } from '../../util/errors.ts';
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { beginRollback, hasRequestedStart, phaseOf } from '../../model/phase.ts';
+import { BlockedError, ReadOnlyStateError, StateError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
-import { lostQuorum } from '../operation/steps.ts';
 import { isConfirmedFailover } from '../operation/repeat-reads.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { lostQuorum } from '../operation/steps.ts';
 
 /** The running operations that move a guest away from this node because the node has failed. */
 export function operationsRelyingOnFence(

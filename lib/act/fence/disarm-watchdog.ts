@@ -3,9 +3,10 @@
  * “Autostart block”). The watchdog stays armed for ten minutes after the entry is removed, and in a
  * two-node cluster it resets the surviving node.
  */
+
 import { reportsArmed } from '../../decide/nodes/watchdog.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { pollForEffect } from '../operation/read-back.ts';
 import { runShellCommand } from '../operation/shell.ts';

@@ -1,20 +1,21 @@
 /** Powers a node off, and trusts the result only once a status read confirms it. Checks rule 5 just beforehand. */
-import { nodeInMaintenance } from '../../decide/suspensions.ts';
+
 import { whyNotFence } from '../../decide/nodes/may-fence.ts';
+import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 import { fenceDoubt } from '../../decide/nodes/wrong-plug.ts';
+import { nodeInMaintenance } from '../../decide/suspensions.ts';
+import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
+import type { FenceDriver } from '../../fence/switch.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { repeatUnansweredChecks } from '../../observe/checks/check-timeouts.ts';
 import { BlockedError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import type { State } from '../../model/state/state.ts';
-import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
-import type { FenceDriver } from '../../fence/switch.ts';
-import { repeatUnansweredChecks } from '../../observe/checks/check-timeouts.ts';
 import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './shared-attempt.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { switchPower } from './switch-power.ts';
-import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 
 const SLOW_MS = 1_000;
 

@@ -1,15 +1,16 @@
 /** Makes the survivor of a two-node cluster writable, but only while fresh reads prove that the other node is off. */
+
 import { whyNotContinueAlone } from '../../decide/nodes/two-node.ts';
-import { proofOf } from '../../decide/proof/proof.ts';
 import { proofText } from '../../decide/proof/proof-text.ts';
-import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
-import type { Copy } from '../../model/decision.ts';
+import { proofOf } from '../../decide/proof/proof.ts';
 import type { SurvivingNode } from '../../model/cluster/two-node.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
+import { pollUntil } from '../../util/poll.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { pollUntil } from '../../util/poll.ts';
 
 /** On real clusters this takes one second. */
 const WRITABLE_WITHIN_MS = 30_000;

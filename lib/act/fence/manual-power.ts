@@ -1,31 +1,32 @@
 /**
  * Lets an operator power a node off or on. No automatic action uses this, and no other code powers a node on (rule 5).
  */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { OtherInstanceError, FailedError, InputError, StateError } from '../../util/errors.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import { recordFenceVerified } from '../../decide/nodes/verified-fences.ts';
-import type { FenceConfig } from '../../model/inventory/fence.ts';
-import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
+
+import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';
 import { quorateWithout } from '../../decide/nodes/quorum-without.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { Operation } from '../../model/operation.ts';
-import type { ActContext } from '../operation/context.ts';
-import { listed } from '../../util/text.ts';
+import { recordFenceVerified } from '../../decide/nodes/verified-fences.ts';
 import { powerSwitches } from '../../fence/driver.ts';
 import type { PowerSwitch } from '../../fence/switch.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { WitnessReport } from '../../model/cluster/pair.ts';
+import type { FenceConfig } from '../../model/inventory/fence.ts';
+import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
+import { memberName, ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import type { Operation } from '../../model/operation.ts';
+import { askWitness } from '../../observe/nodes/pair.ts';
+import { OtherInstanceError, FailedError, InputError, StateError } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import type { ActContext } from '../operation/context.ts';
+import type { NodeRef } from './confirm.ts';
+import { operationsToCancel, revokeFenceProof } from './dependent-operations.ts';
 import { refuseOutdatedBoot } from './outdated-boot.ts';
 import { viewOf } from './overview.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
-import type { NodeRef } from './confirm.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
-import { operationsToCancel, revokeFenceProof } from './dependent-operations.ts';
 import { switchPower } from './switch-power.ts';
-import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';
-import { askWitness } from '../../observe/nodes/pair.ts';
-import type { WitnessReport } from '../../model/cluster/pair.ts';
-import { memberName, ownNode, peerOf } from '../../model/inventory/mutual.ts';
 
 /** An orderly shutdown waits up to three minutes for the guests (docs/dev/proxmox.md, “Power”). */
 const SHUT_DOWN_WITHIN_MS = 240_000;

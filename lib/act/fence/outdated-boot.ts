@@ -1,9 +1,10 @@
 /**
  * Refuses to power on a node that would get quorum with outdated configs, and so start the originals of moved guests.
  */
+
 import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
-import { BlockedError } from '../../util/errors.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
+import { BlockedError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { NodeRef } from './confirm.ts';

@@ -1,18 +1,19 @@
 /** Reads every fence of the given nodes for display, including fences that only operators use. Read-only. */
-import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { FenceStatus } from '../../model/cluster/fence-status.ts';
-import { fenceName, switchesPower, type FenceConfig } from '../../model/inventory/fence.ts';
-import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
+
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { PveApi } from '../../pve/api.ts';
-import { clusterView } from '../../observe/cluster/view.ts';
-import { formatAgo, formatUntil } from '../../util/units.ts';
+import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
+import type { FenceStatus } from '../../model/cluster/fence-status.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import { fenceName, switchesPower, type FenceConfig } from '../../model/inventory/fence.ts';
+import { clusterView } from '../../observe/cluster/view.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { formatAgo, formatUntil } from '../../util/units.ts';
+import type { NodeRef, ConfirmContext } from './confirm.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
-import type { NodeRef, ConfirmContext } from './confirm.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface FenceRow extends NodeRef {
   readonly driver: string;

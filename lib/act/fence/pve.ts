@@ -3,9 +3,10 @@
  * automatically fencing a node that responds. It never proves "off": the machine behind an unresponsive API may still
  * be running.
  */
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { PveApi } from '../../pve/api.ts';
+
 import type { PowerSwitch } from '../../fence/switch.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 
 /** `api` must use a quorate endpoint. */
 export function createPveFence(api: PveApi, node: string): PowerSwitch {

@@ -2,20 +2,21 @@
  * Restores quorum on the survivor of a two-node cluster after it reboots, if the other node is known to have been off
  * throughout (decide/regain-quorum.ts). No guest starts there until then.
  */
-import { missingPeerOf, observedPeerPower, trackPeerOff } from '../../decide/regain-quorum.ts';
+
 import { maxPollGapMs } from '../../decide/nodes/unreachable-since.ts';
-import { FailedError, messageOf } from '../../util/errors.ts';
+import { missingPeerOf, observedPeerPower, trackPeerOff } from '../../decide/regain-quorum.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
-import { findOffReading } from '../../model/inventory/fence.ts';
-import type { BootedAlone } from '../../model/cluster/two-node.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { withViews } from '../../model/cluster/reading.ts';
+import type { BootedAlone } from '../../model/cluster/two-node.ts';
+import { findOffReading } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
+import { FailedError, messageOf } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { shellOf } from '../operation/shell.ts';
 import { operationsRelyingOnFence } from './dependent-operations.ts';
 import { waitForQuorum } from './lower-votes.ts';
-import { withViews } from '../../model/cluster/reading.ts';
 
 /**
  * Records, after every counted poll, whether the other node has been off since the cluster last had quorum. `before`:

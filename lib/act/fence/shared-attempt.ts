@@ -2,12 +2,13 @@
  * Shares one fence attempt among all failovers from a failed node. While one of them fences, in this process or
  * another, the others wait.
  */
-import { BlockedError } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { State } from '../../model/state/state.ts';
-import type { ActContext } from '../operation/context.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+
 import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import type { State } from '../../model/state/state.ts';
+import { BlockedError } from '../../util/errors.ts';
+import type { ActContext } from '../operation/context.ts';
 
 const POLL_MS = 1_000;
 /** The longest time that a driver takes. If an attempt has not ended by then, the process that started it is gone. */

@@ -2,12 +2,13 @@
  * Lets an operator power off a running node through its root shell when its API is down. A reachable node is on, but an
  * unreachable one may be on or off, so this driver never provides proof.
  */
-import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { ShellConfig } from '../../model/inventory/inventory.ts';
-import type { PveApi } from '../../pve/api.ts';
-import type { Runtime, ShellCommand, ShellResult } from '../../model/runtime.ts';
-import { resolveNodeAddress } from '../operation/shell.ts';
+
 import type { PowerSwitch } from '../../fence/switch.ts';
+import type { ShellConfig } from '../../model/inventory/inventory.ts';
+import type { Runtime, ShellCommand, ShellResult } from '../../model/runtime.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { resolveNodeAddress } from '../operation/shell.ts';
 
 interface SshFenceOptions {
   readonly api: PveApi;

@@ -1,8 +1,9 @@
 /** Sends a power command and reads back the result, whatever the device responded. */
-import { messageOf } from '../../util/errors.ts';
+
 import type { FenceDriver, PowerRead } from '../../fence/switch.ts';
-import type { ActContext } from '../operation/context.ts';
+import { messageOf } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
+import type { ActContext } from '../operation/context.ts';
 
 /** Allows for a plug's relay, or a BMC that delays the command. */
 const SWITCHED_WITHIN_MS = 30_000;

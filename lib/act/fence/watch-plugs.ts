@@ -2,11 +2,12 @@
  * Reads the plugs of nodes that respond. A plug that reports "off" while its node keeps running does not feed that
  * node, and would later prove a disconnected node off.
  */
+
 import { distrustFences, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
-import type { Target } from '../../model/inventory/inventory.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
 import type { ActContext } from '../operation/context.ts';
 import { nodeResponds } from '../operation/steps.ts';
 

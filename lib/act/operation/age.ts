@@ -2,8 +2,9 @@
  * Calculates the age of an operation, excluding time spent waiting. An operation that is too old is abandoned, because
  * too much may have changed.
  */
-import type { Operation } from '../../model/operation.ts';
+
 import { ARCHIVE_STEPS } from '../../model/copies/kept-archive.ts';
+import type { Operation } from '../../model/operation.ts';
 import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 
 /** If runs are further apart than this, it is unknown whether the operation had to wait for the whole gap. */

@@ -2,6 +2,7 @@
  * Reports when the backup storage of a running restore stops responding. The task log does not show it: the backup
  * server's client waits without output for about 13 minutes, and then the restore continues or fails.
  */
+
 import type { OperationContext } from './steps.ts';
 
 /** Restores that take less than this are not watched. */

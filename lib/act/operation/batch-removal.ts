@@ -1,6 +1,7 @@
 /** Removes several items one by one, in one journaled operation. A failed removal does not stop the others. */
-import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
 import { beginManualOperation, endManualOperation } from './manual-operation.ts';
 import { runStep, type Step } from './steps.ts';

@@ -2,9 +2,11 @@
  * Claims a guest in a mutual pair (decide/instances.ts). A move changes the node of the current copy before it has
  * ended, and without a claim the instance there would take over too early.
  */
-import { copiesOf } from '../../decide/copies/find-copies.ts';
+
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
+import { sharedDigest } from '../../inventory/digest.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { parseInstanceNote, withInstanceNote, type InstanceNote } from '../../model/copies/instance-note.ts';
 import type { Copy, FailoverAction } from '../../model/decision.ts';
@@ -15,7 +17,6 @@ import type { ActContext } from './context.ts';
 import { observeGuestFresh } from './observe-fresh.ts';
 import { setConfig, type WriteContext } from './read-back.ts';
 import { quorateApi, type OperationContext, type Step } from './steps.ts';
-import { sharedDigest } from '../../inventory/digest.ts';
 
 const MAX_WRITES = 3;
 

@@ -1,8 +1,9 @@
 /** Cleans up after a Ctrl-C. */
+
 import { setMaxListeners } from 'node:events';
+import { createTimeoutCache } from '../../observe/checks/timeout-cache.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import { FailedError } from '../../util/errors.ts';
-import { createTimeoutCache } from '../../observe/checks/timeout-cache.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import type { OperationContext } from './steps.ts';
 

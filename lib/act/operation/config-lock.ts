@@ -3,6 +3,7 @@
  * cleanup after a VM stops, for 30 seconds if the VM is running again by then. A request during that time is refused
  * after ten seconds and has no effect.
  */
+
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { PveError } from '../../util/errors.ts';
 import { backupLockWaiter, type LockContext, type LockedGuest } from './guest-lock.ts';

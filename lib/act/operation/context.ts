@@ -1,12 +1,12 @@
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Reporter } from '../../model/events.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Requester } from '../../model/operation.ts';
-import type { PveApi } from '../../pve/api.ts';
-import type { TimeoutCache } from '../../observe/checks/timeout-cache.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import type { TimeoutCache } from '../../observe/checks/timeout-cache.ts';
+import type { PveApi } from '../../pve/api.ts';
 import type { OperationStore } from '../../state/operations.ts';
 import type { StateStore } from '../../state/store.ts';
-import type { Reporter } from '../../model/events.ts';
 import type { SlotSignal } from './slot-signal.ts';
 
 /** The dependencies of all code that makes changes. */

@@ -1,8 +1,8 @@
+import { revisionOf } from '../../model/inventory/checkout.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, OperationData, OperationKind } from '../../model/operation.ts';
 import { newOperationId, type OperationDraft } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
-import { revisionOf } from '../../model/inventory/checkout.ts';
 
 type KindAndData = {
   [Kind in OperationKind]: { readonly kind: Kind; readonly data?: Partial<OperationData<Kind>> };

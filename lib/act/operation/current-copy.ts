@@ -1,10 +1,18 @@
 /** Finds a guest's current copy, and the backup to use, for a manual command. */
-import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
-import { whyOtherGuest, type Subject } from '../../decide/copies/identity.ts';
-import { mismatchProblem } from '../../decide/copies/unsettled.ts';
+
 import { chooseBackup, summarizeRejections } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
+import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
+import { whyOtherGuest, type Subject } from '../../decide/copies/identity.ts';
+import { outdatedGate } from '../../decide/copies/outdated-view.ts';
+import { mismatchProblem } from '../../decide/copies/unsettled.ts';
+import { instanceGate, instanceNoteOf } from '../../decide/instances.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
+import type { Copy } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   BlockedError,
   FailedError,
@@ -12,14 +20,7 @@ import {
   OtherInstanceError,
   withSubject,
 } from '../../util/errors.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from './context.ts';
-import { outdatedGate } from '../../decide/copies/outdated-view.ts';
-import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
-import { instanceGate, instanceNoteOf } from '../../decide/instances.ts';
-import { INTERNAL } from '../../model/internal.ts';
 
 /** Throws InconclusiveError if the guest's cluster is unreachable, and FailedError if the guest is not in it. */
 export function findCurrentCopy(

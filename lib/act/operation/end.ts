@@ -1,17 +1,18 @@
 /** Records an operation's outcome in the state: where the guest is now, and whether later runs may act on it. */
-import { storedKind } from '../../model/cluster/guest-kind.ts';
+
 import { stoppedCopyKey } from '../../decide/health/manual-stop.ts';
-import { failoverCost } from '../../decide/times/cost.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
+import { failoverCost } from '../../decide/times/cost.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
-import { emptyGuestState } from '../../model/state/empty-state.ts';
-import type { GuestState } from '../../model/state/state.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import { type Operation, dataOf } from '../../model/operation.ts';
 import { endOperation, hasBegun, hasTakenOver, isRollbackOfFailure } from '../../model/phase.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { endingOf } from '../../model/step-names.ts';
 import type { OperationOutcome } from './outcome.ts';
 import type { OperationContext } from './steps.ts';
-import { INTERNAL } from '../../model/internal.ts';
-import { endingOf } from '../../model/step-names.ts';
 
 /** The kinds of operation that succeed only if the service passes its checks. */
 const VERIFIED_KINDS: ReadonlySet<Operation['kind']> = new Set(['failover', 'start', 'restart']);

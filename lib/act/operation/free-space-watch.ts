@@ -3,13 +3,14 @@
  * thin pool makes the file systems of its other guests read-only, and shows nothing of it once the failed restore has
  * removed its disks.
  */
+
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { abortThreshold } from '../../decide/target/disk-space.ts';
-import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
-import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { StorageStatus } from '../../model/cluster/storage.ts';
+import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { formatSize } from '../../util/units.ts';
 import { runShellCommand, shellOf } from './shell.ts';
 import type { OperationContext } from './steps.ts';

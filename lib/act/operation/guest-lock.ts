@@ -1,4 +1,5 @@
 /** Waits for a backup that has locked a guest. A frequent job may do that between any two steps of an operation. */
+
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Operation } from '../../model/operation.ts';

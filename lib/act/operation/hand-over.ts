@@ -1,4 +1,5 @@
 /** Detects handed-over operations that make no progress because their detached process is killed every time. */
+
 import type { Operation } from '../../model/operation.ts';
 import { countDoneSteps } from '../../model/phase.ts';
 import type { ActContext } from './context.ts';

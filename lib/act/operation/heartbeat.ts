@@ -1,8 +1,9 @@
 /** Renews an operation's lease while the operation is running. */
-import { LockedError, StateError } from '../../util/errors.ts';
+
 import type { Operation } from '../../model/operation.ts';
-import type { ActContext } from './context.ts';
+import { LockedError, StateError } from '../../util/errors.ts';
 import { waitingFor } from '../../util/waits.ts';
+import type { ActContext } from './context.ts';
 
 /** More than two heartbeat intervals: a running owner has renewed its lease by then. */
 const WATCH_MS = 75_000;

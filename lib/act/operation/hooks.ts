@@ -1,13 +1,14 @@
 /**
  * Runs hooks, the operator's executables, around a failover: with an argument array, no shell and nothing inherited.
  */
-import { FailedError } from '../../util/errors.ts';
+
 import { whyUnsafeToRun } from '../../inventory/resolve/programs.ts';
 import type { Hook } from '../../model/inventory/references.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { FailedError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import type { OperationContext } from './steps.ts';
-import type { StepNote } from '../../model/step-note.ts';
 
 /**
  * Runs the hooks of one kind in order, passing the operation's details in the environment and as JSON on stdin. Throws

@@ -1,8 +1,9 @@
 /** Reads the inventory's entry from a journal. */
-import { StateError } from '../../util/errors.ts';
+
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { Operation } from '../../model/operation.ts';
 import { StoredGuest } from '../../model/inventory/protected-guest-schema.ts';
+import type { Operation } from '../../model/operation.ts';
+import { StateError } from '../../util/errors.ts';
 
 /**
  * The guest's entry as of the start of the operation. Throws StateError if it is missing: the journal is then unusable.

@@ -2,11 +2,12 @@
  * Opens the journals of drills, standbys and rehearsals. They are in separate directories next to the failover
  * journals, so that earlier versions do not find them.
  */
-import { FailedError } from '../../util/errors.ts';
+
+import { createEstimator, type DurationEstimator } from '../../decide/times/estimates.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
-import { createEstimator, type DurationEstimator } from '../../decide/times/estimates.ts';
 import { openOperations, type OperationStore } from '../../state/operations.ts';
+import { FailedError } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
 
 type JournalContext = Pick<ActContext, 'state' | 'runtime'>;

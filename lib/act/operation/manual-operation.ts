@@ -2,19 +2,20 @@
  * Handles manual operations (backup, restore) and their interruption. PVE continues a task even if no client waits for
  * it. The task is stopped if that is safe. Otherwise the journal records it as running, and the next run waits for it.
  */
-import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { operationLabel } from '../../model/step-names.ts';
+
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { createdArchive } from '../../pve/task.ts';
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
+import { operationLabel } from '../../model/step-names.ts';
+import { createdArchive } from '../../pve/task.ts';
+import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { withCleanupSignal } from './cleanup-signal.ts';
 import type { ActContext } from './context.ts';
 import { createOperation } from './create.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from './steps.ts';
 import type { OperationOutcome } from './outcome.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from './steps.ts';
 import { adoptTask, awaitTask } from './task.ts';
 
 /**

@@ -1,9 +1,10 @@
 /** Observes guests again during an operation, because the data from the start of the run is stale. */
+
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { recordReachability } from '../../decide/nodes/unreachable-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
-import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import type { ObserveInput } from '../../observe/input.ts';
 import { observe } from '../../observe/observe.ts';

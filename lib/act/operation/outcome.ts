@@ -1,5 +1,5 @@
-import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';
 import type { RollbackCause, Operation } from '../../model/operation.ts';
+import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';
 
 /** Thrown by a step to end the operation quietly, since nothing (more) needs to be done. */
 export class CancelledError extends Error {}

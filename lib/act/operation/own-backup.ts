@@ -1,10 +1,11 @@
 /** Lets a planned move wait for a backup that ProxWarden is making of the guest. */
+
 import type { Operation } from '../../model/operation.ts';
 import { livenessOf } from '../../state/lock/owner.ts';
-import type { ActContext } from './context.ts';
 import { pollUntil } from '../../util/poll.ts';
-import { refuseBusy } from './running.ts';
 import { HOUR_MS } from '../../util/units.ts';
+import type { ActContext } from './context.ts';
+import { refuseBusy } from './running.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 const WAIT_MAX_MS = 3 * HOUR_MS;

@@ -1,4 +1,5 @@
 /** Calculates the progress of a step, as a percentage and in words. Pure. */
+
 import { formatDuration, formatSize } from '../../util/units.ts';
 
 export interface Progress {

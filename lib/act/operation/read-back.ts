@@ -1,12 +1,13 @@
 /** After a write with an unknown result, reads the cluster's state back before doing anything else. */
+
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
-import { FailedError, messageOf, PveError, StateError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/http/failure.ts';
+import { FailedError, messageOf, PveError, StateError } from '../../util/errors.ts';
+import { retryWhileConfigLocked } from './config-lock.ts';
 import type { ActContext } from './context.ts';
 import { requestProtection } from './snapshot-lock.ts';
-import { retryWhileConfigLocked } from './config-lock.ts';
 import { quorateApi } from './steps.ts';
 
 /**

@@ -1,10 +1,13 @@
 /** Notices stale and failed reads during one try of an operator's request, and whether the request still stands. */
+
+import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
 import {
   isStaleOrBlind,
   responseFrom,
   whyRequestIsVoid,
   type StandingRequest,
 } from '../../decide/proof/failed-reads.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { hasRequestedStart } from '../../model/phase.ts';
@@ -12,8 +15,6 @@ import { BlockedError } from '../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import type { ActContext } from './context.ts';
-import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** The remaining nodes are slow just when one has failed, so a confirmed failover repeats its reads for this long. */
 export const REPEAT_LIMIT_MS = 30 * MINUTE_MS;

@@ -1,12 +1,13 @@
 /** Runs a small reconcile operation, journaling its steps and reporting the result. */
-import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import type { OldCopy } from '../../model/events.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
-import { runStep, type Step } from './steps.ts';
 import { createOperation } from './create.ts';
+import { runStep, type Step } from './steps.ts';
 
 /**
  * Returns a function that runs the operation and resolves to whether it succeeded. A failed step is reported, and the

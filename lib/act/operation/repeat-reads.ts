@@ -2,7 +2,10 @@
  * Repeats the steps of a confirmed failover that fail for a stale or failed read. An automatic failover is decided again
  * by the next run, but nothing would repeat an operator's request.
  */
+
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
+import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
@@ -19,8 +22,6 @@ import {
   waitToRepeat,
 } from './read-watch.ts';
 import { NoQuorumError, type OperationContext, type Step, nodeResponds } from './steps.ts';
-import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
-import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
 
 /** A target that is silent for this long has failed or hangs, so the next one is tried. */
 const SILENT_TARGET_MS = 60_000;

@@ -2,23 +2,24 @@
  * Assigns restore slots. The limits on concurrent restores apply across processes and are enforced through the
  * journals. A failover runs the steps before its restore while others are restoring, and then waits here.
  */
+
 import * as z from 'zod';
 import { suspensionGate } from '../../decide/suspensions.ts';
-import type { FailoverAction } from '../../model/decision.ts';
 import {
   whyPreparationWaits,
   preparesAhead,
   whyRestoreWaits,
   pendingCopyOf,
 } from '../../decide/target/restore-slots.ts';
-import { LockedError, DeferredError } from '../../util/errors.ts';
+import { plannedSource } from '../../model/copies/copy-source.ts';
+import type { FailoverAction } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
+import { LockedError, DeferredError } from '../../util/errors.ts';
 import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import type { ActContext } from './context.ts';
-import { runStep, type OperationContext } from './steps.ts';
 import { CancelledError } from './outcome.ts';
-import { plannedSource } from '../../model/copies/copy-source.ts';
+import { runStep, type OperationContext } from './steps.ts';
 
 /** The name of the step, which is in the journal only if the operation has to wait. */
 export const SLOT_WAIT_STEP = 'wait for turn';

@@ -1,17 +1,18 @@
 /** Finds the running operations of all processes from their journals. */
+
 import { nodesOccupiedByGroup } from '../../decide/target/anti-affinity.ts';
 import type { PlacementInput } from '../../decide/target/placement-input.ts';
 import { existingReservations } from '../../decide/target/reservations.ts';
 import { pendingCopyOf } from '../../decide/target/restore-slots.ts';
-import type { PendingCopy } from '../../model/copies/pending-copy.ts';
-import { operationLabel } from '../../model/step-names.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { PendingCopy } from '../../model/copies/pending-copy.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import type { ActContext } from './context.ts';
-import { LockedError, withSubject } from '../../util/errors.ts';
-import { rehearsalJournals } from './journals.ts';
 import { phaseOf } from '../../model/phase.ts';
+import { operationLabel } from '../../model/step-names.ts';
+import { LockedError, withSubject } from '../../util/errors.ts';
+import type { ActContext } from './context.ts';
+import { rehearsalJournals } from './journals.ts';
 
 /** Guests with a running operation or an unreadable journal, and the copies that are being created. */
 export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>): {

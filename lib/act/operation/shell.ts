@@ -1,13 +1,14 @@
 /** Sends commands to root shells on the nodes: chooses the node, finds its address, and interprets failures. */
-import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+
 import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
+import type { ShellCommand } from '../../model/runtime.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
-import type { ShellCommand } from '../../model/runtime.ts';
+import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
-import type { ActContext } from './context.ts';
 import { hostIn } from '../../util/url.ts';
+import type { ActContext } from './context.ts';
 
 /** The root shell settings for a cluster's nodes. Throws FailedError if there are none. `setting` requires the shell. */
 export function shellOf({ inventory }: ActContext, cluster: string, setting?: string): ShellConfig {

@@ -1,4 +1,5 @@
 /** Lets operations in the same process wake each other, so that a waiting operation need not poll the journals. */
+
 import type { Clock } from '../../util/clock.ts';
 
 const WOKEN = new Error('a restore is over');

@@ -2,6 +2,7 @@
  * Recognizes a locked snapshot, whose protection cannot be changed. A backup server locks a snapshot while a restore
  * reads it or the next backup is written. If the writer's node fails, the lock stays for about 13 minutes.
  */
+
 import { isPbsSnapshot } from '../../model/cluster/volid.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';

@@ -3,17 +3,18 @@
  * requests is sent, and the result is written last. An operation that is killed at any point resumes from that record.
  * For PVE tasks, see task.ts.
  */
-import { FailedError, messageOf, rethrowIfResumable, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { Target, ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { PveApi } from '../../pve/api.ts';
-import { firstQuorate } from '../../pve/quorate.ts';
-import type { Operation, StepRecord } from '../../model/operation.ts';
-import type { ActContext } from './context.ts';
-import { withHeartbeat } from './heartbeat.ts';
-import { notedAs, type StepNote } from '../../model/step-note.ts';
+
 import { isUnanswered } from '../../decide/proof/failed-reads.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Target, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Operation, StepRecord } from '../../model/operation.ts';
 import { hasTakenOver } from '../../model/phase.ts';
+import { notedAs, type StepNote } from '../../model/step-note.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { firstQuorate } from '../../pve/quorate.ts';
+import { FailedError, messageOf, rethrowIfResumable, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ActContext } from './context.ts';
+import { withHeartbeat } from './heartbeat.ts';
 
 export interface OperationContext extends ActContext {
   readonly op: Operation;

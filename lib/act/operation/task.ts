@@ -2,6 +2,8 @@
  * Runs a PVE task for a step: requests it once, waits for it, and adopts it after an interruption or a lost response.
  * The request is journaled before it is sent, and the UPID as soon as it is known.
  */
+
+import type { ArchiveTask } from '../../decide/times/estimates.ts';
 import {
   guestLabel,
   isTask,
@@ -9,22 +11,21 @@ import {
   type GuestKind,
   type TaskVerb,
 } from '../../model/cluster/guest-kind.ts';
-import { messageOf, PveError } from '../../util/errors.ts';
+import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
+import { stepLabel } from '../../model/step-names.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
-import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
-import { stepLabel } from '../../model/step-names.ts';
-import { withFreeSpaceWatch } from './free-space-watch.ts';
-import { progressOf } from './progress.ts';
-import type { ArchiveTask } from '../../decide/times/estimates.ts';
-import { estimatorFromJournals } from './journals.ts';
+import { messageOf, PveError } from '../../util/errors.ts';
+import { HOUR_MS } from '../../util/units.ts';
+import { watchBackupStorage } from './backup-storage-watch.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
+import { withFreeSpaceWatch } from './free-space-watch.ts';
+import { estimatorFromJournals } from './journals.ts';
+import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
-import { watchBackupStorage } from './backup-storage-watch.ts';
-import { HOUR_MS } from '../../util/units.ts';
 
 /** Long enough to restore a large guest. The separate limit on resuming an operation is two hours. */
 const TASK_LIMIT_MS = 4 * HOUR_MS;

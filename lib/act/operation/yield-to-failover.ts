@@ -1,6 +1,7 @@
 /** Stops a task that can wait as soon as a failover needs the guest, the node, the storage or the time. */
-import { ProxwardenError } from '../../util/errors.ts';
+
 import type { StepRecord } from '../../model/operation.ts';
+import { ProxwardenError } from '../../util/errors.ts';
 import { CancelledError } from './outcome.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 

@@ -1,9 +1,6 @@
 /** Makes a guest that an operator names the current copy of a protected guest. It starts, stops and deletes nothing. */
+
 import { isDeepStrictEqual } from 'node:util';
-import { NO_IDENTITY_NOTE, vmidKey, withIdentityNote } from '../../model/copies/identity-note.ts';
-import { PROXWARDEN_TAG, RETIRED_TAG, withoutLineage } from '../../model/copies/lineage.ts';
-import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
-import type { GuestDetail } from '../../model/cluster/observation.ts';
 import {
   adoptedLine,
   adoptionObstacle,
@@ -17,9 +14,14 @@ import { clustersOf, isSameVmid } from '../../decide/copies/clusters-and-vmids.t
 import { allCopies, copiesOf } from '../../decide/copies/find-copies.ts';
 import { identityNoteOf, whyLeftAlone, type Place } from '../../decide/copies/identity.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
+import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { resetCounts } from '../../decide/suspensions.ts';
 import { isSameKind, storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { withViews } from '../../model/cluster/reading.ts';
+import { NO_IDENTITY_NOTE, vmidKey, withIdentityNote } from '../../model/copies/identity-note.ts';
+import { PROXWARDEN_TAG, RETIRED_TAG, withoutLineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { endOperation } from '../../model/phase.ts';
@@ -35,16 +37,15 @@ import {
   withSubject,
 } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
+import { createOperation } from '../operation/create.ts';
 import { refuseOtherInstance, refuseOutdated } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
-import { createOperation } from '../operation/create.ts';
 import { refuseBusy } from '../operation/running.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { editNotes, makeCurrent, withholdOnboot, writeIdentityNote } from './identity-findings.ts';
 import { retireOnline } from './retire.ts';
 import { blockOlderCopies } from './unreachable-copies.ts';
-import { withViews } from '../../model/cluster/reading.ts';
 
 export interface Adoption {
   readonly container: string;

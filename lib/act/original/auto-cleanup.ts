@@ -1,17 +1,18 @@
 /** For `cleanup: 7d`: automatically removes older copies without unique data (decide/leftovers/unique-data.ts). */
-import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
+
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
+import { staysStopped } from '../../decide/copies/old-copies.ts';
+import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
-import { DAY_MS, formatSize } from '../../util/units.ts';
-import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { recordDueHandovers } from './record-handovers.ts';
+import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { DAY_MS, formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { deleteSupersededCopies, observeForCleanup, planCleanup } from './cleanup.ts';
-import { copiesOf } from '../../decide/copies/find-copies.ts';
-import { staysStopped } from '../../decide/copies/old-copies.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { recordDueHandovers } from './record-handovers.ts';
 
 const REMINDER_INTERVAL_MS = 30 * DAY_MS;
 

@@ -2,17 +2,18 @@
  * Cleans up after an interrupted backup. It leaves a lock that prevents stopping or backing up the guest. For a stopped
  * VM it also leaves a QEMU process with no guest OS, which Proxmox VE reports as running.
  */
-import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+
 import { copyName } from '../../decide/copies/names.ts';
-import { BlockedError } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { BlockedError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
-import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import type { ReconcileFinding } from './finding.ts';

@@ -2,11 +2,12 @@
  * Delays the hard stop of a busy VM. It may be installing updates or checking its disks, and a hard stop would damage
  * it. In that state it neither serves clients nor responds to a shutdown request.
  */
+
 import { BUSY_BYTES_PER_SECOND } from '../../decide/health/activity.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
-import { FailedError } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { FailedError } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
 import { probeOnce } from '../copy/start/verify.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';

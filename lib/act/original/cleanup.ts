@@ -1,5 +1,10 @@
 /** Deletes superseded copies, each with its own step in the journal. decide/leftovers/cleanup.ts decides which ones. */
+
 import { chooseBackup } from '../../decide/backups/choose.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import { homeOf } from '../../decide/copies/home.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
+import { assess } from '../../decide/decide.ts';
 import {
   cleanupPlan,
   removableEntries,
@@ -7,27 +12,23 @@ import {
   type CleanupInput,
   type CleanupPlan,
 } from '../../decide/leftovers/cleanup.ts';
-import { parseLineage, withLineage } from '../../model/copies/lineage.ts';
-import { homeOf } from '../../decide/copies/home.ts';
-import { assess } from '../../decide/decide.ts';
-import { copyKey, copyName } from '../../decide/copies/names.ts';
-import { knownMacs } from '../../decide/backups/identity.ts';
-import { BlockedError, InputError } from '../../util/errors.ts';
+import { whyIrreplaceable, type UniqueData } from '../../decide/leftovers/unique-data.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
+import { parseLineage, withLineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import type { ActContext } from '../operation/context.ts';
-import { removeCopy } from '../copy/remove.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
-import { setConfig } from '../operation/read-back.ts';
-import { observeGuestFresh, withGuests } from '../operation/observe-fresh.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
+import { BlockedError, InputError } from '../../util/errors.ts';
 import { releaseKeptArchive, type KeptArchive } from '../backup/kept-archives.ts';
-import { refuseOtherInstance } from '../operation/current-copy.ts';
-import { whyIrreplaceable, type UniqueData } from '../../decide/leftovers/unique-data.ts';
+import { removeCopy } from '../copy/remove.ts';
 import { readContents } from '../copy/unique-data.ts';
+import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
+import type { ActContext } from '../operation/context.ts';
+import { refuseOtherInstance } from '../operation/current-copy.ts';
+import { observeGuestFresh, withGuests } from '../operation/observe-fresh.ts';
+import { setConfig } from '../operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { recordHandovers } from './record-handovers.ts';
 
 export interface CleanupTerms extends Pick<CleanupInput, 'afterMs'> {

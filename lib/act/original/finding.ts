@@ -1,4 +1,5 @@
 /** A problem with an older copy, and how to fix it. */
+
 import type { ActContext } from '../operation/context.ts';
 
 export interface ReconcileFinding {

@@ -8,7 +8,7 @@
  * A cluster upgraded to 9.x refuses rules until its groups are migrated, and a failed node delays that. There the guard
  * uses a group, which the migration converts to a strict rule.
  */
-import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
+
 import {
   guardComment,
   guardGroup,
@@ -18,11 +18,12 @@ import {
   isStrictRule,
   findGuard,
 } from '../../decide/copies/ha-guard.ts';
+import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { Copy } from '../../model/decision.ts';
-import { FailedError, PveError } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { isAlreadyExists, isGroupsGone, isGroupsInForce } from '../../pve/http/failure.ts';
+import { FailedError, PveError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { writeAndVerify } from '../operation/read-back.ts';
 

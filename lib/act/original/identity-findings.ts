@@ -1,28 +1,29 @@
 /** Follows what an operator has done to a guest: replaced its notes, started an old copy, or reused its vmid. */
-import { parseIdentityNote, withIdentityNote, type IdentityNote } from '../../model/copies/identity-note.ts';
-import { otherVmids } from '../../decide/copies/remember-guest.ts';
-import { stopSource } from './source.ts';
-import type { GuestContext } from '../operation/current-copy.ts';
+
+import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf, copyOfClaim, type Copies } from '../../decide/copies/find-copies.ts';
 import { identifyGuest, whyLeftAlone, type Place, type Subject } from '../../decide/copies/identity.ts';
 import { missingLine } from '../../decide/copies/lineage-repair.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { listedPlace } from '../../decide/copies/recorded-copies.ts';
-import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import { otherVmids } from '../../decide/copies/remember-guest.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import { parseIdentityNote, withIdentityNote, type IdentityNote } from '../../model/copies/identity-note.ts';
 import { composeDescription, DESCRIPTION_MAX, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { BlockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { copyTags } from '../copy/notes.ts';
+import type { GuestContext } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { leftoverBlockFinding } from './leftovers.ts';
+import { stopSource } from './source.ts';
 
 type Seen = Subject & { readonly observation: Observation };
 

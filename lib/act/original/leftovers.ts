@@ -1,30 +1,31 @@
 /**
  * Finds what ended operations left behind: copies that were never started, and autostart blocks on the current copy.
  */
-import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
+
 import { attemptOf, type Copies } from '../../decide/copies/find-copies.ts';
+import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
 import { copyName, copyKey } from '../../decide/copies/names.ts';
+import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
 import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import type { ActContext } from '../operation/context.ts';
-import { removeUnstarted } from '../copy/remove.ts';
-import { removedNodeFinding, partialRestoreFinding } from './partial-restores.ts';
-import { quorateApi, type Step } from '../operation/steps.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
-import { removeGuard } from './ha-guard.ts';
-import { restoreOnbootByApi } from './restore-onboot.ts';
-import { moveConfigBack } from './move-config.ts';
-import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
-import { unretire } from './retire.ts';
-import type { ReconcileFinding } from './finding.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
 import { hasTakenOver } from '../../model/phase.ts';
+import { removeUnstarted } from '../copy/remove.ts';
+import type { ActContext } from '../operation/context.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { quorateApi, type Step } from '../operation/steps.ts';
+import type { ReconcileFinding } from './finding.ts';
+import { removeGuard } from './ha-guard.ts';
 import { writeOnboot } from './missing-onboot.ts';
+import { moveConfigBack } from './move-config.ts';
+import { removedNodeFinding, partialRestoreFinding } from './partial-restores.ts';
+import { restoreOnbootByApi } from './restore-onboot.ts';
+import { unretire } from './retire.ts';
 
 /**
  * A restored copy that was never started. It is deleted if its operation is known to have ended, and otherwise

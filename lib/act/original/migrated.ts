@@ -1,20 +1,21 @@
 /**
  * Records the new node of a migrated copy in its lineage line. From then on, its old node may fail or be switched off.
  */
+
 import { migratedCopies, migrationText, type MigratedCopy } from '../../decide/copies/migrated.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { FailedError } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { formatLineage, parseLineage, withLineage } from '../../model/copies/lineage.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { formatLineage, parseLineage, withLineage } from '../../model/copies/lineage.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { FailedError } from '../../util/errors.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
-import type { StepNote } from '../../model/step-note.ts';
 
 /** The notes of a locked guest can't be written, so it waits for a later run. */
 export function migrationFindings(guest: ProtectedGuest, observation: Observation): ReconcileFinding[] {

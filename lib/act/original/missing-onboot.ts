@@ -1,18 +1,19 @@
 /** Restores the onboot that a guest had before a failover, if the failover ended before restoring it. */
-import { onbootReturnObstacle } from '../../decide/copies/onboot-return.ts';
-import type { Copy } from '../../model/decision.ts';
-import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+
 import type { Copies } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { onbootReturnObstacle } from '../../decide/copies/onboot-return.ts';
+import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { RETIRED_TAG } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
-import { RETIRED_TAG } from '../../model/copies/lineage.ts';
 
 /**
  * A current copy that runs with onboot=0 because a failover cleared it or never set it, so it would not start after its

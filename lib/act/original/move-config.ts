@@ -4,24 +4,25 @@
  * disks remain. A rollback moves the config back. The file name explains the file to operators, and lets a resumed
  * operation recognize it.
  */
+
+import { knownMacs, NO_MACS, macMismatch } from '../../decide/backups/identity.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { configMoveObstacles, RETIRED_CONFIG_DIRECTORY } from '../../decide/copies/same-vmid.ts';
+import { isFresh } from '../../decide/proof/evidence.ts';
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { lineageMatchesGuest, parseLineage } from '../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { isFresh } from '../../decide/proof/evidence.ts';
-import { configMoveObstacles, RETIRED_CONFIG_DIRECTORY } from '../../decide/copies/same-vmid.ts';
-import { knownMacs, NO_MACS, macMismatch } from '../../decide/backups/identity.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { PveApi } from '../../pve/api.ts';
-import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
 import type { Operation } from '../../model/operation.ts';
+import type { StepNote } from '../../model/step-note.ts';
 import { withGuestDetails } from '../../observe/cluster/view-details.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { pollForEffect } from '../operation/read-back.ts';
-import { proveOtherCopiesOff } from './prove-off.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
-import type { StepNote } from '../../model/step-note.ts';
-import { copyName } from '../../decide/copies/names.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { proveOtherCopiesOff } from './prove-off.ts';
 
 /**
  * The paths of a config below /etc/pve, before and after the move: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`.

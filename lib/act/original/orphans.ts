@@ -2,10 +2,8 @@
  * Stops orphans, copies that run without a config, as the inventory allows: with `lxc-stop` through a root shell, or
  * with a node reboot through the API.
  */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { nodeInMaintenance } from '../../decide/suspensions.ts';
+
 import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import {
   orphanStopProblem,
   orphanAdvice,
@@ -14,17 +12,20 @@ import {
   orphanPolicy,
   type Orphan,
 } from '../../decide/copies/orphans.ts';
-import { BlockedError, FailedError, messageOf, PveError } from '../../util/errors.ts';
+import { nodeInMaintenance } from '../../decide/suspensions.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { BlockedError, FailedError, messageOf, PveError } from '../../util/errors.ts';
 import { formatAgo } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
-import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
-import { pollForEffect, writeAndVerify } from '../operation/read-back.ts';
-import type { ReconcileFinding } from './finding.ts';
-import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { pollForEffect, writeAndVerify } from '../operation/read-back.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { runShellCommand, shellOf } from '../operation/shell.ts';
+import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
+import type { ReconcileFinding } from './finding.ts';
 
 /**
  * A rebooting node takes about 20 s to go down and as long to come up (docs/dev/proxmox.md, “Node failure”). No second

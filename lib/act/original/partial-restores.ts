@@ -1,26 +1,27 @@
 /** Deletes the remains of ProxWarden's own interrupted restores, or names the commands that do. */
-import { readOldDisks } from '../../observe/cluster/old-disks.ts';
-import { listed, shellWord } from '../../util/text.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
+
 import { deletionAdvice, isBareVm, isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { BlockedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
 import { configPath, guestLabel, guestCommand, isTask } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import { readCopy } from '../copy/restore/restore-once.ts';
-import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
-import { runDiscardCommand } from '../copy/partial-copy.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { readOldDisks } from '../../observe/cluster/old-disks.ts';
+import { BlockedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { listed, shellWord } from '../../util/text.ts';
 import { recordAttempt } from '../copy/abandoned.ts';
+import { runDiscardCommand } from '../copy/partial-copy.ts';
 import { keepPartialAsPlaceholder } from '../copy/placeholder.ts';
 import { hasOwnVmid, removePartialVm } from '../copy/remove.ts';
+import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
+import { readCopy } from '../copy/restore/restore-once.ts';
 import type { ActContext } from '../operation/context.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
-import type { StepNote } from '../../model/step-note.ts';
 
 /**
  * A copy without a lineage line, which a restore writes last. `op`: the journal of that restore, unless it has been

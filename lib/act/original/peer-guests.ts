@@ -1,4 +1,5 @@
 /** What an instance of a mutual pair still does for a guest that the other instance is responsible for. */
+
 import type { Assessment } from '../../decide/decision-input.ts';
 import { peerClaim } from '../../decide/instances.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';

@@ -1,14 +1,15 @@
 /** Proves that a guest's other copies are not running, just before a step that depends on it. */
+
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { insufficientProofText, proofText } from '../../decide/proof/proof-text.ts';
+import { isProofSufficient, proofOf, stepsToRaiseProof } from '../../decide/proof/proof.ts';
+import { apiResponds, isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { isProofSufficient, proofOf, stepsToRaiseProof } from '../../decide/proof/proof.ts';
-import { insufficientProofText, proofText } from '../../decide/proof/proof-text.ts';
-import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { apiResponds, isNodeOnline } from '../../model/cluster/node-online.ts';
 import { BlockedError } from '../../util/errors.ts';
-import type { OperationContext } from '../operation/steps.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import type { OperationContext } from '../operation/steps.ts';
 
 /**
  * Proves from fresh reads that no other copy is running. Throws BlockedError with the missing evidence. `at`: the time

@@ -1,13 +1,14 @@
 /** Caches which copies are stopped and which is running, as their nodes just reported (decide/copies/read-cache.ts). */
-import { attemptsOf, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
-import { storedKind } from '../../model/cluster/guest-kind.ts';
+
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
-import type { Assessment } from '../../decide/decision-input.ts';
 import { isListed } from '../../decide/copies/find-copies.ts';
 import { findGuard } from '../../decide/copies/ha-guard.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { attemptsOf, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { GuestState } from '../../model/state/state.ts';
 
 /** The stopped copies. Those that this poll did not read keep their cached entries. */

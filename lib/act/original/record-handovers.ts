@@ -1,14 +1,15 @@
 /** Records what the task logs show about old copies, before their nodes drop those tasks. */
+
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyKey } from '../../decide/copies/names.ts';
+import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Handover } from '../../model/copies/handover.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { HOUR_MS } from '../../util/units.ts';
 import { readHistory } from '../copy/unique-data.ts';
 import type { ActContext } from '../operation/context.ts';
-import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
-import { HOUR_MS } from '../../util/units.ts';
 
 /** A node keeps at least 500 tasks, which ten five-minute jobs create in this time. */
 const INTERVAL_MS = 4 * HOUR_MS;

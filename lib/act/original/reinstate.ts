@@ -3,12 +3,13 @@
  * `live`, so the original gets its own lineage line with a higher epoch. Every ProxWarden host then treats the copies
  * as superseded and keeps them stopped.
  */
+
 import { copyKey } from '../../decide/copies/names.ts';
-import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { composeDescription, parseLineage, PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { PveApi } from '../../pve/api.ts';
-import type { OperationContext } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
+import type { OperationContext } from '../operation/steps.ts';
 
 /** Returns the original as it continues to run: unchanged, or with a new epoch if copies were started. Idempotent. */
 export async function reinstateOriginal(

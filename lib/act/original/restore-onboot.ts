@@ -1,14 +1,15 @@
 /** After a failed failover, restores the onboot that was cleared on the original's failed node (onboot-by-shell.ts). */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
-import type { Copy } from '../../model/decision.ts';
 import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { setConfig } from '../operation/read-back.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
-import type { OperationContext } from '../operation/steps.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { BLOCKED_BY_SHELL, readOnbootConfig, writeOnbootConfig } from '../copy/onboot-by-shell.ts';
+import { setConfig } from '../operation/read-back.ts';
+import type { OperationContext } from '../operation/steps.ts';
 import { startCurrentCopy } from './source.ts';
 
 /**

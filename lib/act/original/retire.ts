@@ -2,22 +2,23 @@
  * Blocks an original's autostart by setting onboot=0. If its node has failed, a root shell writes that
  * (onboot-by-shell.ts). Without a root shell, an inert HA guard is set instead (ha-guard.ts).
  */
+
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { isGuardInPlace } from '../../decide/copies/ha-guard.ts';
+import { decideRetirement } from '../../decide/proof/autostart-block.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { composeDescription, isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
-import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { Copy } from '../../model/decision.ts';
-import { isGuardInPlace } from '../../decide/copies/ha-guard.ts';
-import { decideRetirement } from '../../decide/proof/autostart-block.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
-import type { PveApi } from '../../pve/api.ts';
-import { assertSameGuest, type GuestContext } from '../operation/current-copy.ts';
-import { setGuard } from './ha-guard.ts';
-import { disableOnbootByShell } from '../copy/onboot-by-shell.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { setConfig, setTags } from '../operation/read-back.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { disableOnbootByShell } from '../copy/onboot-by-shell.ts';
+import { assertSameGuest, type GuestContext } from '../operation/current-copy.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { setConfig, setTags } from '../operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { setGuard } from './ha-guard.ts';
 
 /**
  * Sets onboot=0 with an explanatory note, and then a tag, which may be refused. `next`: the copy that takes over, if it

@@ -1,4 +1,5 @@
 /** Turns onboot on again for guests that have left the inventory, or have `mode: off`. Nothing else would start them. */
+
 import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { onbootReturnObstacle } from '../../decide/copies/onboot-return.ts';

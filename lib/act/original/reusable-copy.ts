@@ -2,17 +2,18 @@
  * Deletes a copy that was kept in case the original's node failed again (decide/copies/reusable.ts), once it is no
  * longer needed.
  */
-import { whyNoLongerReusable } from '../../decide/copies/reusable.ts';
+
 import { copyName } from '../../decide/copies/names.ts';
+import { whyNoLongerReusable } from '../../decide/copies/reusable.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { Copy } from '../../model/decision.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import { DAY_MS } from '../../util/units.ts';
 import { removeReusableCopy } from '../copy/reusable.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import type { ReconcileFinding } from './finding.ts';
-import { DAY_MS } from '../../util/units.ts';
 
 /** For this long, deletion is left to the host that restored the copy. It will do so unless it has lost its state. */
 const OTHER_HOST_GRACE_MS = DAY_MS;

@@ -1,33 +1,34 @@
 /** Stops and backs up the source on an online node, and restarts it if the failover is rolled back. */
+
+import { targetLabel } from '../../decide/copies/clusters-and-vmids.ts';
+import { anyServiceResponse } from '../../decide/health/responses.ts';
+import { fullStorageText } from '../../decide/health/stalled-vm.ts';
 import { seenStoppedBy } from '../../decide/proof/journaled.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { targetLabel } from '../../decide/copies/clusters-and-vmids.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
+import type { PveApi } from '../../pve/api.ts';
 import {
   BlockedError,
   FailedError,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
-import type { PveApi } from '../../pve/api.ts';
-import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
-import { ensureBackupPossible } from '../backup/before-stop.ts';
 import { isBackupBusyError, SHORT_WAIT_MINUTES, waitForLateBackup } from '../backup/backup-queue.ts';
+import { ensureBackupPossible } from '../backup/before-stop.ts';
+import { withLastBackupAdvice } from '../backup/last-backup-advice.ts';
 import { createBackup } from '../backup/vzdump.ts';
-import type { StepRecord } from '../../model/operation.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { assertSameGuest } from '../operation/current-copy.ts';
-import { waitUntilVmIdle } from './busy-vm.ts';
-import { unretire } from './retire.ts';
-import { runTask } from '../operation/task.ts';
 import { gatedStart, stopGate } from '../copy/start/start-gate.ts';
 import { probeOnce } from '../copy/start/verify.ts';
-import { anyServiceResponse } from '../../decide/health/responses.ts';
-import { fullStorageText } from '../../decide/health/stalled-vm.ts';
-import { blockOlderCopies } from './unreachable-copies.ts';
-import { reinstateOriginal } from './reinstate.ts';
-import { withLastBackupAdvice } from '../backup/last-backup-advice.ts';
+import { assertSameGuest } from '../operation/current-copy.ts';
 import { setConfig } from '../operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { runTask } from '../operation/task.ts';
+import { waitUntilVmIdle } from './busy-vm.ts';
+import { reinstateOriginal } from './reinstate.ts';
+import { unretire } from './retire.ts';
+import { blockOlderCopies } from './unreachable-copies.ts';
 
 /** How long the guest OS has to shut down. A VM may run more services, and may be installing updates. */
 const SHUTDOWN_SECONDS = { lxc: 60, qemu: 180 } as const;

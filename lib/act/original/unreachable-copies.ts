@@ -2,6 +2,7 @@
  * Handles other copies on nodes that do not respond. They forbid the start of the current copy until they are proven
  * off and blocked.
  */
+
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { allCopies, copiesOf, isUnstarted } from '../../decide/copies/find-copies.ts';
 import { isProofSufficient, proofOf } from '../../decide/proof/proof.ts';

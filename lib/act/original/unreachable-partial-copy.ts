@@ -3,20 +3,21 @@
  * node recovers meanwhile, the guard keeps the original stopped for as long as that copy may take over, because another
  * ProxWarden host may be working on it.
  */
-import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { copyName } from '../../decide/copies/names.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import { findGuard } from '../../decide/copies/ha-guard.ts';
-import { proofOf } from '../../decide/proof/proof.ts';
+
 import { isUnstarted, type Copies } from '../../decide/copies/find-copies.ts';
-import type { Copy, Proof } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { findGuard } from '../../decide/copies/ha-guard.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { proofOf } from '../../decide/proof/proof.ts';
+import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Copy, Proof } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { hasTakenOver } from '../../model/phase.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { ReconcileFinding } from './finding.ts';
-import { hasTakenOver } from '../../model/phase.ts';
 
 type Context = Pick<ActContext, 'inventory' | 'operations' | 'runtime' | 'state'>;
 

@@ -2,13 +2,14 @@
  * Adds each guest's health in this run to the daily summary. The summary is informational, so a run does not depend on
  * it.
  */
+
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { messageOf, StateError } from '../../util/errors.ts';
 import { updateDay, type GuestDay, type Day } from '../../state/availability.ts';
 import { withRun } from '../../state/hours.ts';
 import { bucketOf } from '../../state/latency.ts';
+import { messageOf, StateError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** If runs are more than this many intervals and more than GAP_MS apart, the health between them is unknown. */

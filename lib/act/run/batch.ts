@@ -2,16 +2,17 @@
  * Executes a run's decisions by priority, as many at a time as the limits allow. Each starts when it gets a slot, and
  * is rechecked then (preflight), however old the decision is.
  */
+
+import { byRecoveryOrder, type Ordered } from '../../decide/target/boot-order.ts';
 import type { Decision } from '../../model/decision.ts';
-import { LockedError, messageOf } from '../../util/errors.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import type { ActContext } from '../operation/context.ts';
+import { LockedError, messageOf } from '../../util/errors.ts';
 import { beginOperation } from '../failover/execute.ts';
-import { QueuedError, waitForSlotChange, whyQueued } from '../operation/restore-slot.ts';
-import { INTERNAL } from '../../model/internal.ts';
-import { byRecoveryOrder, type Ordered } from '../../decide/target/boot-order.ts';
+import type { ActContext } from '../operation/context.ts';
 import { ownBackupOf } from '../operation/own-backup.ts';
+import { QueuedError, waitForSlotChange, whyQueued } from '../operation/restore-slot.ts';
 
 const WHEN_FREE = 'starting when a slot is free';
 

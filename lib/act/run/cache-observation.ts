@@ -1,19 +1,20 @@
 /** Caches facts that can be read only while a node responds, for use after it fails. */
+
 import { checkedAddresses } from '../../decide/canaries.ts';
-import type { Assessment } from '../../decide/decision-input.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
+import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
 import { rememberGuest } from '../../decide/copies/remember-guest.ts';
 import { mismatchProblem } from '../../decide/copies/unsettled.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { instanceNoteOf } from '../../decide/instances.ts';
 import { detailOf, detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import type { GuestState, State } from '../../model/state/state.ts';
-import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
 import { missedFailoversIn, outdatedAt, outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
 import { savedConfig } from '../../state/saved-configs.ts';
 import type { StateStore } from '../../state/store.ts';
 import { dropDeletedAttempts, cacheStoppedCopies, cacheRunningCopy } from '../original/read-cache.ts';
-import { instanceNoteOf } from '../../decide/instances.ts';
 
 /** Returns a guest's record with what the observation shows of its copies. An outdated view erases nothing. */
 export function cacheCopyFacts(

@@ -1,18 +1,19 @@
 /** Forgets a guest that was removed from the inventory, at an operator's request. */
-import { haSid } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import { trackedGuests } from '../../decide/copies/removed-guests.ts';
+
+import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { copyKey } from '../../decide/copies/names.ts';
+import { trackedGuests } from '../../decide/copies/removed-guests.ts';
+import { haSid } from '../../model/cluster/guest-kind.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { findGuard } from '../../decide/copies/ha-guard.ts';
-import { InputError } from '../../util/errors.ts';
 import { observe } from '../../observe/observe.ts';
+import { removeConfigs } from '../../state/saved-configs.ts';
+import { InputError } from '../../util/errors.ts';
+import { getOwn } from '../../util/lists.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseBusy } from '../operation/running.ts';
-import { storedKind } from '../../model/cluster/guest-kind.ts';
-import { getOwn } from '../../util/lists.ts';
-import { removeConfigs } from '../../state/saved-configs.ts';
 
 export interface ForgottenGuest {
   readonly container: string;

@@ -1,18 +1,19 @@
 /** Keeps the lines of a mutual pair's instance up to date (model/copies/instance-note.ts). */
+
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { assess } from '../../decide/decide.ts';
 import { instanceNoteOf, RENEW_IDLE_MS, RENEW_MS } from '../../decide/instances.ts';
+import { sharedDigest } from '../../inventory/digest.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Copy, Decision } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import { ownNode } from '../../model/inventory/mutual.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { writeOwnNote } from '../operation/claim.ts';
 import type { ActContext } from '../operation/context.ts';
 import { busyGuests } from '../operation/running.ts';
-import { sharedDigest } from '../../inventory/digest.ts';
-import type { Copy, Decision } from '../../model/decision.ts';
-import { INTERNAL } from '../../model/internal.ts';
 
 /** This also releases the claims of operations that were killed at their end, or whose journals are lost. */
 export async function renewInstanceNotes(context: ActContext, observation: Observation): Promise<void> {

@@ -3,14 +3,15 @@
  * from the nodes prove that the local network works, even if all canaries are on the internet. Checked once a day,
  * because every guest has to be queried.
  */
+
 import pLimit from 'p-limit';
 import { hasOnlyInternetCanaries } from '../../decide/canaries.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { NetworkPosition } from '../../model/state/network-position.ts';
 import type { PveApi } from '../../pve/api.ts';
-import type { ActContext } from '../operation/context.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
+import type { ActContext } from '../operation/context.ts';
 
 const PARALLEL_REQUESTS = 8;
 /** Larger clusters are not checked. Their operators can configure a canary in the local network. */

@@ -1,4 +1,5 @@
 /** The operations of one run: resumes the interrupted ones, and executes each or sets it aside for the hand-over. */
+
 import { internalProblem, type PollProblem } from '../../decide/view-problems.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';

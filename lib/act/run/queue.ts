@@ -3,6 +3,7 @@
  * soon as the limits allow. The queue is not stored. If the process is killed, the next run resumes its operations from
  * their journals, and queues the other guests again.
  */
+
 import { decide } from '../../decide/decide.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';

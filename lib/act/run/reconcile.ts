@@ -3,31 +3,33 @@
  * is removed. Unfinished copies of ended operations are removed. Copies that run without a config are reported. A lower
  * epoch is never started, and a higher one is stopped only if a boot has started it beside its rival.
  */
-import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { isHalfRestored } from '../../decide/copies/half-restored.ts';
+
 import { copiesOf, isAttempt, type Copies } from '../../decide/copies/find-copies.ts';
+import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { assess } from '../../decide/decide.ts';
+import { orphansOf, findOrphans } from '../../decide/copies/orphans.ts';
+import { outdatedGate } from '../../decide/copies/outdated-view.ts';
 import {
   currentStatus,
   trackedGuests,
   isProvenCopy,
   type TrackedGuest,
 } from '../../decide/copies/removed-guests.ts';
+import { assess } from '../../decide/decide.ts';
+import { otherInstance } from '../../decide/instances.ts';
+import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import { orphansOf, findOrphans } from '../../decide/copies/orphans.ts';
-import { BlockedError, LockedError, messageOf } from '../../util/errors.ts';
-import { groupBy } from '../../util/lists.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { BlockedError, LockedError, messageOf } from '../../util/errors.ts';
+import { groupBy } from '../../util/lists.ts';
 import type { ActContext } from '../operation/context.ts';
 import { staleLockFinding } from '../original/backup-lock.ts';
-import { missingOnbootFinding, withheldOnbootFinding } from '../original/missing-onboot.ts';
-import { copiesThatMayTakeOver, keptStoppedFinding } from '../original/unreachable-partial-copy.ts';
-import { reusableCopyFinding } from '../original/reusable-copy.ts';
+import type { ReconcileFinding } from '../original/finding.ts';
+import { identityFindings } from '../original/identity-findings.ts';
 import {
   movedConfigFinding,
   leftoverGuardFinding,
@@ -35,14 +37,13 @@ import {
   unwantedOnbootFinding,
   unstartedCopyFinding,
 } from '../original/leftovers.ts';
-import { identityFindings } from '../original/identity-findings.ts';
 import { migrationFindings } from '../original/migrated.ts';
+import { missingOnbootFinding, withheldOnbootFinding } from '../original/missing-onboot.ts';
 import { orphanFinding } from '../original/orphans.ts';
-import { olderCopyFinding, returnedCopyFinding } from '../original/returned.ts';
-import type { ReconcileFinding } from '../original/finding.ts';
-import { outdatedGate } from '../../decide/copies/outdated-view.ts';
-import { otherInstance } from '../../decide/instances.ts';
 import { peerGuestFindings } from '../original/peer-guests.ts';
+import { olderCopyFinding, returnedCopyFinding } from '../original/returned.ts';
+import { reusableCopyFinding } from '../original/reusable-copy.ts';
+import { copiesThatMayTakeOver, keptStoppedFinding } from '../original/unreachable-partial-copy.ts';
 
 /** Lists everything that has to be reconciled. It reads nothing new; `--dry-run` prints the list. */
 export function reconcileFindings(

@@ -1,11 +1,12 @@
 /** Records when each replication job last ran. Only its source node knows that, and a failed node cannot be queried. */
-import { apiResponds } from '../../model/cluster/node-online.ts';
+
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { mayReplicate, type Replica } from '../../model/cluster/replication.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { ActContext } from '../operation/context.ts';
 import { MINUTE_MS } from '../../util/units.ts';
+import type { ActContext } from '../operation/context.ts';
 
 /** The time between two reads of a node with replicas, and of one without. */
 const INTERVAL_MS = { withReplicas: 10 * MINUTE_MS, without: 60 * MINUTE_MS } as const;

@@ -1,4 +1,5 @@
 /** Repeats the decision on an operator's request while stale or failed reads block the failover from a failed node. */
+
 import { blockingGate } from '../../decide/gate.ts';
 import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
 import type { Decision } from '../../model/decision.ts';

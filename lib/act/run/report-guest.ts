@@ -1,4 +1,5 @@
 /** Reports changes in a guest's status after a counted run. */
+
 import type { GuestState } from '../../model/state/state.ts';
 import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';

@@ -1,27 +1,28 @@
 /** Decides on an operator's request from a fresh observation. */
-import { assess, decide } from '../../decide/decide.ts';
-import type { Assessment } from '../../decide/decision-input.ts';
-import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
-import { copyKey, copyName } from '../../decide/copies/names.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+
 import { decideBatch, guestsDownOn } from '../../decide/batch-request.ts';
-import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
-import { BlockedError, InputError } from '../../util/errors.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import type { State } from '../../model/state/state.ts';
-import { busyGuests } from '../operation/running.ts';
-import type { ActContext } from '../operation/context.ts';
 import { withDroppedSettings } from '../../decide/copies/dropped-settings.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
-import { decideOwnVmid, type OverwriteConsent } from '../copy/own-vmid.ts';
-import { applyObservation } from './update-state.ts';
-import { observe } from '../../observe/observe.ts';
-import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
+import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
+import { assess, decide } from '../../decide/decide.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
 import { fail, stopAt, stoppingGate } from '../../decide/gate.ts';
 import { otherInstance } from '../../decide/instances.ts';
-import { refuseOtherInstance } from '../operation/current-copy.ts';
 import { withConfirmation } from '../../decide/nodes/simulate-confirmation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { observe } from '../../observe/observe.ts';
+import { BlockedError, InputError } from '../../util/errors.ts';
+import { decideOwnVmid, type OverwriteConsent } from '../copy/own-vmid.ts';
+import type { ActContext } from '../operation/context.ts';
+import { refuseOtherInstance } from '../operation/current-copy.ts';
+import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
 import { ownBackupOf } from '../operation/own-backup.ts';
+import { busyGuests } from '../operation/running.ts';
+import { applyObservation } from './update-state.ts';
 
 /**
  * The decision on a request. `assumedOff`: decides as after a confirmation that this node is off. Throws InputError for

@@ -2,15 +2,16 @@
  * Saves the configs of current copies, which only the nodes that saw their failover have. Originals are in every
  * database.
  */
-import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../util/errors.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { parseLineage } from '../../model/copies/lineage.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
 import { configFileText } from '../../pve/replies/config-file.ts';
 import { saveConfig, savedConfigTest } from '../../state/saved-configs.ts';
+import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../util/errors.ts';
 import { once } from '../../util/once.ts';
 import type { ActContext } from '../operation/context.ts';
 

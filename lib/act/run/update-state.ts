@@ -1,28 +1,33 @@
 /** Writes an observation into the state as counts and caches, and reports transitions. */
+
+import { internetCanaryNames } from '../../decide/canaries.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
-import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
-import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
+import { hasFailedDependency } from '../../decide/dependencies.ts';
+import { updateActivity } from '../../decide/health/activity.ts';
 import { updateOnBatteryTimes } from '../../decide/health/battery.ts';
-import { internetCanaryNames } from '../../decide/canaries.ts';
-import { externalFailure } from '../../decide/health/external-failure.ts';
+import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
+import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { updateCounts, isStopReminderDue } from '../../decide/health/counts.ts';
+import { externalFailure } from '../../decide/health/external-failure.ts';
 import { failureKind } from '../../decide/health/grace.ts';
-import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
 import { appendRunTime } from '../../decide/health/poll-rate.ts';
-import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
-import { updateActivity } from '../../decide/health/activity.ts';
 import { passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
-import { hasFailedDependency } from '../../decide/dependencies.ts';
-import { updateWatchdogs } from '../../decide/nodes/watchdog.ts';
-import { copyName } from '../../decide/copies/names.ts';
+import { otherInstance } from '../../decide/instances.ts';
 import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
-import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
+import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
+import { updateWatchdogs } from '../../decide/nodes/watchdog.ts';
+import { hasRecentStandby } from '../../decide/standby/lag.ts';
+import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
@@ -30,18 +35,14 @@ import type { State } from '../../model/state/state.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { formatSince, WEEK_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
-import { recordNetworkPosition } from './network-position.ts';
 import {
   updateKnownNodes,
   recordMissedFailovers,
   lastQuorumOf,
   cacheCopyFacts,
 } from './cache-observation.ts';
+import { recordNetworkPosition } from './network-position.ts';
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
-import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
-import { otherInstance } from '../../decide/instances.ts';
-import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
 const INCONCLUSIVE_ALERT_MS = 600_000;

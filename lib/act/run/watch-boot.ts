@@ -3,10 +3,12 @@
  * node's start delay leaves time to turn that off. If that fails, the power is cut again before `startall` begins. No
  * run uses this (rule 5).
  */
-import { copiesOf } from '../../decide/copies/find-copies.ts';
+
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -17,14 +19,13 @@ import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../uti
 import { listed } from '../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { hostIn } from '../../util/url.ts';
+import { powerOffManually } from '../fence/manual-power.ts';
+import { fenceRows } from '../fence/overview.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
 import type { ReconcileFinding } from '../original/finding.ts';
 import { olderCopyFinding } from '../original/returned.ts';
 import { reconcile } from './reconcile.ts';
-import { powerOffManually } from '../fence/manual-power.ts';
-import { fenceRows } from '../fence/overview.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 const POLL_MS = 2_000;
 /** The delay after a failed attempt. Each attempt leaves a journal. */

@@ -1,4 +1,5 @@
 /** Shell completion. The shell calls `proxwarden completion words -- WORDS` (commands/completion.ts). */
+
 import { flagsInHelp } from './usage-errors.ts';
 
 interface CompleteInput {

@@ -1,4 +1,5 @@
 /** Parses the end of a pause or maintenance: `--for 2h`, `--until 06:00`. */
+
 import { InputError } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { DAY_MS, parseDuration } from '../../util/units.ts';

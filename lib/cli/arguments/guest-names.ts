@@ -1,4 +1,6 @@
 /** Replaces the vmids in a command line by the names of their guests, so that commands see only names. */
+
+import { storedGuests } from '../../decide/copies/removed-guests.ts';
 import { InventoryError } from '../../inventory/problems.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { openState } from '../../state/store.ts';
@@ -7,7 +9,6 @@ import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { directoryArgs, stateDir } from '../directories.ts';
 import { openEffectiveInventory } from '../session.ts';
-import { storedGuests } from '../../decide/copies/removed-guests.ts';
 
 type Flags = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,5 @@
 /** Wraps help texts between words, since yargs' own wrapping cuts through them. Pure. */
+
 import { wrapText } from '../../tell/formats/wrap.ts';
 
 /** Two or more blanks separate the columns of yargs' unwrapped output. */

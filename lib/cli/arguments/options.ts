@@ -1,4 +1,5 @@
 /** The common flags of (almost) every command. */
+
 import type { Argv } from 'yargs';
 import { COMMON_FLAGS } from './help.ts';
 

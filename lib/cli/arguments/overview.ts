@@ -1,4 +1,5 @@
 /** The top-level help: a short list of the main commands, and a grouped list of all. Pure. */
+
 import { formatHelp } from './help.ts';
 
 /** The purpose of a command: monitoring, acting on guests, pausing ProxWarden, or setup. */

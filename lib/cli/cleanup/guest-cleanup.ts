@@ -1,5 +1,7 @@
 /** One guest's part of `cleanup`: its plan, its deletions and its result. */
+
 import { findKeptArchives } from '../../act/backup/kept-archives.ts';
+import { refuseBusy } from '../../act/operation/running.ts';
 import {
   cleanupSummary,
   deleteSupersededCopies,
@@ -7,18 +9,17 @@ import {
   planCleanup,
   type CleanupTerms,
 } from '../../act/original/cleanup.ts';
-import { refuseBusy } from '../../act/operation/running.ts';
-import { printOut } from '../terminal/print.ts';
-import type { Session } from '../session.ts';
 import { removableEntries, type CleanupEntry } from '../../decide/leftovers/cleanup.ts';
-import { BlockedError, FailedError } from '../../util/errors.ts';
-import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
-import type { CommonArgs } from '../directories.ts';
-import { recordedArchives } from '../../model/copies/kept-archive.ts';
-import { nodesWithStorage } from '../../observe/backups/backups.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { cleanUpTemporaryBackups, type TemporaryBackup } from './temporary-backups.ts';
 import { lossNames } from '../../decide/leftovers/unique-data.ts';
+import { recordedArchives } from '../../model/copies/kept-archive.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { nodesWithStorage } from '../../observe/backups/backups.ts';
+import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
+import { BlockedError, FailedError } from '../../util/errors.ts';
+import type { CommonArgs } from '../directories.ts';
+import type { Session } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
+import { cleanUpTemporaryBackups, type TemporaryBackup } from './temporary-backups.ts';
 
 export interface CleanupArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -1,4 +1,5 @@
 /** The last part of `cleanup`: the backups that ProxWarden made of deleted copies, which no job prunes anymore. */
+
 import { listGuestBackups } from '../../act/backup/list.ts';
 import { planPrune, pruneNow } from '../../act/backup/prune.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';

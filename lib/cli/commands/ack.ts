@@ -1,22 +1,23 @@
 /** `proxwarden ack`: clears the error of a guest, and resets its counts. */
-import { refuseBusy } from '../../act/operation/running.ts';
-import type { Invocation } from '../command.ts';
-import { printOut } from '../terminal/print.ts';
+
 import { resolveNode } from '../../act/fence/confirm.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
-import { requireGuest, openInventoryOrFallback, withSession } from '../session.ts';
-import { resetCounts } from '../../decide/suspensions.ts';
+import { refuseBusy } from '../../act/operation/running.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import type { Copy } from '../../model/decision.ts';
+import { resetCounts } from '../../decide/suspensions.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { Copy } from '../../model/decision.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { formatAgo } from '../../util/units.ts';
-import { confirm } from './fence.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
+import { requireGuest, openInventoryOrFallback, withSession } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
+import { confirm } from './fence.ts';
 
 interface AckArgs extends CommonArgs {
   readonly name: string | undefined;

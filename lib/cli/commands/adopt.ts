@@ -1,7 +1,7 @@
 /** `proxwarden adopt`: declares which guest is the current copy of a protected guest. */
-import { prompterFor } from '../terminal/prompt.ts';
-import { adoptCommand } from '../../decide/copies/identity.ts';
+
 import { adoptGuest, type Adoption } from '../../act/original/adopt.ts';
+import { adoptCommand } from '../../decide/copies/identity.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { toJson } from '../../tell/formats/json.ts';
@@ -11,6 +11,7 @@ import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
 import { withSession, requireGuest } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
+import { prompterFor } from '../terminal/prompt.ts';
 
 interface AdoptArgs extends CommonArgs {
   readonly dryRun: boolean;

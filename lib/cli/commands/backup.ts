@@ -1,15 +1,14 @@
 /** `proxwarden backup`: creates, lists, prunes and protects backups. */
-import { backUpNow, describeBackup } from '../../act/backup/manual-backup.ts';
+
 import { listGuestBackups, listingNode } from '../../act/backup/list.ts';
-import { quorateApi } from '../../act/operation/steps.ts';
-import { setProtection } from '../../act/operation/read-back.ts';
+import { backUpNow, describeBackup } from '../../act/backup/manual-backup.ts';
 import { planPrune, pruneNow } from '../../act/backup/prune.ts';
-import type { Invocation } from '../command.ts';
-import { printOut, printOutcome } from '../terminal/print.ts';
-import { requireGuest, withSession, type Session } from '../session.ts';
+import { setProtection } from '../../act/operation/read-back.ts';
+import { quorateApi } from '../../act/operation/steps.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
-import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import {
   backupRow,
   backupTable,
@@ -20,11 +19,13 @@ import {
   type BackupRow,
   type PruneRow,
 } from '../../tell/views/backup-table.ts';
-import { toJson } from '../../tell/formats/json.ts';
+import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
 import { formatSize } from '../../util/units.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { storageOf } from '../../model/cluster/volid.ts';
 import { guestsOfThisInstance } from '../instances.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
+import { printOut, printOutcome } from '../terminal/print.ts';
 
 const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];
 

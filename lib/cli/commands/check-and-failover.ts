@@ -1,12 +1,27 @@
 /** `proxwarden check-and-failover`: performs one run or a series of runs, and reports the results. */
-import { copyProofs } from '../../decide/copy-proofs.ts';
-import { rarePollingProblem } from '../../decide/health/poll-rate.ts';
-import { nextUsefulPollMs } from '../../decide/health/next-poll.ts';
+
 import { guestsInErrorState, exitCodeOf } from '../../act/exit-code.ts';
+import { copyProofs } from '../../decide/copy-proofs.ts';
+import { stoppingGate } from '../../decide/gate.ts';
+import { nextUsefulPollMs } from '../../decide/health/next-poll.ts';
+import { rarePollingProblem } from '../../decide/health/poll-rate.ts';
+import { problemText } from '../../decide/view-problems.ts';
+import { InventoryError } from '../../inventory/problems.ts';
+import { ruleOf } from '../../model/gate-rules.ts';
+import { stateLocation } from '../../state/directory/location.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
 import { protectionSummary } from '../../tell/notify/broken-inventory.ts';
+import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
+import { pauseLines } from '../../tell/views/brakes.ts';
+import { healthText, statusRows } from '../../tell/views/status-table.ts';
+import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
+import { formatDuration } from '../../util/units.ts';
+import type { Invocation } from '../command.ts';
+import type { CommonArgs } from '../directories.ts';
 import { runWorker } from '../run/handover.ts';
 import type { HousekeepingTask } from '../run/housekeeping.ts';
-import { runOnce } from '../run/run-once.ts';
+import { notifyInventoryWithdrawn } from '../run/notify-withdrawn.ts';
 import { QuickPoller } from '../run/quick-poll.ts';
 import {
   repeatRuns,
@@ -15,23 +30,9 @@ import {
   type RepeatSchedule,
   type IterationResult,
 } from '../run/repeat.ts';
-import type { Invocation } from '../command.ts';
-import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
-import type { CommonArgs } from '../directories.ts';
+import { runOnce } from '../run/run-once.ts';
 import { runDirsOf, selectGuests, withSession, openEffectiveInventory, type Session } from '../session.ts';
-import { notifyInventoryWithdrawn } from '../run/notify-withdrawn.ts';
-import { InventoryError } from '../../inventory/problems.ts';
-import { problemText } from '../../decide/view-problems.ts';
-import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
-import { pauseLines } from '../../tell/views/brakes.ts';
-import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
-import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
-import { stateLocation } from '../../state/directory/location.ts';
-import { toJson } from '../../tell/formats/json.ts';
-import { healthText, statusRows } from '../../tell/views/status-table.ts';
-import { formatDuration } from '../../util/units.ts';
-import { stoppingGate } from '../../decide/gate.ts';
-import { ruleOf } from '../../model/gate-rules.ts';
+import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 
 /** The heartbeat sends only the end of the log. */
 const LOG_LINES = 500;

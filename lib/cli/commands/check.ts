@@ -1,20 +1,21 @@
 /** `proxwarden check`: polls once and prints each guest's health. */
+
+import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
 import { busyGuests } from '../../act/operation/running.ts';
 import { applyObservation } from '../../act/run/update-state.ts';
-import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
-import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
-import type { Invocation } from '../command.ts';
-import { printWarnings } from '../terminal/print.ts';
-import { selectGuests, withSession } from '../session.ts';
+import { runningTwice } from '../../decide/copies/old-copies.ts';
 import { decide } from '../../decide/decide.ts';
+import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
 import { observe } from '../../observe/observe.ts';
 import { addPartialObservation, writeObservation } from '../../state/observation.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { statusList, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
-import { toJson } from '../../tell/formats/json.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { runningTwice } from '../../decide/copies/old-copies.ts';
+import { selectGuests, withSession } from '../session.ts';
+import { printWarnings } from '../terminal/print.ts';
 
 interface CheckArgs extends CommonArgs {
   readonly names: readonly string[];

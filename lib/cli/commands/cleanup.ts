@@ -1,8 +1,13 @@
 /** `proxwarden cleanup`: deletes retired copies and releases kept archives, after a confirmation. */
-import { prompterFor } from '../terminal/prompt.ts';
-import type { Invocation } from '../command.ts';
-import { printFailure, printOut, toCommandFailure } from '../terminal/print.ts';
-import { requireGuest, withSession, type Session } from '../session.ts';
+
+import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
+import { resolveNodeKey } from '../../decide/begin-suspension.ts';
+import { homeOf } from '../../decide/copies/home.ts';
+import { assess } from '../../decide/decide.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { recordedArchives } from '../../model/copies/kept-archive.ts';
+import { observe } from '../../observe/observe.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import {
   EXIT,
   InconclusiveError,
@@ -11,15 +16,7 @@ import {
   type ExitCode,
   type ProxwardenError,
 } from '../../util/errors.ts';
-import { toJson } from '../../tell/formats/json.ts';
-import { recordedArchives } from '../../model/copies/kept-archive.ts';
-import { resolveNodeKey } from '../../decide/begin-suspension.ts';
-import { homeOf } from '../../decide/copies/home.ts';
-import { assess } from '../../decide/decide.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
-import { observe } from '../../observe/observe.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
-import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import {
   isOn,
   prepareCleanup,
@@ -27,6 +24,10 @@ import {
   type GuestCleanup,
   type Selection,
 } from '../cleanup/guest-cleanup.ts';
+import type { Invocation } from '../command.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
+import { printFailure, printOut, toCommandFailure } from '../terminal/print.ts';
+import { prompterFor } from '../terminal/prompt.ts';
 
 export async function runCleanup(args: CleanupArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;

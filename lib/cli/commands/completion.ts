@@ -1,6 +1,7 @@
 /** `proxwarden completion`: prints the completion script for a shell. */
-import type { Invocation } from '../command.ts';
+
 import { EXIT, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
 
 /** Each script asks the program itself for the matching words, so it never becomes outdated. */

@@ -1,25 +1,26 @@
 /** `proxwarden decide`: decides on each guest's newest poll, and saves the plan. */
+
 import { busyGuests } from '../../act/operation/running.ts';
-import { viewProblems } from '../../decide/view-problems.ts';
-import type { Invocation } from '../command.ts';
-import { isActionable, planLine } from '../move/move.ts';
-import { printDryRun, printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
-import { selectGuests, openInventory } from '../session.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { managedGuests, decide } from '../../decide/decide.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { makePlan, planHasActions } from '../../decide/plan.ts';
+import { viewProblems } from '../../decide/view-problems.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';
-import { EXIT, InconclusiveError, type ExitCode } from '../../util/errors.ts';
 import { freshObservations, RUN_CHECK_HINT } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { savePlan } from '../../state/plans.ts';
 import { openState } from '../../state/store.ts';
-import { pauseLines } from '../../tell/views/brakes.ts';
-import { decisionText, explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { decisionText, explainCopies, explainDecision } from '../../tell/progress/format.ts';
+import { pauseLines } from '../../tell/views/brakes.ts';
+import { EXIT, InconclusiveError, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
+import { isActionable, planLine } from '../move/move.ts';
+import { selectGuests, openInventory } from '../session.ts';
+import { printDryRun, printOut, printWarnings } from '../terminal/print.ts';
 
 const UNCOUNTED = 'no failures have been counted yet; run `proxwarden check --count` to count them';
 

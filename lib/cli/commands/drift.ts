@@ -1,14 +1,9 @@
 /** `proxwarden drift`: lists guests that are away from their home nodes, and records their new homes. */
+
 import { readFileSync } from 'node:fs';
 import { busyGuests } from '../../act/operation/running.ts';
-import type { Invocation } from '../command.ts';
-import { writeOutputFile } from '../terminal/output-file.ts';
-import { printOut } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
-import { selectGuests, openInventory } from '../session.ts';
-import { assess } from '../../decide/decide.ts';
 import { displacedGuests, type DisplacedGuest } from '../../decide/copies/home.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
+import { assess } from '../../decide/decide.ts';
 import { withHomeNode } from '../../inventory/edit-home.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { freshObservation } from '../../state/observation.ts';
@@ -16,6 +11,12 @@ import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
 import { copyKeyName } from '../../tell/formats/copy-key.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
+import { selectGuests, openInventory } from '../session.ts';
+import { writeOutputFile } from '../terminal/output-file.ts';
+import { printOut } from '../terminal/print.ts';
 
 interface DriftArgs extends CommonArgs {
   readonly names: readonly string[];

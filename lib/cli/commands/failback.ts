@@ -1,23 +1,24 @@
 /** `proxwarden failback`: moves guests back to their home nodes. */
+
+import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { decideFailback, decideFailbacks, type ConsentOf } from '../../act/run/request.ts';
-import { printOut } from '../terminal/print.ts';
-import type { Invocation } from '../command.ts';
-import { isActionable, moveGuest } from '../move/move.ts';
-import { moveSeveral } from '../move/move-several.ts';
-import { UsageError } from '../arguments/usage-errors.ts';
-import { requireGuest, withSession, type Session } from '../session.ts';
-import { prompterFor, type Prompter } from '../terminal/prompt.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
-import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
+import { UsageError } from '../arguments/usage-errors.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { requesterOf, type RequesterArgs } from '../user-name.ts';
+import { moveSeveral } from '../move/move-several.ts';
+import { isActionable, moveGuest } from '../move/move.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
-import { refuseBusyMove } from '../../act/operation/own-backup.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
+import { prompterFor, type Prompter } from '../terminal/prompt.ts';
+import { requesterOf, type RequesterArgs } from '../user-name.ts';
 
 interface FailbackArgs extends CommonArgs, RequesterArgs {
   readonly plan: string | undefined;

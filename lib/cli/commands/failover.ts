@@ -1,26 +1,27 @@
 /** `proxwarden failover`: moves guests on request, executes a plan, or resumes an operation. */
-import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
-import type { Invocation } from '../command.ts';
-import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts';
-import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
-import { moveSeveral } from '../move/move-several.ts';
-import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
-import { printOut } from '../terminal/print.ts';
-import { UsageError } from '../arguments/usage-errors.ts';
+
 import { takeOverOperation } from '../../act/failover/execute.ts';
-import { requireGuest, withSession, type Session } from '../session.ts';
-import type { FailoverRequest } from '../../model/decision.ts';
-import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
-import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { refuseBusyMove } from '../../act/operation/own-backup.ts';
+import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
+import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { FailoverRequest } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
+import { UsageError } from '../arguments/usage-errors.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
+import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts';
+import { moveSeveral } from '../move/move-several.ts';
+import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
+import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
+import { requireGuest, withSession, type Session } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
-import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 
 interface FailoverArgs extends CommonArgs, RequesterArgs {
   readonly dryRun: boolean;

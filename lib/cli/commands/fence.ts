@@ -1,17 +1,18 @@
 /** `proxwarden fence`: reads, tests and switches fences, and records that a node is off. */
+
+import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/confirm.ts';
 import { powerOffManually, powerOnManually } from '../../act/fence/manual-power.ts';
 import { fenceRows, type FenceRow } from '../../act/fence/overview.ts';
-import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/confirm.ts';
 import { planBootWatch, watchBoot } from '../../act/run/watch-boot.ts';
-import type { Invocation } from '../command.ts';
-import { printOut } from '../terminal/print.ts';
-import { operatorName } from '../user-name.ts';
-import { withSession, type Session } from '../session.ts';
-import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { withSession, type Session } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
+import { operatorName } from '../user-name.ts';
 
 interface FenceArgs extends CommonArgs {
   readonly dryRun: boolean;

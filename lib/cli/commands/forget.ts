@@ -1,13 +1,14 @@
 /** `proxwarden forget`: stops following a guest that has left the inventory. */
+
 import { forgetGuest } from '../../act/run/forget.ts';
-import type { Invocation } from '../command.ts';
-import { withSession } from '../session.ts';
-import { printOut } from '../terminal/print.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
-import { forgottenText } from '../../tell/views/forget.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { forgottenText } from '../../tell/views/forget.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
+import { withSession } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
 
 interface ForgetArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -1,12 +1,13 @@
 /** `proxwarden history`: prints past operations from their journals. */
-import type { Invocation } from '../command.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
-import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
-import { historyDetail, historyOf, historyTable } from '../../tell/views/history.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { historyDetail, historyOf, historyTable } from '../../tell/views/history.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 
 export const SHOWN = 20;
 

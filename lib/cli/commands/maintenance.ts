@@ -1,18 +1,13 @@
 /** `proxwarden maintenance`: starts, lists and ends the maintenance of guests and nodes. */
-import { parseEndTime } from '../arguments/end-time.ts';
-import type { Invocation } from '../command.ts';
-import { operatorName } from '../user-name.ts';
-import { announce } from '../announce.ts';
-import { printOut } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
-import { requireGuest, openInventoryOrFallback } from '../session.ts';
+
 import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { endMaintenance } from '../../decide/suspensions.ts';
-import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import {
   runningOperationLine,
   describeRunningOperations,
@@ -20,10 +15,16 @@ import {
   maintenanceRows,
   maintenanceTable,
 } from '../../tell/views/brakes.ts';
-import { toJson } from '../../tell/formats/json.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { formatAgo } from '../../util/units.ts';
+import { announce } from '../announce.ts';
+import { parseEndTime } from '../arguments/end-time.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { requireGuest, openInventoryOrFallback } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
+import { operatorName } from '../user-name.ts';
 
 const ACTIONS = ['begin', 'list', 'end'];
 

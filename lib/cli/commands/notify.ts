@@ -1,17 +1,18 @@
 /** `proxwarden notify`: sends a test message, or lists the queued messages. */
-import type { Invocation } from '../command.ts';
-import { printOut } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
-import { openInventory } from '../session.ts';
-import { EXIT, InputError, messageOf, type ExitCode } from '../../util/errors.ts';
+
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
-import { openOutbox } from '../../tell/notify/outbox.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { table } from '../../tell/formats/tables.ts';
 import { deliver } from '../../tell/notify/deliver.ts';
 import { testMessage } from '../../tell/notify/message.ts';
-import { table } from '../../tell/formats/tables.ts';
+import { openOutbox } from '../../tell/notify/outbox.ts';
+import { EXIT, InputError, messageOf, type ExitCode } from '../../util/errors.ts';
 import { formatAgo } from '../../util/units.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
+import { openInventory } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
 
 export interface NotifyArgs extends CommonArgs {
   readonly action: 'test' | 'status';

@@ -1,20 +1,21 @@
 /** `proxwarden pause`: stops all automatic actions. */
-import { parseEndTime } from '../arguments/end-time.ts';
-import type { Invocation } from '../command.ts';
-import { operatorName } from '../user-name.ts';
-import { announce } from '../announce.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
+
 import { mergeSuspensions } from '../../decide/begin-suspension.ts';
 import { pauseText } from '../../decide/suspensions.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { Suspension } from '../../model/state/state.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
-import { runningOperationLine, describeRunningOperations } from '../../tell/views/brakes.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { runningOperationLine, describeRunningOperations } from '../../tell/views/brakes.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
+import { announce } from '../announce.ts';
+import { parseEndTime } from '../arguments/end-time.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
+import { operatorName } from '../user-name.ts';
 
 const POLL_MS = 1000;
 

@@ -1,19 +1,20 @@
 /** `proxwarden reconcile`: keeps the originals on recovered nodes stopped, and removes leftovers. */
+
 import type { ActContext } from '../../act/operation/context.ts';
-import { reconcileFindings, reconcile } from '../../act/run/reconcile.ts';
 import { busyGuests } from '../../act/operation/running.ts';
+import { reconcileFindings, reconcile } from '../../act/run/reconcile.ts';
 import { outdatedProblems, viewProblems } from '../../decide/view-problems.ts';
-import type { Invocation } from '../command.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
-import { withSession } from '../session.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
-import { pauseLines } from '../../tell/views/brakes.ts';
-import { observe } from '../../observe/observe.ts';
 import { readOldDisks } from '../../observe/cluster/old-disks.ts';
+import { observe } from '../../observe/observe.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { pauseLines } from '../../tell/views/brakes.ts';
 import { diskLines } from '../../tell/views/old-disks.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { oneLine } from '../../util/text.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
+import { withSession } from '../session.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 
 interface ReconcileArgs extends CommonArgs {
   readonly dryRun: boolean;

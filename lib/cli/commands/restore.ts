@@ -1,13 +1,14 @@
 /** `proxwarden restore`: restores a backup to a node on request. */
+
 import { restoreManually } from '../../act/copy/restore/manual-restore.ts';
 import { planRestore } from '../../act/copy/restore/plan-manual-restore.ts';
-import { printOut } from '../terminal/print.ts';
-import type { Invocation } from '../command.ts';
-import { requireGuest, withSession } from '../session.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
+import { requireGuest, withSession } from '../session.ts';
+import { printOut } from '../terminal/print.ts';
 
 interface RestoreArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -1,4 +1,5 @@
 /** `proxwarden script`: runs an operator's script with the bundled zx, since a node has neither zx nor npm. */
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';

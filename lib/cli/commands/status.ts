@@ -1,11 +1,8 @@
 /** `proxwarden status`: prints what the last run saw. */
-import type { Invocation } from '../command.ts';
-import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
-import { brokenInventoryText } from '../session.ts';
-import { readStatus, statusExitCode } from '../status.ts';
-import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+
 import { toJson } from '../../tell/formats/json.ts';
 import { nodeTable } from '../../tell/views/node-table.ts';
+import { statusList } from '../../tell/views/status-table.ts';
 import {
   lastRunText,
   statusHeadlines,
@@ -13,8 +10,12 @@ import {
   statusWarnings,
   withoutReasons,
 } from '../../tell/views/status-text.ts';
-import { statusList } from '../../tell/views/status-table.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
+import { brokenInventoryText } from '../session.ts';
+import { readStatus, statusExitCode } from '../status.ts';
+import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 import { watchStatus } from '../terminal/watch.ts';
 
 interface StatusArgs extends CommonArgs {

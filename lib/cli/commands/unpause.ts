@@ -1,16 +1,17 @@
 /** `proxwarden unpause`: ends a pause. */
-import type { Invocation } from '../command.ts';
-import { operatorName } from '../user-name.ts';
-import { announce } from '../announce.ts';
-import { printOut } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
+
 import { endPause } from '../../decide/suspensions.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { Suspension } from '../../model/state/state.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { formatAgo } from '../../util/units.ts';
+import { announce } from '../announce.ts';
+import type { Invocation } from '../command.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
+import { printOut } from '../terminal/print.ts';
+import { operatorName } from '../user-name.ts';
 
 export async function runUnpause(args: CommonArgs, invocation: Invocation): Promise<ExitCode> {
   const { runtime, io } = invocation;

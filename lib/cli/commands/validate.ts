@@ -1,21 +1,22 @@
 /** `proxwarden validate`: checks the inventory offline, or compares two versions of it. */
-import type { Invocation } from '../command.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
-import { inventoryDir, stateDir, type CommonArgs } from '../directories.ts';
+
 import { vmLimitations } from '../../decide/target/vm-issues.ts';
-import { EXIT, InputError, ProxwardenError, type ExitCode } from '../../util/errors.ts';
-import { counted, listed } from '../../util/text.ts';
 import { protectionChanges } from '../../inventory/changes.ts';
 import { loadInventory } from '../../inventory/load.ts';
 import { programDigests } from '../../inventory/program-digests.ts';
-import { inventoryJsonSchema } from '../../inventory/schema/file.ts';
 import { readInventoryVersion } from '../../inventory/read/git-version.ts';
+import { inventoryJsonSchema } from '../../inventory/schema/file.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
 import { stateLocation } from '../../state/directory/location.ts';
 import { virtualMachines } from '../../state/kinds.ts';
-import { changesMarkdown, changesText } from '../../tell/views/inventory-changes.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { changesMarkdown, changesText } from '../../tell/views/inventory-changes.ts';
+import { EXIT, InputError, ProxwardenError, type ExitCode } from '../../util/errors.ts';
+import { counted, listed } from '../../util/text.ts';
+import type { Invocation } from '../command.ts';
+import { inventoryDir, stateDir, type CommonArgs } from '../directories.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 
 interface ValidateArgs extends CommonArgs {
   readonly schema: boolean;

@@ -1,19 +1,20 @@
 /** Lets `failover` take an operator's confirmation that a node is powered off, where only that proof is missing. */
+
 import { checkConfirmable, confirmNodeOff, confirmationText } from '../../act/fence/confirm.ts';
-import { InputError } from '../../util/errors.ts';
-import type { Decision, Plan } from '../../model/decision.ts';
-import type { Target } from '../../model/inventory/inventory.ts';
-import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
-import { wrapLines } from '../../tell/formats/wrap.ts';
-import { listed } from '../../util/text.ts';
-import { prompterFor } from '../terminal/prompt.ts';
-import type { Session } from '../session.ts';
-import { operatorName } from '../user-name.ts';
 import type { ActContext } from '../../act/operation/context.ts';
 import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
 import { blockingGate, stopAt } from '../../decide/gate.ts';
 import { outageOf, confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
+import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Decision, Plan } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import { wrapLines } from '../../tell/formats/wrap.ts';
+import { InputError } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import type { Session } from '../session.ts';
+import { prompterFor } from '../terminal/prompt.ts';
+import { operatorName } from '../user-name.ts';
 
 export interface ConfirmArgs {
   /** `--confirm-off`, as `cluster/node`. */

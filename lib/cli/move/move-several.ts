@@ -1,8 +1,15 @@
 /** Runs `failover` for several guests: one plan, one prompt, and a result for each. */
-import { executeDecisions } from '../../act/run/batch.ts';
+
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
+import { executeDecisions } from '../../act/run/batch.ts';
+import { blockingGate } from '../../decide/gate.ts';
+import type { Decision, Plan } from '../../model/decision.ts';
+import type { Operation } from '../../model/operation.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { decisionLine } from '../../tell/progress/format.ts';
+import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
 import {
   BlockedError,
   EXIT,
@@ -11,17 +18,11 @@ import {
   rethrowUnlessExpected,
   type ExitCode,
 } from '../../util/errors.ts';
-import type { Decision, Plan } from '../../model/decision.ts';
-import type { Operation } from '../../model/operation.ts';
-import { decisionLine } from '../../tell/progress/format.ts';
-import { toJson } from '../../tell/formats/json.ts';
-import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
 import { counted, listed } from '../../util/text.ts';
-import { confirmAtTerminal, isActionable, planLine, type MoveArgs } from './move.ts';
-import { printOut, printOutcome } from '../terminal/print.ts';
-import type { Session } from '../session.ts';
-import { blockingGate } from '../../decide/gate.ts';
 import { HOUR_MS } from '../../util/units.ts';
+import type { Session } from '../session.ts';
+import { printOut, printOutcome } from '../terminal/print.ts';
+import { confirmAtTerminal, isActionable, planLine, type MoveArgs } from './move.ts';
 
 /** Another run may be restoring. The command waits no longer than an operation would. */
 const MAX_WAIT_MS = HOUR_MS;

@@ -1,20 +1,21 @@
 /** Code shared by the commands that move one guest manually. */
-import { terminalPrompter } from '../terminal/prompt.ts';
-import type { Invocation } from '../command.ts';
-import { wrapLines } from '../../tell/formats/wrap.ts';
+
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { assertDone, beginOperation, executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
+import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
+import { blockingGate, isFailback } from '../../decide/gate.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
-import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import { explainDecision, summarizeDecision } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import { printOut, printOutcome } from '../terminal/print.ts';
+import { wrapLines } from '../../tell/formats/wrap.ts';
+import { explainDecision, summarizeDecision } from '../../tell/progress/format.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { Invocation } from '../command.ts';
 import type { Session } from '../session.ts';
-import { blockingGate, isFailback } from '../../decide/gate.ts';
-import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
+import { printOut, printOutcome } from '../terminal/print.ts';
+import { terminalPrompter } from '../terminal/prompt.ts';
 
 export interface MoveArgs {
   readonly dryRun: boolean;

@@ -1,6 +1,8 @@
 /** Stores the plans of dry runs, and executes them and those of `decide`: exactly as planned, or not at all. */
+
 import { confirmationText, confirmNodeOff } from '../../act/fence/confirm.ts';
 import type { ActContext } from '../../act/operation/context.ts';
+import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { busyGuests } from '../../act/operation/running.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
 import { decideFailbacks, decideRequest, decideRequests } from '../../act/run/request.ts';
@@ -8,18 +10,17 @@ import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { decide } from '../../decide/decide.ts';
 import { outageOf } from '../../decide/nodes/confirmed-off.ts';
 import { makePlan, planHasActions, isSameAction, type PlanScope } from '../../decide/plan.ts';
-import { BlockedError, InputError, type ExitCode } from '../../util/errors.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
 import { observe } from '../../observe/observe.ts';
 import { loadPlan, savePlan } from '../../state/plans.ts';
 import { decisionText } from '../../tell/progress/format.ts';
+import { BlockedError, InputError, type ExitCode } from '../../util/errors.ts';
 import { requireGuest, type Session } from '../session.ts';
 import { operatorName } from '../user-name.ts';
-import { isActionable, moveGuest, planCommand, planLine, type MoveArgs } from './move.ts';
 import { moveSeveral } from './move-several.ts';
-import { refuseBusyMove } from '../../act/operation/own-backup.ts';
+import { isActionable, moveGuest, planCommand, planLine, type MoveArgs } from './move.ts';
 
 /** Stores a dry run's plan for `--plan ID`. Returns null if it has no actions. */
 export function saveDryRunPlan(

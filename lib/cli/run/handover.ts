@@ -1,4 +1,5 @@
 /** Both sides of `--detach`: a run passes its operations and its queued guests to one background process. */
+
 import * as z from 'zod';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { isQueued, tryTakeOver } from '../../act/run/operations.ts';

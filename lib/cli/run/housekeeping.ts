@@ -1,4 +1,5 @@
 /** The tasks at the end of a run. No failover and no alert waits for them. */
+
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { releaseBackups } from '../../act/backup/release.ts';
 import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';

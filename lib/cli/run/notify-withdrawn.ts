@@ -1,11 +1,10 @@
-import { messageOf, ProxwardenError } from '../../util/errors.ts';
 import type { InventoryError } from '../../inventory/problems.ts';
-
 import { openState } from '../../state/store.ts';
 import { withdrawnAlert } from '../../tell/notify/broken-inventory.ts';
 import { createNotifier } from '../../tell/notify/notifier.ts';
 import { openOutbox } from '../../tell/notify/outbox.ts';
 import { hostOf, sendInventoryAlerts } from '../../tell/notify/send-alerts.ts';
+import { messageOf, ProxwardenError } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import { loadFallbackInventory, type RunDirs } from '../last-valid.ts';
 

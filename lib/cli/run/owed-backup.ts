@@ -1,4 +1,5 @@
 /** Repeats a backup in a separate process, so that no check is delayed. */
+
 import { claimOwedBackup } from '../../act/backup/owed.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../act/operation/journals.ts';

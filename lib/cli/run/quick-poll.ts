@@ -2,18 +2,19 @@
  * Performs quick polls between the runs of one command (`--for 55s --every 10s`). While all is healthy, checking the
  * services and the old copies is enough. A full run follows once a minute, and as soon as either changes.
  */
+
 import type { RunResult } from '../../act/check-and-failover.ts';
-import { guestsIfAllHealthy } from '../../decide/health/next-poll.ts';
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { guestsWithOldCopies, staysStopped } from '../../decide/copies/old-copies.ts';
+import { guestsIfAllHealthy } from '../../decide/health/next-poll.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import { allStayStopped, allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
+import { openCheckSchedule } from '../../observe/checks/schedule.ts';
+import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import type { Invocation } from '../command.ts';
 import { connectClusters } from '../connect.ts';
-import { allStayStopped, allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
-import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import type { RepeatSchedule, IterationResult } from './repeat.ts';
-import { openCheckSchedule } from '../../observe/checks/schedule.ts';
 
 interface FullRun {
   readonly at: number;

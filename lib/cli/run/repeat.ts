@@ -1,4 +1,6 @@
 /** Repeats runs within a minute, more often than cron can: `--for 55s --every 10s`. */
+
+import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Clock } from '../../util/clock.ts';
 import {
   EXIT,
@@ -7,10 +9,9 @@ import {
   type ExitCode,
   type ProxwardenError,
 } from '../../util/errors.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
+import { HOUR_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { parseDurationFlag } from '../arguments/end-time.ts';
-import { HOUR_MS } from '../../util/units.ts';
 
 const MAX_DURATION_MS = HOUR_MS;
 

@@ -1,4 +1,5 @@
 /** One run of check-and-failover. */
+
 import {
   actOnDecisions,
   checkGuests,

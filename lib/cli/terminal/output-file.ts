@@ -1,4 +1,5 @@
 /** Writes a result to a file that the user has named. */
+
 import { errnoOf, FailedError } from '../../util/errors.ts';
 import { rewriteFile } from '../../util/write-file.ts';
 

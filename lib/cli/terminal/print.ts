@@ -1,8 +1,8 @@
-import { redact } from '../../util/redact.ts';
-import type { ExitCode, ProxwardenError } from '../../util/errors.ts';
 import { InventoryError } from '../../inventory/problems.ts';
 import type { Event } from '../../model/events.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
+import type { ExitCode, ProxwardenError } from '../../util/errors.ts';
+import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
 import type { Io } from './io.ts';
 

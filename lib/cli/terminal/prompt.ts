@@ -1,4 +1,5 @@
 /** Prompts on a terminal, with or without echo. Ctrl-C or the end of input aborts a prompt. */
+
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { FailedError, InterruptedError } from '../../util/errors.ts';

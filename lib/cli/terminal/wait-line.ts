@@ -1,4 +1,5 @@
 /** Shows on the last line of a terminal what the program waits for, and removes that line again. */
+
 import { watchWaits } from '../../util/waits.ts';
 
 const CLEAR = '\r\u001B[K';

@@ -1,10 +1,11 @@
 /** `status --watch`: redraws the screen until q or Ctrl-C, then restores the terminal. */
+
 import { emitKeypressEvents, type Key } from 'node:readline';
+import { isUtf8, toAscii } from '../../tell/formats/ascii.ts';
+import { wrapLines } from '../../tell/formats/wrap.ts';
+import { statusScreen, type Status, type StatusScreen } from '../../tell/views/status-text.ts';
 import { ProxwardenError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
-import { isUtf8, toAscii } from '../../tell/formats/ascii.ts';
-import { statusScreen, type Status, type StatusScreen } from '../../tell/views/status-text.ts';
-import { wrapLines } from '../../tell/formats/wrap.ts';
 import { printable } from '../../util/text.ts';
 import { reserveTerminal } from '../../util/waits.ts';
 import type { Invocation } from '../command.ts';

@@ -1,21 +1,22 @@
 /** Chooses the backup to restore, and explains why the others are rejected. Pure. Rule 7: the right backup. */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { formatDuration, HOUR_MS } from '../../util/units.ts';
+
 import type { BackupView } from '../../model/cluster/storage.ts';
-import type { Copy } from '../../model/decision.ts';
-import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
-import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts';
-import { suspiciousSize } from './damaged.ts';
-import { postdatesCopy, identifyBackup } from './identity.ts';
+import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-archive.ts';
+import type { Copy } from '../../model/decision.ts';
 import {
   backupStoragesIn,
   backupStoragesText,
   isSameBackup,
   storagePosition,
 } from '../../model/inventory/backup-storages.ts';
-import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-archive.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { shellWord } from '../../util/text.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
+import { clustersOf } from '../copies/clusters-and-vmids.ts';
+import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts';
+import { suspiciousSize } from './damaged.ts';
+import { postdatesCopy, identifyBackup } from './identity.ts';
 
 /** The clocks of the host and the cluster may differ by this much before a backup counts as from the future. */
 export const CLOCK_SLACK_MS = 60_000;

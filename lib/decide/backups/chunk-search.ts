@@ -2,6 +2,7 @@
  * Finds the newest backup without a bad chunk. A backup server's snapshots share chunks, so each new one inherits the
  * damage, and a frequent job may have left hundreds. Only a restore shows whether a snapshot is affected. Pure.
  */
+
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { chooseBackup, type BackupRules } from './choose.ts';

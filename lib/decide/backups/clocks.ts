@@ -2,6 +2,7 @@
  * Decides which clock determines a backup's age. A small host without a real-time clock resumes from the time of its
  * last shutdown until a time server responds, so newer backups appear to be from the future. Pure.
  */
+
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { formatDuration } from '../../util/units.ts';
 

@@ -1,4 +1,5 @@
 /** Determines a backup's creation time when the nodes are in different time zones. Pure. */
+
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot } from '../../model/cluster/volid.ts';

@@ -3,6 +3,7 @@
  * archive does. The finding is stored in the state and in the backup's notes, where other ProxWarden hosts see it.
  * Pure.
  */
+
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import type { State } from '../../model/state/state.ts';

@@ -1,21 +1,22 @@
 /** Checks that a fresh backup of an online source can be created, before the source is stopped for it. Pure. */
-import type { GuestCase } from '../decision-input.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { formatSize } from '../../util/units.ts';
-import { fail, pass } from '../gate.ts';
+
+import { listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import type { GuestState } from '../../model/state/state.ts';
-import { backupAtRiskOfPruning } from './pre-outage.ts';
 import {
   backupStoragesIn,
   backupStoragesText,
   hasSeveralStorages,
 } from '../../model/inventory/backup-storages.ts';
-import { storagesForMove } from './storages.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { formatSize } from '../../util/units.ts';
+import type { GuestCase } from '../decision-input.ts';
+import { fail, pass } from '../gate.ts';
 import { knownMacs } from './identity.ts';
-import { listedAt } from '../../model/cluster/guest-lookup.ts';
+import { backupAtRiskOfPruning } from './pre-outage.ts';
+import { storagesForMove } from './storages.ts';
 
 /** A guest may grow by this factor between two backups. */
 const GROWTH_FACTOR = 1.2;

@@ -1,14 +1,15 @@
 /** Identifies which copy of a guest a backup belongs to, from the config in the backup. Pure. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
-import type { GuestState } from '../../model/state/state.ts';
 import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
-import type { Copy } from '../../model/decision.ts';
 import { isRetired, type Lineage } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { clustersOf, isSameVmid } from '../copies/clusters-and-vmids.ts';
 import { matchesIdentifiers, recordedIdentifiers } from '../copies/identity.ts';
 import { createdAtByHostClock } from './clocks.ts';

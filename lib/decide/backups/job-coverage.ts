@@ -1,15 +1,16 @@
 /** Determines whether a scheduled Proxmox VE job backs up the new copy after a failover. Pure. */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
-import type { Copy } from '../../model/decision.ts';
+
 import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
+import type { Copy } from '../../model/decision.ts';
+import { backupStoragesIn, storageInCluster } from '../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { copyVmids } from '../copies/clusters-and-vmids.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
-import { backupStoragesIn, storageInCluster } from '../../model/inventory/backup-storages.ts';
 
 export interface UncoveredCopy {
   /** The gap, in a sentence. */

@@ -1,12 +1,13 @@
 /**
  * A node runs one backup at a time, so a guest that must be stopped for its backup keeps running until its turn. Pure.
  */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { Gate, Copy, FailoverRequest } from '../../model/decision.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupJob } from '../../model/cluster/storage.ts';
-import { waitGate, pass } from '../gate.ts';
+import type { Gate, Copy, FailoverRequest } from '../../model/decision.ts';
 import { MINUTE_MS } from '../../util/units.ts';
+import { waitGate, pass } from '../gate.ts';
 
 /** The time from the start of a move to the start of its backup, for a guest that shuts down promptly. */
 const MOVE_LEAD_MS = MINUTE_MS;

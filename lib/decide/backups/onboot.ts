@@ -1,4 +1,5 @@
 /** Determines the `onboot` that a guest's next copy gets. Pure. */
+
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { isRetired } from '../../model/copies/lineage.ts';

@@ -2,12 +2,13 @@
  * Protects the last backup from before an outage against pruning: later backups may contain the fault, and a small
  * storage keeps only one. Pure.
  */
-import type { GuestState, PreOutageBackup } from '../../model/state/state.ts';
+
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
+import type { GuestState, PreOutageBackup } from '../../model/state/state.ts';
+import { DAY_MS, MINUTE_MS } from '../../util/units.ts';
 import { chooseBackup, type BackupRules } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
-import { DAY_MS, MINUTE_MS } from '../../util/units.ts';
 
 /** If the last passed check is older than this, too much would be lost by distrusting all backups since. */
 const CHECK_GAP_MAX_MS = 5 * MINUTE_MS;

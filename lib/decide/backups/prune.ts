@@ -1,15 +1,16 @@
 /** Which backups `backup prune` removes, and why it spares the others. Pure. */
-import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
-import { chooseBackup, CLOCK_SLACK_MS, isUninspected } from './choose.ts';
-import { createdAtByHostClock } from './clocks.ts';
-import { parseCopyKey } from '../copies/names.ts';
+
 import type { BackupView } from '../../model/cluster/storage.ts';
-import type { Lineage } from '../../model/copies/lineage.ts';
-import { parseBackupNotes } from './notes.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
-import { identifyBackup, type BackupOwnerRules } from './identity.ts';
+import type { Lineage } from '../../model/copies/lineage.ts';
+import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
 import { groupBy } from '../../util/lists.ts';
 import { DAY_MS, HOUR_MS } from '../../util/units.ts';
+import { parseCopyKey } from '../copies/names.ts';
+import { chooseBackup, CLOCK_SLACK_MS, isUninspected } from './choose.ts';
+import { createdAtByHostClock } from './clocks.ts';
+import { identifyBackup, type BackupOwnerRules } from './identity.ts';
+import { parseBackupNotes } from './notes.ts';
 
 export interface PruneRules extends BackupOwnerRules {
   readonly keep: RetentionPolicy;

@@ -1,12 +1,13 @@
 /** Compares replicas with backups, and finds the replication jobs that a failover has left behind. Pure. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
 import { formatSpan } from '../../util/units.ts';
 import { mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import type { GuestWithCopy } from './job-coverage.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** The replicas that the copy's node reported last. Later runs of their jobs are not known. */
 export function rememberedReplicas(

@@ -1,4 +1,6 @@
 /** Decides which of a guest's backup storages receives a new backup, and which can serve a failover. Pure. */
+
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
@@ -12,7 +14,6 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import { listed } from '../../util/text.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { macMismatch } from './identity.ts';
-import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 
 type Seen = Pick<Observation, 'clusters' | 'backups' | 'unlisted'>;
 type Location = Pick<Copy, 'cluster' | 'node' | 'vmid'>;

@@ -2,6 +2,7 @@
  * Decides which backups' configs are read. Each read takes a second or more, and a frequent job leaves hundreds of
  * backups, so the search ends at the first one that a failover could use. Pure.
  */
+
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import type { State } from '../../model/state/state.ts';

@@ -1,4 +1,5 @@
 /** Chooses the vzdump mode for a container's backup. Pure. */
+
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 
 export type BackupMode = 'snapshot' | 'suspend' | 'stop';

@@ -1,4 +1,5 @@
 /** Decides what it takes to make a guest that an operator names the current copy, or why that is refused. Pure. */
+
 import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';

@@ -1,13 +1,14 @@
 /** The clusters that can host a guest's copies, and the vmids that the copies may have there. Pure. */
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import type { GuestState } from '../../model/state/state.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import type { Copy } from '../../model/decision.ts';
-import { storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
-import { storageInCluster } from '../../model/inventory/backup-storages.ts';
-import { standbyVmids } from '../../model/copies/standby.ts';
-import { usesDerivedVmids, poolIndex } from '../../model/inventory/vmid-pool.ts';
+
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import type { Copy } from '../../model/decision.ts';
+import { storageInCluster } from '../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { usesDerivedVmids, poolIndex } from '../../model/inventory/vmid-pool.ts';
+import type { GuestState } from '../../model/state/state.ts';
 
 /** The guest's home cluster, its target clusters, and its last known cluster. Without duplicates, home first. */
 export function clustersOf(

@@ -2,15 +2,16 @@
  * Finds the settings that tie a guest to its node, such as a USB device. A copy on another node does without them, so
  * they are missing when the guest returns, and only root may set them again. Pure.
  */
-import type { Decision, FailoverAction } from '../../model/decision.ts';
+
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { configPath, guestLabel, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import { isDeletedFromCopy, isHostUsbDevice, type Device } from '../../model/cluster/resource-mappings.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import type { Copies } from './find-copies.ts';
+import { isDeletedFromCopy, isHostUsbDevice, type Device } from '../../model/cluster/resource-mappings.ts';
+import type { Decision, FailoverAction } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { shellWord } from '../../util/text.ts';
+import type { Copies } from './find-copies.ts';
 
 interface Setting {
   readonly key: string;

@@ -1,11 +1,29 @@
 /** Finds a guest's copies in the cluster views. Every run repeats this from scratch. Pure. */
-import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copies/abandoned-copy.ts';
+
 import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { outdatedAt } from '../../model/cluster/outdated-view.ts';
+import { isVolid } from '../../model/cluster/volid.ts';
+import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copies/abandoned-copy.ts';
+import { isRetired, type Lineage } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { detailOfCopy, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
+import { findGuard } from './ha-guard.ts';
 import { identifiersOf, identifyGuest, isNotedAsOther, isRecordOf, type Subject } from './identity.ts';
+import { migratedCopies, locateKnownCopy } from './migrated.ts';
+import { copyKey, copyName, copyOfKey } from './names.ts';
+import { identifyOwnVmidOccupant, type OwnVmidOccupant } from './own-vmid.ts';
+import {
+  driftProblems,
+  unreadableConfigProblems,
+  missingLineageProblems,
+  sameVmidProblems,
+} from './problems.ts';
 import { listedPlace, olderRecordedCopies } from './recorded-copies.ts';
+import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import {
   alteredCopyProblem,
   findRival,
@@ -15,23 +33,6 @@ import {
   type Rival,
   type Unsettled,
 } from './unsettled.ts';
-import { findGuard } from './ha-guard.ts';
-import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
-import { migratedCopies, locateKnownCopy } from './migrated.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { Copy } from '../../model/decision.ts';
-import { isRetired, type Lineage } from '../../model/copies/lineage.ts';
-import { isVolid } from '../../model/cluster/volid.ts';
-import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
-import { identifyOwnVmidOccupant, type OwnVmidOccupant } from './own-vmid.ts';
-import { copyKey, copyName, copyOfKey } from './names.ts';
-import {
-  driftProblems,
-  unreadableConfigProblems,
-  missingLineageProblems,
-  sameVmidProblems,
-} from './problems.ts';
-import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 
 export interface Copies {
   /** The copy with the highest epoch whose start was requested; null: neither the original nor a copy is visible. */

@@ -3,11 +3,12 @@
  * (docs/dev/proxmox.md, “Autostart block”). This module names the guard, selects its form for the Proxmox VE version,
  * and checks whether it exists and is effective. Pure.
  */
+
 import { haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
-import type { Copy } from '../../model/decision.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
 
 /** Name of the restricted HA group that contains only the failed node (8.x). */
 export function guardGroup(node: string): string {

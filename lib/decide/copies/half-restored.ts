@@ -1,4 +1,5 @@
 /** Recognises copies whose restore was interrupted or is still running. Pure. */
+
 import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 

@@ -1,11 +1,12 @@
 /** Finds a guest's home node, and decides whether the guest should fail back now. Pure. */
+
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Gate, Verdict } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { lineageClaims } from './trusted-lineage.ts';
 import { fail, pass } from '../gate.ts';
 import type { Copies } from './find-copies.ts';
 import { copyKey, copyOfKey } from './names.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { Gate, Verdict } from '../../model/decision.ts';
+import { lineageClaims } from './trusted-lineage.ts';
 
 /**
  * The guest's home: the node that the inventory specifies, or else the node of its original or of the copy that

@@ -3,15 +3,16 @@
  * or the SMBIOS UUID with that guest, and it is on record, in the state or in a lineage line. Neither is enough alone:
  * an operator's test restore has the same MAC addresses, and Proxmox VE gives a free vmid to the next new guest. Pure.
  */
+
+import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
+import { detailOf, detailOfCopy, detailsAt, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import {
   NO_IDENTITY_NOTE,
   parseIdentityNote,
   vmidKey,
   type IdentityNote,
 } from '../../model/copies/identity-note.ts';
-import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
-import { detailOf, detailOfCopy, detailsAt, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
-import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Mismatch } from '../../model/copies/known-guest.ts';
 import { isRetired, lineageMatchesGuest, parseLineage, PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';

@@ -1,4 +1,5 @@
 /** Decides whether the current copy's lineage line must be written again, and with which content. Pure. */
+
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';

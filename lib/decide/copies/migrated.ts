@@ -6,12 +6,13 @@
  * be moved away from a node that is merely partitioned (docs/dev/proxmox.md). So nothing is started until the old node
  * itself responds and its netstat does not show the vmid.
  */
-import type { Copy } from '../../model/decision.ts';
+
 import { guestLabel, isSameKind, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 
 interface Migration {
   readonly from: string;

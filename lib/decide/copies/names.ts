@@ -1,4 +1,5 @@
 /** Names copies: `pve1/101@0` in JSON, notes and journals, "CT 101 on pve1" in messages. Pure. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
 

@@ -2,15 +2,16 @@
  * Chooses the epoch and vmid of a guest's next copy. All ProxWarden hosts reach the same result without communicating.
  * Pure.
  */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import { detailOf, guestsAt, lineAt } from '../../model/cluster/guest-lookup.ts';
-import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { State } from '../../model/state/state.ts';
-import { epochsAfter, poolIndex, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
-import { clustersOf, copyVmids, isCopyVmid } from './clusters-and-vmids.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { epochsAfter, poolIndex, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
+import type { State } from '../../model/state/state.ts';
+import { clustersOf, copyVmids, isCopyVmid } from './clusters-and-vmids.ts';
 
 type GuestsView = Pick<ClusterView, 'cluster' | 'guests' | 'details' | 'lineages' | 'nodes'>;
 

@@ -1,4 +1,5 @@
 /** Finds the old copies that must stay stopped, and the guests that run twice. Pure. */
+
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';

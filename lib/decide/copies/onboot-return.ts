@@ -1,4 +1,5 @@
 /** Decides whether a guest may get back the onboot that `autostart: proxwarden` has turned off. Pure. */
+
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';

@@ -2,12 +2,13 @@
  * Copies that run without a config: no list shows them, and no ordinary call can stop them (docs/dev/proxmox.md,
  * “Orphaned containers”). Pure.
  */
+
 import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
+import { mayHaveVmid } from './clusters-and-vmids.ts';
 import type { Copies } from './find-copies.ts';
 import { copyName } from './names.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
-import { mayHaveVmid } from './clusters-and-vmids.ts';
 
 export interface Orphan {
   readonly node: string;

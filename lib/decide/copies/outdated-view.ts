@@ -1,9 +1,9 @@
 /** Detects a view that lacks a guest's current copy because its config database has missed a failover. Pure. */
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { Gate, Copy } from '../../model/decision.ts';
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
 import { detailOf, guestsAt, lineagesAt, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import {
   missedFailoversIn,
@@ -12,10 +12,11 @@ import {
   type OutdatedEntry,
 } from '../../model/cluster/outdated-view.ts';
 import { STANDBY_TAG, standbyVmids } from '../../model/copies/standby.ts';
+import type { Gate, Copy } from '../../model/decision.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { fail } from '../gate.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * The nodes that have missed the failover to a guest's current copy. Before a poll has recorded them, they are the

@@ -3,12 +3,13 @@
  * whose lineage line shows this. If the line is unreadable or was removed, the copy must not be mistaken for the
  * original: the copies before or after it would count as newer. Pure.
  */
+
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { isRetired } from '../../model/copies/lineage.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { isSameLocation } from './clusters-and-vmids.ts';
 
 export interface OwnVmidInput {

@@ -1,4 +1,5 @@
 /** Describes why a guest's copies can't be trusted, in the same words for a blocked failover and for `doctor`. Pure. */
+
 import type { Copies } from './find-copies.ts';
 
 /** The problems of `copies`, and the operator's next step. */

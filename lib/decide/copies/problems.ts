@@ -1,7 +1,6 @@
 /** Finds problems with a guest's copies: contradictory lineage lines, and unreadable copies. Pure. */
-import { deletionAdvice, isHalfRestored } from './half-restored.ts';
+
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   detailOf,
   detailOfCopy,
@@ -11,9 +10,11 @@ import {
   guestsInVmidFamily,
   lineAt,
 } from '../../model/cluster/guest-lookup.ts';
-import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   isCopyVmid,
   isVmidOfGuest,
@@ -21,10 +22,10 @@ import {
   entriesOnCopyVmids,
   isSameLocation,
 } from './clusters-and-vmids.ts';
+import { deletionAdvice, isHalfRestored } from './half-restored.ts';
 import { adoptCommand, identifiersOf, matchesIdentifiers, isDismissed, type Subject } from './identity.ts';
-import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 import { copyOfKey } from './names.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
+import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 
 /** The inventory and the lineage lines must agree on the vmid, and no other guest's line may claim that vmid. */
 export function driftProblems(

@@ -2,9 +2,10 @@
  * Decides whether a copy's cached lineage line is still valid: for a while, as long as the cluster's lists show no
  * change. This spares an operation from reading the copies of all other guests. Polls never use the cache. Pure.
  */
+
 import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
-import type { CachedCopy } from '../../model/state/state.ts';
 import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
+import type { CachedCopy } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 
 /** Copies are read again after 30 to 60 minutes, staggered by vmid. */

@@ -1,4 +1,5 @@
 /** Keeps track of a guest's copies and identifiers between runs, so that none is lost when its notes can't be read. Pure. */
+
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt, lineAt } from '../../model/cluster/guest-lookup.ts';
 import { isRetired, lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';

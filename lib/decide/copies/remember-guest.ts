@@ -1,7 +1,8 @@
 /** Records what a run has learned about a guest's copies and identifiers. Pure. */
-import { vmidKey } from '../../model/copies/identity-note.ts';
+
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { vmidKey } from '../../model/copies/identity-note.ts';
 import type { KnownGuest, Mismatch } from '../../model/copies/known-guest.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isSameVmid } from './clusters-and-vmids.ts';

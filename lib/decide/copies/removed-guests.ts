@@ -2,20 +2,21 @@
  * Tracks guests that were failed over and have since been removed from the inventory or set to `mode: off`. ProxWarden
  * still keeps their superseded copies stopped, since it created the duplicates. `forget` ends the tracking. Pure.
  */
+
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import { StoredGuest } from '../../model/inventory/protected-guest-schema.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { roleOf } from '../../model/copies/guest-role.ts';
+import { PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import { StoredGuest } from '../../model/inventory/protected-guest-schema.ts';
 import type { State } from '../../model/state/state.ts';
+import { addTo, getOwn } from '../../util/lists.ts';
+import { clustersOf, isCopyVmid, mayHaveVmid } from './clusters-and-vmids.ts';
 import { copiesOf, type Copies } from './find-copies.ts';
+import { allCopies } from './find-copies.ts';
 import { identifiersOf, whyLeftAlone } from './identity.ts';
 import { parseCopyKey } from './names.ts';
-import { PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { Copy } from '../../model/decision.ts';
-import { roleOf } from '../../model/copies/guest-role.ts';
-import { clustersOf, isCopyVmid, mayHaveVmid } from './clusters-and-vmids.ts';
-import { addTo, getOwn } from '../../util/lists.ts';
-import { allCopies } from './find-copies.ts';
 
 export interface TrackedGuest {
   /** The guest's last inventory entry, or one derived from the lineage lines. */

@@ -3,13 +3,14 @@
  * They are kept stopped until the guest is healthy. If its node fails again before that, the next failover starts such
  * a copy instead of restoring the same backup again. Pure.
  */
+
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
-import type { Copy, Verdict } from '../../model/decision.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import type { Attempts } from '../../model/copies/abandoned-copy.ts';
-import { archiveOf } from '../../model/cluster/volid.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import type { Attempts } from '../../model/copies/abandoned-copy.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
 import { isAttempt, type Copies } from './find-copies.ts';
 
 /**

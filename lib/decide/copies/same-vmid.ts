@@ -2,15 +2,16 @@
  * `identity: same-vmid`: the original's config is moved aside inside the cluster's file system, so that the copy can
  * have its vmid. This decides whether that can be done, and recognises later that it has been done. Pure.
  */
-import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
-import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { parseCopyKey } from './names.ts';
-import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { Gate, Copy } from '../../model/decision.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
+import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import type { Gate, Copy } from '../../model/decision.ts';
+import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { fail, pass } from '../gate.ts';
+import { parseCopyKey } from './names.ts';
 
 /** The directory below /etc/pve to which configs are moved. */
 export const RETIRED_CONFIG_DIRECTORY = 'proxwarden/retired';

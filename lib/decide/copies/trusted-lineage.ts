@@ -3,14 +3,15 @@
  * guest can forge one. A line counts only on the guest that it describes, and only if that guest can be a copy: a copy
  * keeps its original's MAC addresses, and takes a vmid from the entry's list. Pure.
  */
+
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
 import { identifiersOf, identifyGuest, matchesIdentifiers, isDismissed, type Subject } from './identity.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface LineageClaim {
   readonly cluster: string;

@@ -2,16 +2,17 @@
  * Finds the situations in which only an operator can tell which guest is the protected one. Each is reported with the
  * command that settles it, and blocks every action on the guest until then. Pure.
  */
-import { findGuard, isHaStartRequested } from './ha-guard.ts';
-import { isRetired } from '../../model/copies/lineage.ts';
+
 import { isSameKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { formatStamp, MINUTE_MS } from '../../util/units.ts';
 import { clustersOf, isCopyVmid, isSameVmid } from './clusters-and-vmids.ts';
+import { findGuard, isHaStartRequested } from './ha-guard.ts';
 import {
   adoptCommand,
   identifiersOf,

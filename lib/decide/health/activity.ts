@@ -2,6 +2,7 @@
  * Recognises a guest that fails its checks while it is working: an update, a migration of its database or a file system
  * check stops the service, and a restart would interrupt it halfway. Pure; times are epoch milliseconds.
  */
+
 import { listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';

@@ -1,12 +1,13 @@
 /** Recognises stopped guests that only ProxWarden will start, so that waiting for them is pointless. Pure. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { GuestState } from '../../model/state/state.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { bootTimeOf } from '../nodes/booting.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { DAY_MS } from '../../util/units.ts';
+import { bootTimeOf } from '../nodes/booting.ts';
 
 /** A guest that has stayed stopped for this long after a boot is not expected to start anymore. */
 const RECENT_BOOT_MS = DAY_MS;

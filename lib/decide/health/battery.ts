@@ -2,6 +2,7 @@
  * Tracks which UPSs are on battery. Such a UPS, or the link to it, is likely to fail next, and its server then only
  * reports lost contact. So the last reported status stays valid for as long as a battery lasts. Pure.
  */
+
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import { formatAgo, HOUR_MS } from '../../util/units.ts';
 

@@ -1,4 +1,5 @@
 /** Decides which checks a scheduled poll skips because their `interval` has not passed, and which results count. Pure. */
+
 import { listedAt } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation, ProbeResult } from '../../model/cluster/observation.ts';

@@ -1,15 +1,16 @@
 /** Counts consecutive failures and successes from verdicts. Pure. */
+
+import type { Verdict } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Streak } from '../../model/state/streak.ts';
-import { recordedManualStop, stoppedCopyKey } from './manual-stop.ts';
+import { DAY_MS } from '../../util/units.ts';
 import { resetCounts } from '../suspensions.ts';
 import { graceLeftMs, isStable, nextStreak, withStandby } from './grace.ts';
-import { startGraceLeftMs } from './start-times.ts';
+import { recordedManualStop, stoppedCopyKey } from './manual-stop.ts';
 import { countLifetimeMs } from './poll-rate.ts';
-import type { Verdict } from '../../model/decision.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
-import { DAY_MS } from '../../util/units.ts';
+import { startGraceLeftMs } from './start-times.ts';
 
 interface CountContext {
   /** The guest is in maintenance, so its failures don't count. */

@@ -1,8 +1,9 @@
 /** Recognises a service that passes its own check but fails a check of something else: the fault is external. Pure. */
+
 import { isIP } from 'node:net';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
-import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import { hostIn } from '../../util/url.ts';
 

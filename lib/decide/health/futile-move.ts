@@ -2,13 +2,14 @@
  * Recognises failures that would follow a guest to any node. Such a guest is restarted once at most and not moved, and
  * an operator is alerted. Pure.
  */
+
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { isLoopback, isSameSubnet } from '../../util/address.ts';
-import { externalFailure } from './external-failure.ts';
 import { addressOf } from '../nodes/foreign-responses.ts';
+import { externalFailure } from './external-failure.ts';
 import { unexpectedResponse } from './responses.ts';
 
 const SSH_PORT = 22;

@@ -3,10 +3,11 @@
  * per minute: with a run every ten seconds, a service restart or a switch reboot already causes three failures. Pure;
  * times are epoch milliseconds.
  */
-import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import { detailOf, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Streak } from '../../model/state/streak.ts';
 import { knownOffline } from './verdict.ts';

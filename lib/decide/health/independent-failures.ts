@@ -2,10 +2,11 @@
  * Attributes the fault when several guests fail together. A timeout may be caused by the ProxWarden host's network, but
  * a wrong response has crossed that network. Pure.
  */
-import { addTo } from '../../util/lists.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import type { ProbeResult } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { probeHost } from '../../model/inventory/probe.ts';
+import { addTo } from '../../util/lists.ts';
 
 export interface FailingGuest {
   readonly guest: Pick<ProtectedGuest, 'name' | 'checks'>;

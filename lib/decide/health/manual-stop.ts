@@ -1,12 +1,13 @@
 /** Recognises a manually stopped guest. That is not a failure, whatever its checks report. Pure. */
+
 import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
-import type { GuestState } from '../../model/state/state.ts';
-import { isGuardInPlace, hasGuardComment } from '../copies/ha-guard.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
-import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
+import { isGuardInPlace, hasGuardComment } from '../copies/ha-guard.ts';
+import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
 
 /** The clocks of the nodes and this host may differ, and a service still responds while it shuts down. */
 const SHUTDOWN_SLACK_MS = 5 * MINUTE_MS;

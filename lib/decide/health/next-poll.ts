@@ -1,7 +1,8 @@
 /** Decides when the next poll is due, and how thorough it must be. Pure. */
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import type { Decision } from '../../model/decision.ts';
+
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Decision } from '../../model/decision.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { graceLeftMs, graceOverlapMs } from './grace.ts';
 

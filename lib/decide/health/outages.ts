@@ -3,17 +3,18 @@
  * its grace period expires, and every passed check resets the counts. So the last hour's outages are recorded
  * separately. Pure.
  */
+
 import { isTask } from '../../model/cluster/guest-kind.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { Outage } from '../../model/state/outage.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration, HOUR_MS } from '../../util/units.ts';
-import { respondsWithError } from './responses.ts';
 import { countLifetimeMs } from './poll-rate.ts';
+import { respondsWithError } from './responses.ts';
 
 /** An alert is sent after this many outages, with this total duration, within an hour. */
 const ALERT_THRESHOLD = { times: 3, ms: 300_000 };

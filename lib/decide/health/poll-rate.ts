@@ -2,6 +2,7 @@
  * Measures how often runs actually occur, and how long a count stays valid without one. The inventory's `interval` is
  * only a target: cron runs at most once a minute, and GitHub's schedule is late. Pure; times are epoch milliseconds.
  */
+
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
 

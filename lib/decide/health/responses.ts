@@ -1,6 +1,7 @@
 /** Interprets the responses of a service that fails its checks. Rule 11: a wrong response is a sign of life. Pure. */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import type { ProbeResult } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 
 type Checked = Pick<ProtectedGuest, 'checks'>;
 

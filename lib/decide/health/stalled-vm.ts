@@ -2,10 +2,11 @@
  * Explains why a VM is stalled although its status is running. This reason takes precedence over the results of its
  * checks. Pure.
  */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 
 /** `VM 201 stands still, since local on pve1 has no room left`; null: no such reason is known. */
 export function stallReason(observation: Observation, current: Copy | null): string | null {

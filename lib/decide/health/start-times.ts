@@ -1,8 +1,9 @@
 /** Gives a guest that has just started the time that its service usually needs. Pure; times are epoch milliseconds. */
-import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StartHistory } from '../../model/state/start-history.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';

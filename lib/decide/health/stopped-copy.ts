@@ -1,4 +1,5 @@
 /** Recognizes a guest that is not running although its last checks have passed. Pure. */
+
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';

@@ -2,11 +2,12 @@
  * Tracks which checks have ever passed. A new or edited check that fails may be wrong itself, or blocked by a firewall,
  * so it only alerts: it causes no restart or move, and does not fail the verification of a copy. Pure.
  */
+
 import { createHash } from 'node:crypto';
-import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';

@@ -1,17 +1,17 @@
 /** Determines a guest's health in one run. Pure. Rule 3: a failure seen by a single observer is never enough. */
+
+import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
+import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
+import { latencySuffix } from '../../model/fragments.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import { ownNode } from '../../model/inventory/mutual.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
 import type { NetworkContext } from '../../model/state/network-position.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
-import { endpointDisagreement } from '../nodes/disagreement.ts';
-import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
-import { respondingGuestOn } from '../nodes/signs-of-life.ts';
-import { stallReason } from './stalled-vm.ts';
-import { recordedManualStop, manualStopReason } from './manual-stop.ts';
-import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
-import type { Copy, Verdict } from '../../model/decision.ts';
-import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
 import {
   canaryRatio,
   isCheckedViaInternet,
@@ -19,15 +19,16 @@ import {
   visibleClusterFilter,
   type Ratio,
 } from '../canaries.ts';
-import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
-import { independentlyFailing } from './independent-failures.ts';
-import { unprovenFailure, type CheckRecord } from './unproven-checks.ts';
-import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { copyName } from '../copies/names.ts';
-import { latencySuffix } from '../../model/fragments.ts';
-import { INTERNAL } from '../../model/internal.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import { endpointDisagreement } from '../nodes/disagreement.ts';
+import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
+import { respondingGuestOn } from '../nodes/signs-of-life.ts';
+import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 import { hasBootEndedStop } from './after-boot.ts';
+import { independentlyFailing } from './independent-failures.ts';
+import { recordedManualStop, manualStopReason } from './manual-stop.ts';
+import { stallReason } from './stalled-vm.ts';
+import { unprovenFailure, type CheckRecord } from './unproven-checks.ts';
 
 /** The state of the ProxWarden host's network in this run, as far as it concerns one cluster. */
 export interface HostNetworkHealth {

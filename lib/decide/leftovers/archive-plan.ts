@@ -1,8 +1,10 @@
 /** Decides whether an archive can take the place of an original that may contain unique data (rule 2). Pure. */
+
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { diskContent, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ReplicationJob } from '../../model/cluster/replication.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { Copy, OriginalArchive } from '../../model/decision.ts';
@@ -10,9 +12,8 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { guestForTarget } from '../copies/clusters-and-vmids.ts';
 import { droppedSettings } from '../copies/dropped-settings.ts';
 import { freeSpaceReserve, requiredDiskBytes, type RestoreContent } from '../target/disk-space.ts';
-import type { ReplicationJob } from '../../model/cluster/replication.ts';
-import type { Loss, UniqueData } from './unique-data.ts';
 import { mayChangeData } from './copy-history.ts';
+import type { Loss, UniqueData } from './unique-data.ts';
 
 export interface LossInput {
   readonly guest: ProtectedGuest;

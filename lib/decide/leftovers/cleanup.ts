@@ -3,28 +3,29 @@
  * deleted unless the current copy is healthy, has its own usable backup, and has been in service for seven days (unless
  * the operator skips that wait).
  */
-import { ownerOfVolume, storageOf } from '../../model/cluster/volid.ts';
+
+import type { Mount } from '../../model/cluster/guest-config.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
-import type { Situation } from '../../model/situation.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
+import type { ReplicationJob } from '../../model/cluster/replication.ts';
+import { ownerOfVolume, storageOf } from '../../model/cluster/volid.ts';
+import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/copies/lineage.ts';
+import type { Gate, Copy, Verdict } from '../../model/decision.ts';
+import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
 import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
+import { summarizeRejections } from '../backups/choose.ts';
 import { replicationObstacle } from '../backups/replicas.ts';
-import type { ReplicationJob } from '../../model/cluster/replication.ts';
-import { fail, pass } from '../gate.ts';
-import type { Mount } from '../../model/cluster/guest-config.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
-import { copyName } from '../copies/names.ts';
-import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/copies/lineage.ts';
-import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
-import type { Gate, Copy, Verdict } from '../../model/decision.ts';
-import { proofOf } from '../proof/proof.ts';
-import { identifiersOf, whyLeftAlone } from '../copies/identity.ts';
 import { allCopies } from '../copies/find-copies.ts';
-import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
-import { summarizeRejections } from '../backups/choose.ts';
+import { identifiersOf, whyLeftAlone } from '../copies/identity.ts';
+import { copyName } from '../copies/names.ts';
+import { fail, pass } from '../gate.ts';
+import { proofOf } from '../proof/proof.ts';
 import type { UniqueData } from './unique-data.ts';
 
 /** How long the current copy must have been in service. */

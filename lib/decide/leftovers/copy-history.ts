@@ -2,6 +2,7 @@
  * Determines whether the current copy has an old copy's data, and whether the old copy was used afterwards. The evidence
  * is the lineage, the task log of the old copy's node, and what the state has recorded of both. Pure.
  */
+
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Handover, LastRun } from '../../model/copies/handover.ts';

@@ -1,12 +1,13 @@
 /** Lists disks that originals and earlier copies have left. Nothing here deletes them. Pure. */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { Copies } from '../copies/find-copies.ts';
-import { copyName } from '../copies/names.ts';
+
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Volume } from '../../model/cluster/storage.ts';
-import { allCopies } from '../copies/find-copies.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { shellWord } from '../../util/text.ts';
+import type { Copies } from '../copies/find-copies.ts';
+import { allCopies } from '../copies/find-copies.ts';
+import { copyName } from '../copies/names.ts';
 
 export interface OldDisk {
   readonly container: string;

@@ -2,12 +2,13 @@
  * The rule before any deletion or overwrite (rule 2): list what exists only on the copy. The copy is destroyed only if
  * each entry is in a verified archive, or an operator has accepted its loss. Pure.
  */
+
 import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { ownerOfVolume } from '../../model/cluster/volid.ts';
 import { isShortened } from '../../model/copies/lineage.ts';
 import { listed } from '../../util/text.ts';
-import { isTask } from '../../model/cluster/guest-kind.ts';
 import { mayChangeData, type CopyHistory } from './copy-history.ts';
 
 /** Something that is lost with a copy. An operator accepts the loss by its name. */

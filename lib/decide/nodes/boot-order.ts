@@ -2,12 +2,13 @@
  * Advises in which order to power on a cluster that has no quorum. A node that missed a failover must boot last: if it
  * is waiting when the others return, it gets quorum before their configs (model/cluster/boot-hold.ts). Pure.
  */
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
 import { poweredNodes } from './unreachable-since.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 export interface BootOrder {
   readonly text: string;

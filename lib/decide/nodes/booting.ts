@@ -3,19 +3,20 @@
  * most recover unaided. So until `rebootGrace` has expired, ProxWarden neither powers the node off nor restores an
  * older backup. Pure.
  */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
-import { waitGate } from '../gate.ts';
 import type { GuestCase } from '../decision-input.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
+import { waitGate } from '../gate.ts';
 import { powerOffAdvice } from './power-off-advice.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * A node may be configured to wait this long before it starts its guests (`startall-onboot-delay`). No task shows that.

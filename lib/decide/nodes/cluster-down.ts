@@ -2,10 +2,11 @@
  * Reports a cluster that is entirely unreachable while this host's network works: its nodes, and the operator's first
  * step. Pure.
  */
-import { switchesPower } from '../../model/inventory/fence.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
+
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { formatAgo } from '../../util/units.ts';

@@ -1,4 +1,5 @@
 /** Validates a manual confirmation that a node is off: its expiry, and the outage that it refers to. Pure. */
+
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
 import { nodesToConfirmTogether } from './wrong-plug.ts';

@@ -1,4 +1,5 @@
 /** Checks that all responding endpoints see the same cluster. Conflicting views prove nothing. Pure. */
+
 import type { ClusterView } from '../../model/cluster/observation.ts';
 
 /**

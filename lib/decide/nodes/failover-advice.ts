@@ -1,7 +1,8 @@
 /** The advice for the guests of a failed node. One command confirms that the node is off and moves them all. Pure. */
-import type { Gate } from '../../model/decision.ts';
+
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Gate } from '../../model/decision.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';

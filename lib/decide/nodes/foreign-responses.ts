@@ -2,6 +2,7 @@
  * Recognises responses from an address that is not the guest's own: a proxy, or a shared address that another machine
  * takes over (keepalived). They continue while the guest and its node are off. Pure.
  */
+
 import { isIP } from 'node:net';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';

@@ -1,16 +1,17 @@
 /** Decides when a node may be powered off, and when a failed fence is retried (rule 5). Pure. */
+
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
 import type { State } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from './disagreement.ts';
-import { whyNotContinueAlone } from './two-node.ts';
-import { respondingGuestOn, type WithSignsOfLife } from './signs-of-life.ts';
-import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import { switchesPower } from '../../model/inventory/fence.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
 import { isPaired, whyPairCannotFence } from './pair.ts';
-import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { respondingGuestOn, type WithSignsOfLife } from './signs-of-life.ts';
+import { whyNotContinueAlone } from './two-node.ts';
+import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
 
 /**
  * Why a node may not be powered off for a failover, or null when it may. `isRequested`: an operator has asked for that

@@ -1,7 +1,8 @@
 /** Advice on powering a node off or confirming that it is off, as far as the inventory allows. Pure. */
-import type { Inventory } from '../../model/inventory/inventory.ts';
-import { switchesPower } from '../../model/inventory/fence.ts';
+
 import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
 
 /**
  * The advice to run `proxwarden fence confirm home/pve1`, with any inventory change that is needed first. `places`:

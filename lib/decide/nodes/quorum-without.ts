@@ -1,4 +1,5 @@
 /** Whether a cluster keeps quorum when it loses one node. Pure. */
+
 import type { NodeView } from '../../model/cluster/observation.ts';
 
 export interface VoteFacts {

@@ -1,4 +1,5 @@
 /** Determines whether a node's return has outdated the last daily check. Pure. */
+
 import type { State } from '../../model/state/state.ts';
 
 /** The time that a node gets to start its API, mount its storages and start its guests. */

@@ -2,12 +2,13 @@
  * Recognises a node that an operator has shut down or rebooted. Its guests stop with it, each in a separate task
  * (docs/dev/proxmox.md, “Power”). These are not manual stops, and only give the guests the `rebootGrace`. Pure.
  */
+
 import { isTask } from '../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { NodeStop, State } from '../../model/state/state.ts';
-import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/observation.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * The maximum time from the end of a `stopall` until its node is offline. If the node is seen later, only its guests

@@ -1,13 +1,14 @@
 /** Finds signs of life on a node that is presumed failed: a guest there whose service responds. Pure. */
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { lineageClaims } from '../copies/trusted-lineage.ts';
-import { lowestEpochOf } from '../copies/next-copy.ts';
+
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import { clustersOf } from '../copies/clusters-and-vmids.ts';
-import { standbyVmids } from '../../model/copies/standby.ts';
-import { hasSilentAddress, isForeign } from './foreign-responses.ts';
-import type { GuestState } from '../../model/state/state.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { clustersOf } from '../copies/clusters-and-vmids.ts';
+import { lowestEpochOf } from '../copies/next-copy.ts';
+import { lineageClaims } from '../copies/trusted-lineage.ts';
+import { hasSilentAddress, isForeign } from './foreign-responses.ts';
 
 export interface RespondingGuest {
   readonly container: string;

@@ -2,7 +2,9 @@
  * Handles the guests that an instance of a mutual pair cannot start because the other node does not respond, mainly
  * after a boot. That node may have taken them over, so they wait for its response or for proof that it is off. Pure.
  */
+
 import { guestCommand } from '../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Gate } from '../../model/decision.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
@@ -13,7 +15,6 @@ import { fail, stoppingGate, waitGate } from '../gate.ts';
 import { plugOffCommand } from './failover-advice.ts';
 import { confirmOffAdvice } from './power-off-advice.ts';
 import { isUnreachableStandalone } from './unreachable-cluster.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** Nodes that lost power together boot within this many seconds of each other. Slower ones are not waited for. */
 export const BOOT_SPREAD_S = 180;

@@ -1,7 +1,8 @@
 /** Simulates an operator's confirmation that a node is powered off. Pure. */
-import type { Inventory, Target } from '../../model/inventory/inventory.ts';
+
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 
 /** The observation after `fence confirm`; null: the inventory accepts no confirmation for that node. */
 export function withConfirmation(

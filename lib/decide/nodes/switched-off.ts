@@ -2,9 +2,10 @@
  * Tracks nodes that ProxWarden has powered off. It never powers one on automatically: an operator must first find out
  * why the node failed. Pure.
  */
+
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { canPowerOn } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 
 /** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */

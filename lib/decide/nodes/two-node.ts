@@ -4,19 +4,20 @@
  * “Quorum”). That also starts the guests in its configs, so it is allowed only if the configs are those of the last
  * quorum, and never from a host on either node. Pure.
  */
+
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
 import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
-import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { formatAgo } from '../../util/units.ts';
 import { canaryRatio, canaryShortfall } from '../canaries.ts';
-import { maxPollGapMs } from './unreachable-since.ts';
 import { inspectNodeAdvice } from './power-off-advice.ts';
+import { maxPollGapMs } from './unreachable-since.ts';
 import { unverifiedFences } from './verified-fences.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 
 /** At most this many guests are named. */
 const LIST_MAX = 30;

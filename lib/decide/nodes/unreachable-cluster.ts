@@ -5,9 +5,10 @@
  * guests unhealthy while everything else responds. An unreachable multi-node cluster means even less: a site whose
  * uplink is down keeps running.
  */
+
 import { type GuestRef } from '../../model/cluster/guest-kind.ts';
-import type { State } from '../../model/state/state.ts';
 import type { ClusterView, GuestView, NodeView } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
 
 /**
  * Returns the view with the nodes and guests from the state if nothing in the cluster responds, otherwise unchanged.

@@ -1,11 +1,12 @@
 /** Tracks how long nodes have been unreachable, as observed by this host's runs. Pure. */
-import type { Inventory } from '../../model/inventory/inventory.ts';
-import type { State } from '../../model/state/state.ts';
-import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+
 import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
-import { wasShutDownManually } from './shutdown.ts';
+import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import type { State } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
+import { wasShutDownManually } from './shutdown.ts';
 
 /** A gap of more than this many intervals between two polls counts as unobserved. */
 const GAP_INTERVALS = 3;

@@ -1,4 +1,5 @@
 /** Tracks which fences have been verified to power off their own node. Pure. */
+
 import { createHash } from 'node:crypto';
 import { fenceDeviceIds, switchesPower } from '../../model/inventory/fence.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';

@@ -7,13 +7,14 @@
  * that was its last status; and it has written no status for long enough, by two clocks. It does not matter whether the
  * node was partitioned or lost power: either way nothing runs on it. The HA guard covers the node's recovery.
  */
-import type { State } from '../../model/state/state.ts';
-import { formatDuration } from '../../util/units.ts';
-import { isGuardEnforced, supportsHaRules, isHaStartRequested } from '../copies/ha-guard.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import type { LrmStatus } from '../../model/cluster/ha.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
+import { formatDuration } from '../../util/units.ts';
+import { isGuardEnforced, supportsHaRules, isHaStartRequested } from '../copies/ha-guard.ts';
 
 /**
  * Counted from the first poll that showed the node offline. The reset takes at most 66 s, and the HA manager itself

@@ -3,11 +3,12 @@
  * that node while its own keeps running. Until an operator resolves this, an “off” for either node proves nothing. The
  * same applies to a fence that reported “off” while its node responded. Pure.
  */
-import type { ClusterView } from '../../model/cluster/observation.ts';
+
+import type { FenceSuspicion } from '../../model/cluster/fence-status.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
-import type { FenceSuspicion } from '../../model/cluster/fence-status.ts';
 
 const WITHIN_MS = 60_000;
 

@@ -1,6 +1,11 @@
 /** Decides whether and how an original can be prevented from starting automatically later (rule 1, last gate). Pure. */
+
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
 import {
   isGuardInPlace,
   guardObstacle,
@@ -8,13 +13,9 @@ import {
   isHaStartRequested,
   type GuardObstacle,
 } from '../copies/ha-guard.ts';
-import { copyThatTookVmid } from '../copies/same-vmid.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
-import type { State } from '../../model/state/state.ts';
-import { fail, pass } from '../gate.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { copyThatTookVmid } from '../copies/same-vmid.ts';
+import { fail, pass } from '../gate.ts';
 
 /** The part of the state that describes unreachable nodes. */
 export type OfflineNodeState = Pick<State, 'containers' | 'lastSeenOnline'>;

@@ -1,8 +1,9 @@
 /** Predicts the start gate's result for a copy that `restore --start` has not restored yet. Pure. */
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { Copy } from '../../model/decision.ts';
+
 import { isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Copy } from '../../model/decision.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { hasGuardComment } from '../copies/ha-guard.ts';
 import { startObjections, type StartInput } from './start.ts';

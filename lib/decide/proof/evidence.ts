@@ -1,21 +1,22 @@
 /** Collects the evidence about one copy and its node: the columns of the truth table in proof.ts. Pure. */
-import { guestLabel, haSid, isHaSidOf, type GuestKind } from '../../model/cluster/guest-kind.ts';
-import type { Situation } from '../../model/situation.ts';
-import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
-import { endpointDisagreement } from '../nodes/disagreement.ts';
-import { unverifiedFences } from '../nodes/verified-fences.ts';
-import { isForeign } from '../nodes/foreign-responses.ts';
-import { respondingGuestOn, type RespondingGuest, type WithSignsOfLife } from '../nodes/signs-of-life.ts';
-import type { ClusterView, GuestDetail, NodeView, ProbeResult } from '../../model/cluster/observation.ts';
+
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
-import type { Copy } from '../../model/decision.ts';
-import { copyThatTookVmid } from '../copies/same-vmid.ts';
-import { fenceContradiction, findOffReading, switchesPower } from '../../model/inventory/fence.ts';
-import { unreachableForMs } from '../nodes/unreachable-since.ts';
-import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
+import { guestLabel, haSid, isHaSidOf, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView, GuestDetail, NodeView, ProbeResult } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import { fenceContradiction, findOffReading, switchesPower } from '../../model/inventory/fence.ts';
+import type { Situation } from '../../model/situation.ts';
+import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
+import { copyThatTookVmid } from '../copies/same-vmid.ts';
+import { endpointDisagreement } from '../nodes/disagreement.ts';
+import { isForeign } from '../nodes/foreign-responses.ts';
 import { witnessObjection } from '../nodes/pair.ts';
+import { respondingGuestOn, type RespondingGuest, type WithSignsOfLife } from '../nodes/signs-of-life.ts';
+import { unreachableForMs } from '../nodes/unreachable-since.ts';
+import { unverifiedFences } from '../nodes/verified-fences.ts';
 
 /** An older reading proves nothing at the moment of a start. */
 export const MAX_READ_AGE_MS = 10_000;

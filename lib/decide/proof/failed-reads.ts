@@ -1,13 +1,14 @@
 /** Distinguishes a refusal for lack of fresh reads, which is worth repeating, from a request that has become void. Pure. */
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
 import type { State } from '../../model/state/state.ts';
 import { MEMBERSHIP_LAG_MS } from '../nodes/confirmed-off.ts';
+import { isForeign } from '../nodes/foreign-responses.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { isFresh } from './evidence.ts';
-import type { Situation } from '../../model/situation.ts';
-import { isForeign } from '../nodes/foreign-responses.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** An observation is evaluated at most this long after it has ended. */
 const EVALUATED_WITHIN_MS = 1_000;

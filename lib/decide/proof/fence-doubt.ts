@@ -2,8 +2,9 @@
  * Amends the proof for an unreachable node whose fence may control another machine, with the reason for the doubt and
  * how an operator can resolve it. Pure.
  */
-import type { Proof } from '../../model/decision.ts';
+
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Proof } from '../../model/decision.ts';
 import { listed } from '../../util/text.ts';
 import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';

@@ -2,13 +2,14 @@
  * The proof that an operation's journal gives its own rollback. A copy that was stopped and had no autostart stays
  * stopped when its node fails or boots. So does whatever a restore has put in its place, since that has onboot=0. Pure.
  */
+
+import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasRequestedStart } from '../../model/phase.ts';
-import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { isHaStartRequested } from '../copies/ha-guard.ts';
 import { bootTimeOf } from '../nodes/booting.ts';
 

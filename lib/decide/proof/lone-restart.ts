@@ -3,15 +3,16 @@
  * That node takes a guest over only while this one is off. So it has no newer copy of a guest that has run here since
  * this node booted, provided that it has responded or was proven off since then. Pure.
  */
+
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
 import type { Situation } from '../../model/situation.ts';
 import { bootTimeOf } from '../nodes/booting.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** `isOwnStop`: the restart that asks has stopped the copy, or is about to. */
 export function mayRestartAlone(

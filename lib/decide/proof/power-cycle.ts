@@ -1,4 +1,5 @@
 /** Recognizes a node that is powered off only for a moment. Pure. */
+
 import type { State } from '../../model/state/state.ts';
 import { HOUR_MS } from '../../util/units.ts';
 

@@ -1,4 +1,5 @@
 /** Describes proofs for operators. */
+
 import { PROOF_NAMES, type Proof, type ProofLevel } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { copyName } from '../copies/names.ts';

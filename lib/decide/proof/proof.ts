@@ -1,13 +1,14 @@
 /** Determines how certain it is that a copy is not running, with a truth table over the evidence. Pure. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { Proof, ProofLevel } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
-import { withFenceDoubt } from './fence-doubt.ts';
-import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
-import type { Proof, ProofLevel } from '../../model/decision.ts';
 import { inspectNodeAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
+import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
+import { withFenceDoubt } from './fence-doubt.ts';
 
 /**
  * Corosync reports a node as offline after about eight seconds (docs/dev/proxmox.md, “Node failure”), and also does so for

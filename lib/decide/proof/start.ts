@@ -2,30 +2,31 @@
  * Applies rule 1 to fresh readings immediately before a start: every other copy is proven not to run, none of the
  * guest's addresses responds, and no original can start automatically later. Pure.
  */
-import { stoppedByJournal, type SeenStopped } from './journaled.ts';
+
+import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
+import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
-import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
-import type { Situation } from '../../model/situation.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
 import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
 import { copiesOf, isAttempt, isUnstarted } from '../copies/find-copies.ts';
-import { copyName } from '../copies/names.ts';
-import { isForeign } from '../nodes/foreign-responses.ts';
-import { orphansOf } from '../copies/orphans.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import { unreachableClusterProblems } from './unreachable-clusters.ts';
-import { MAX_READ_AGE_MS, isFresh } from './evidence.ts';
-import { isContradicted, isProofSufficient, proofOf, stepsToRaiseProof } from './proof.ts';
-import { insufficientProofText } from './proof-text.ts';
-import { decideRetirement } from './autostart-block.ts';
 import { allCopies } from '../copies/find-copies.ts';
-import { outdatedAt } from '../../model/cluster/outdated-view.ts';
+import { copyName } from '../copies/names.ts';
+import { orphansOf } from '../copies/orphans.ts';
 import { claimText, peerClaim } from '../instances.ts';
+import { isForeign } from '../nodes/foreign-responses.ts';
+import { decideRetirement } from './autostart-block.ts';
+import { MAX_READ_AGE_MS, isFresh } from './evidence.ts';
+import { stoppedByJournal, type SeenStopped } from './journaled.ts';
 import { mayRestartAlone } from './lone-restart.ts';
+import { insufficientProofText } from './proof-text.ts';
+import { isContradicted, isProofSufficient, proofOf, stepsToRaiseProof } from './proof.ts';
+import { unreachableClusterProblems } from './unreachable-clusters.ts';
 
 export interface PlannedStart {
   readonly guest: ProtectedGuest;

@@ -2,16 +2,17 @@
  * Applies rule 1 across clusters: an unreachable cluster that can host a guest's copies may contain a newer copy,
  * created by another ProxWarden host. Pure.
  */
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import type { GuestState } from '../../model/state/state.ts';
-import { fail, pass } from '../gate.ts';
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import { freshOffReading } from './evidence.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { clustersOf } from '../copies/clusters-and-vmids.ts';
+import { fail, pass } from '../gate.ts';
 import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
-import { clustersOf } from '../copies/clusters-and-vmids.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { freshOffReading } from './evidence.ts';
 
 export interface UnreachableClustersInput {
   readonly guest: ProtectedGuest;

@@ -2,18 +2,19 @@
  * Finds the standbys that a failover can start instead of restoring a backup, and explains why others are unusable.
  * Pure.
  */
+
 import { storedKind } from '../../model/cluster/guest-kind.ts';
-import { isSmbiosUuid } from '../../model/cluster/nets.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { isSmbiosUuid } from '../../model/cluster/nets.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { ObservedStandby } from '../../model/copies/standby.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
+import type { ObservedStandby } from '../../model/copies/standby.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { macMismatch } from '../backups/identity.ts';
 import { copyName } from '../copies/names.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
 import { standbyModification } from './modified.ts';
 
 export interface StandbyChoice {

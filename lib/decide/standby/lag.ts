@@ -1,4 +1,5 @@
 /** Measures how far a standby is behind its guest's backups, and decides whether a failover accepts that. Pure. */
+
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';

@@ -1,4 +1,5 @@
 /** Determines whether a standby is unmodified. Only then may ProxWarden delete it automatically. Pure. */
+
 import { guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';

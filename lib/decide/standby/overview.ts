@@ -1,10 +1,11 @@
 /** Summarises each guest's standbys. Pure. */
+
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { GuestState } from '../../model/state/state.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import type { KnownStandby, StandbyRecord } from '../../state/standbys.ts';
 import { formatAgo, formatSpan } from '../../util/units.ts';
 import { isLagAccepted, standbyLagMs } from './lag.ts';

@@ -2,12 +2,13 @@
  * Limits the bytes that the refreshes of a standby write in a day. Each refresh restores the whole guest, so following
  * a five-minute job would wear out an SSD within months. Pure.
  */
+
 import { volumeBytes, type ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StandbyWrites } from '../../state/standbys.ts';
-import { restoredVolumes } from '../target/disk-space.ts';
 import { DAY_MS } from '../../util/units.ts';
+import { restoredVolumes } from '../target/disk-space.ts';
 
 /** Days are those of UTC, so that they have the same length and the same start on every ProxWarden host. */
 /** 18 TiB a year. Small consumer SSDs are rated for 150 TB or more. */

@@ -1,9 +1,10 @@
 /** Anti-affinity: finds the current and planned nodes of the other members of a guest's `keepApart` groups. Pure. */
+
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 import type { ProtectedGuest, Inventory, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { copiesOf } from '../copies/find-copies.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 
 /** A node that another member of the guest's group uses. */
 export interface OccupiedNode {

@@ -1,4 +1,5 @@
 /** Orders guests by the inventory's `priority` and by the `startup` of their configs. Pure. */
+
 import type { Startup } from '../../model/cluster/guest-config.ts';
 
 /** After this time a copy starts although an earlier guest has not: a late start is better than none. */

@@ -2,6 +2,7 @@
  * Translates the bridges of a backup into those of the target node. The inventory names each network on each node
  * (`nodes.NODE.bridges`), so the same entries also serve a failback. Pure.
  */
+
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';

@@ -2,6 +2,7 @@
  * Finds containers whose data may not fit into their own disks elsewhere. A ZFS subvolume's size counts compressed
  * bytes, and a restore creates disks of the same size. Pure.
  */
+
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';

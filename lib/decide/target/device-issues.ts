@@ -1,4 +1,5 @@
 /** Finds the problems of a VM's devices and snippets: on any node, and on one target. Pure. */
+
 import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import {
@@ -10,6 +11,7 @@ import {
   requiredMappingPaths,
   type Device,
 } from '../../model/cluster/resource-mappings.ts';
+import { isGranted } from '../../model/cluster/roles.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { listed } from '../../util/text.ts';
 import {
@@ -19,7 +21,6 @@ import {
   type RestorePrivileges,
   type RestoreTarget,
 } from './issue.ts';
-import { isGranted } from '../../model/cluster/roles.ts';
 
 function acceptLossHint(key: string): string {
   return `set failover.acceptLoss: [${key}] to accept a copy without it`;

@@ -2,8 +2,10 @@
  * Chooses the storage of each disk of a copy. The inventory names the storage of the root disk. A volume that the owner
  * keeps on another storage stays there, and a guest that returns to its home node gets the layout that it had. Pure.
  */
+
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { isGranted } from '../../model/cluster/roles.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
@@ -11,7 +13,6 @@ import type { Copy, FormerDisks } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { guestForTarget, targetLabel } from '../copies/clusters-and-vmids.ts';
 import { lossIssue, type RestoreIssue } from './issue.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 type Disks = Pick<ArchivedConfig, 'mounts' | 'vm'>;
 /** The storage of each disk, by its key. */

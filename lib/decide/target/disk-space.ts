@@ -1,10 +1,11 @@
 /**
  * How much space a copy's disks are known to need. A disk's nominal size counts only where a storage reserves it. Pure.
  */
+
 import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/cluster/guest-config.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot } from '../../model/cluster/volid.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { storageForDisk } from './mounts.ts';
 
 const GIB = 1024 ** 3;

@@ -2,12 +2,14 @@
  * Finds a guest's restore problems before anything is stopped for the restore. Pure. Proxmox behaviour that is not in
  * the recordings is taken from its source (pve-container: API2/LXC.pm, LXC/Create.pm), unmeasured.
  */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+
 import { keyRule } from '../../model/cluster/config-keys.ts';
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { shellWord } from '../../util/text.ts';
 import {
   blockingIssue,
   lossIssue,
@@ -18,7 +20,6 @@ import {
 } from './issue.ts';
 import { explicitMounts, mountValue } from './mounts.ts';
 import { backupOmissions, isDiskDevice, omissionIssue, type Omission } from './omissions.ts';
-import { shellWord } from '../../util/text.ts';
 import { vmIssues } from './vm-issues.ts';
 
 /** The facts about one node of a view. `reserved`: bytes reserved there for other copies. */

@@ -2,10 +2,11 @@
  * Finds QEMU and CPU features that a VM's config needs and a node lacks: the copy would be restored there but would not
  * start. `cpu: host` and unversioned machine types work on every node. Pure.
  */
+
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
-import { formatSize } from '../../util/units.ts';
 import { listed } from '../../util/text.ts';
+import { formatSize } from '../../util/units.ts';
 import { blockingIssue, type RestoreIssue, type RestoreTarget } from './issue.ts';
 
 type Vm = ArchivedConfig['vm'];

@@ -1,10 +1,11 @@
 /** Decides whether a guest may be moved automatically to its home node, which may have failed earlier. Pure. */
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { DAY_MS, formatAgo, formatDuration } from '../../util/units.ts';
 import { failoversWithinDay } from '../limits.ts';
 import type { Blocker } from './issue.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** A node that has just booted may go down again, or may still be starting its other guests. */
 const MIN_ONLINE_MS = 300_000;

@@ -1,4 +1,5 @@
 /** The types and helpers for problems of a restore that are known before it is tried. Pure. */
+
 import type { Bridge } from '../../model/cluster/guest-config.ts';
 import type { NodeHardware } from '../../model/cluster/node-hardware.ts';
 import type { NodeView } from '../../model/cluster/observation.ts';

@@ -1,4 +1,5 @@
 /** Finds the storages on which guests are about to run out of space. Pure. */
+
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { formatSize } from '../../util/units.ts';

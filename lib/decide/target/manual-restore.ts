@@ -1,10 +1,11 @@
 /** Decides the target of a manual restore, what blocks it and what it would lose. Pure. */
+
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { choosePlacement } from './placement.ts';
-import type { PlacementInput } from './placement-input.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { RestoreIssue } from './issue.ts';
 import { backupOmissions } from './omissions.ts';
+import type { PlacementInput } from './placement-input.ts';
+import { choosePlacement } from './placement.ts';
 
 export interface ManualPlacement {
   /** The guest's entry for this restore: without `start`, volumes that are in no backup may be empty. */

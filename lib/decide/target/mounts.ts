@@ -1,6 +1,7 @@
 /** Chooses the storage for each disk of a copy, and writes the restore call's parameters for them. Pure. */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 
 const GIB = 1024 ** 3;
 

@@ -1,4 +1,5 @@
 /** Finds the problems of a guest's network interfaces on one node: bridges, their ports and VLANs. Pure. */
+
 import type { Net } from '../../model/cluster/guest-config.ts';
 import { listed } from '../../util/text.ts';
 import { blockingIssue, capacityWarning, type RestoreIssue, type RestoreTarget } from './issue.ts';

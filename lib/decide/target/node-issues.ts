@@ -1,8 +1,13 @@
 /** Finds the restore problems of one node: storages and free space, bridges, memory, CPU. Pure. */
+
+import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/cluster/guest-config.ts';
 import { diskContent, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { addTo } from '../../util/lists.ts';
 import { formatSize } from '../../util/units.ts';
-import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/cluster/guest-config.ts';
+import { hookscriptIssues, mappingIssues, snippetIssues } from './device-issues.ts';
+import { requiredDiskBytes, restoredVolumes, freeSpaceReserve } from './disk-space.ts';
+import { hardwareIssues, vmMemoryIssues } from './hardware.ts';
 import {
   blockingIssue,
   lossIssue,
@@ -12,12 +17,8 @@ import {
   type RestoreIssue,
   type RestoreTarget,
 } from './issue.ts';
-import { requiredDiskBytes, restoredVolumes, freeSpaceReserve } from './disk-space.ts';
-import { hookscriptIssues, mappingIssues, snippetIssues } from './device-issues.ts';
-import { hardwareIssues, vmMemoryIssues } from './hardware.ts';
-import { netIssues, uplinkIssues } from './net-issues.ts';
 import { storageForDisk } from './mounts.ts';
-import { addTo } from '../../util/lists.ts';
+import { netIssues, uplinkIssues } from './net-issues.ts';
 
 export function targetIssues(
   /** `sourceNode`: the current copy's node, if it is in the target's cluster. */

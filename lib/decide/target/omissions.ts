@@ -2,6 +2,7 @@
  * The list of everything that a guest has and its backup lacks, wherever that is configured, and the rule that such
  * data blocks a restore until the inventory accepts its loss. Pure.
  */
+
 import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { Exclusions } from '../../model/cluster/node-version.ts';

@@ -1,15 +1,16 @@
 /** What the choice of a target node is based on. */
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import type { State } from '../../model/state/state.ts';
+
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import type { OccupiedNode } from './anti-affinity.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
-import type { Copy, FormerDisks } from '../../model/decision.ts';
 import type { Reservations } from '../../model/copies/pending-copy.ts';
-import type { Blocker } from './issue.ts';
-import type { HomeTarget } from './home-target.ts';
+import type { Copy, FormerDisks } from '../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import type { OccupiedNode } from './anti-affinity.ts';
 import type { ConfigOrigin } from './bridges.ts';
+import type { HomeTarget } from './home-target.ts';
+import type { Blocker } from './issue.ts';
 
 export interface PlacementInput {
   readonly guest: ProtectedGuest;

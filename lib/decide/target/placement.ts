@@ -1,21 +1,22 @@
 /** Chooses the target node for a copy, and explains why the others are rejected. Pure. */
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { nodeInMaintenance } from '../suspensions.ts';
-import { antiAffinityConflict } from './anti-affinity.ts';
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
-import { clustersOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
-import { deviceKey, diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
-import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
-import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
-import { compressedVolumeIssues } from './compressed-volumes.ts';
-import { targetIssues } from './node-issues.ts';
-import { layoutOn, requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
-import { bridgeIssues, originOf, planBridges } from './bridges.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { clustersOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { nodeInMaintenance } from '../suspensions.ts';
+import { antiAffinityConflict } from './anti-affinity.ts';
+import { bridgeIssues, originOf, planBridges } from './bridges.ts';
+import { compressedVolumeIssues } from './compressed-volumes.ts';
+import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
+import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
+import { targetIssues } from './node-issues.ts';
 import type { PlacementInput } from './placement-input.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { deviceKey, diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
+import { layoutOn, requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
 
 export interface Placement {
   /** The targets in order of preference. */

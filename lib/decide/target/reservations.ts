@@ -2,15 +2,16 @@
  * Counts capacity on nodes and storages that is reserved for copies, beyond the visible use: for this run's decisions,
  * for operations in progress, and for recently started copies that have not reached their normal use. Pure.
  */
+
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import type { Target } from '../../model/inventory/inventory.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, GuestView, Observation } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
-import type { ResourceDemand } from '../../model/decision.ts';
-import type { Reservations, PendingCopy } from '../../model/copies/pending-copy.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
+import type { Reservations, PendingCopy } from '../../model/copies/pending-copy.ts';
+import type { ResourceDemand } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
 import { HOUR_MS } from '../../util/units.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** After this time a copy uses what it needs. Until then its whole limit is reserved. */
 const SETTLED_MS = HOUR_MS;

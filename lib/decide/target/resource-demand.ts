@@ -1,15 +1,16 @@
 /** The memory and the disk space that a copy takes on its target. Pure. */
-import type { ResourceDemand } from '../../model/decision.ts';
-import type { Target } from '../../model/inventory/inventory.ts';
+
 import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { exclusiveMappingPaths } from '../../model/cluster/resource-mappings.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
+import type { ResourceDemand } from '../../model/decision.ts';
+import { storageInCluster } from '../../model/inventory/backup-storages.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import { diskLayout, type DiskLayout } from './disk-layout.ts';
 import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
 import type { PlacementInput } from './placement-input.ts';
 import { diskNeedKey } from './reservations.ts';
-import { diskLayout, type DiskLayout } from './disk-layout.ts';
-import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 
 /**
  * The capacity that a copy will use on its target: memory up to its limit, and disks up to their size, not the

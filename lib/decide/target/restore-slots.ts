@@ -1,9 +1,10 @@
 /** Counts how operations in progress, in this or other processes, use nodes and storages. Pure. */
+
+import { currentSource } from '../../model/copies/copy-source.ts';
+import type { PendingCopy } from '../../model/copies/pending-copy.ts';
+import type { FailoverAction } from '../../model/decision.ts';
 import type { Limits, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import type { FailoverAction } from '../../model/decision.ts';
-import type { PendingCopy } from '../../model/copies/pending-copy.ts';
-import { currentSource } from '../../model/copies/copy-source.ts';
 import { hasBegunRollback, hasCopy } from '../../model/phase.ts';
 
 /** The parts of a journal that are needed for this. */

@@ -1,4 +1,5 @@
 /** Derives the size of a container's archive before compression from the log of that guest's last backup. Pure. */
+
 import type { UnpackedSizes } from '../../model/cluster/node-version.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot } from '../../model/cluster/volid.ts';

@@ -1,13 +1,14 @@
 /**
  * Excludes nodes that have failed to read a failover's backup, so that another node tries or an operator decides. Pure.
  */
-import type { Copy } from '../../model/decision.ts';
+
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
-import type { GuestCase } from '../decision-input.ts';
-import type { Blocker } from './issue.ts';
+import type { Copy } from '../../model/decision.ts';
 import { acceptLossCommand, chooseBackup } from '../backups/choose.ts';
 import { knownMacs } from '../backups/identity.ts';
+import type { GuestCase } from '../decision-input.ts';
+import type { Blocker } from './issue.ts';
 
 /** By `cluster/node`. An operator who names the backup may try it anywhere. */
 export function nodesUnableToRead(

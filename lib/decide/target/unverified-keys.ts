@@ -1,4 +1,5 @@
 /** Finds the config keys for which ProxWarden cannot tell whether a copy works on another node. Pure. */
+
 import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';

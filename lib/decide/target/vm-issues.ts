@@ -3,12 +3,13 @@
  * container's copy, a VM's copy lacks the disks that are in no backup, and only root can restore physical devices.
  * Pure.
  */
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { deviceIssues } from './device-issues.ts';
-import { backupOmissions, omissionIssue, type Omission } from './omissions.ts';
-import { blockingIssue, lossIssue, type RestoreIssue, type RestorePrivileges } from './issue.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { deviceIssues } from './device-issues.ts';
+import { blockingIssue, lossIssue, type RestoreIssue, type RestorePrivileges } from './issue.ts';
+import { backupOmissions, omissionIssue, type Omission } from './omissions.ts';
 
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   readonly failover: Pick<ProtectedGuest['failover'], 'acceptLoss'> &

@@ -1,4 +1,5 @@
 /** Calculates the cost of a failover: downtime and data loss. Pure. */
+
 import type { Operation } from '../../model/operation.ts';
 
 export interface FailoverCost {

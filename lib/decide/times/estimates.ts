@@ -1,10 +1,11 @@
 /** Estimates durations from the journals of earlier operations of the same kind: failovers and their tests. Pure. */
+
 import { isTask, type GuestKind } from '../../model/cluster/guest-kind.ts';
-import type { FailoverAction } from '../../model/decision.ts';
-import { verifiedOnlyRunning } from '../../model/step-note.ts';
-import { type Operation, type StepRecord, dataOf } from '../../model/operation.ts';
-import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { type Operation, type StepRecord, dataOf } from '../../model/operation.ts';
+import { verifiedOnlyRunning } from '../../model/step-note.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 
 /** Archive bytes per millisecond, measured on a real cluster (docs/dev/proxmox.md, “Speed”): zstd, directory storage. */
 const RATES = { restore: 89_000, dump: 105_000 } as const;

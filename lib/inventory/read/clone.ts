@@ -2,6 +2,7 @@
  * Reads what `sync` keeps in `.git/proxwarden/`, without running git. git replaces files one by one, so `sync` first
  * saves a snapshot of the inventory directory. Whoever still works with that commit finds its files there.
  */
+
 import { createHash } from 'node:crypto';
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';

@@ -1,13 +1,14 @@
 /** Finds and reads the inventory's files: only small, regular files directly in the directory. */
-import { isDeepStrictEqual } from 'node:util';
+
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, resolve, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Checkout } from '../../model/inventory/checkout.ts';
+import { realPath } from '../../util/directory.ts';
+import { trySyscall } from '../../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../../util/read-file.ts';
 import { printable, shellWord } from '../../util/text.ts';
 import type { InventoryProblem } from '../problems.ts';
-import { trySyscall } from '../../util/errors.ts';
-import { realPath } from '../../util/directory.ts';
-import type { Checkout } from '../../model/inventory/checkout.ts';
 import { fileDigest, findClone, readSyncRecord, snapshotDir } from './clone.ts';
 
 const MAX_FILES = 200;

@@ -1,12 +1,13 @@
 /** Reads another version of an inventory from a directory or from git. */
+
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { InputError } from '../../util/errors.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import { InventoryError } from '../problems.ts';
 import { sh, type Sh } from '../../system/sh.ts';
+import { InputError } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
+import { InventoryError } from '../problems.ts';
 
 const GIT_TIMEOUT_MS = 30_000;
 

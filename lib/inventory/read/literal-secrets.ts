@@ -1,7 +1,8 @@
 /** Finds secrets that were written into the inventory by mistake, and keeps them out of every message. */
+
+import type { YamlPath, InventoryProblem } from '../problems.ts';
 import { SECRET_FIX } from '../schema/fields.ts';
 import type { SchemaFinding } from './schema-issues.ts';
-import type { YamlPath, InventoryProblem } from '../problems.ts';
 import type { Json } from './yaml.ts';
 
 /** The secret of a Proxmox VE API token is a UUID. So is the id of a check, a webhook, a status page or a machine. */

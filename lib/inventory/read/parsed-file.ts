@@ -2,10 +2,11 @@
  * Validates one file against the schema. Invalid parts are reported and omitted, so that the rest can still be checked
  * against the other files, and the user gets all problems of all files at once.
  */
-import { findLiteralSecrets } from './literal-secrets.ts';
-import { schemaFindings, toProblems, type SchemaFinding } from './schema-issues.ts';
+
 import { formatPath, type YamlPath, type InventoryProblem } from '../problems.ts';
 import { InventoryFile, type InventoryFileInput } from '../schema/file.ts';
+import { findLiteralSecrets } from './literal-secrets.ts';
+import { schemaFindings, toProblems, type SchemaFinding } from './schema-issues.ts';
 import { isJsonMap, type Json, type JsonMap, type YamlFile } from './yaml.ts';
 
 export interface ParsedFile {

@@ -1,8 +1,9 @@
 /** Determines whether invalid files still define a guest the same way as the last valid ones. Pure. */
+
 import { getOwn } from '../../util/lists.ts';
 import { canonicalJson } from '../digest.ts';
-import { entryPathMatcher, rawGuestEntries } from '../resolve/entries.ts';
 import type { RawFile } from '../load.ts';
+import { entryPathMatcher, rawGuestEntries } from '../resolve/entries.ts';
 import { isJsonMap, type JsonMap } from './yaml.ts';
 
 /** Keys that determine how a cluster is reached and assessed. Its nodes are compared individually. */

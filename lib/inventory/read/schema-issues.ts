@@ -1,8 +1,9 @@
 /** Turns zod's issues into messages with a location. They never quote values, except words from a fixed list. */
+
 import type * as z from 'zod';
+import { getOwn } from '../../util/lists.ts';
 import { closestMatch, formatPath, quoteValue, type YamlPath, type InventoryProblem } from '../problems.ts';
 import type { JsonMap, YamlFile } from './yaml.ts';
-import { getOwn } from '../../util/lists.ts';
 
 type Issue = z.core.$ZodIssue;
 

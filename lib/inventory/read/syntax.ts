@@ -1,4 +1,5 @@
 /** Describes YAML syntax errors without using the parser's messages. */
+
 import type { YAMLError } from 'yaml';
 
 /**

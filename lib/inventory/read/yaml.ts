@@ -2,6 +2,7 @@
  * Turns YAML text into plain data, with the position of every value. Accepts only the subset of YAML that an inventory
  * needs: mappings with text keys, lists and scalars; aliases within limits; no tags, no merge keys.
  */
+
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair } from 'yaml';
 import { hasUnprintable, isReserved } from '../../util/text.ts';
 import { formatPath, quoteValue, type YamlPath, type InventoryProblem } from '../problems.ts';

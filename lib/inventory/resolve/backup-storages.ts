@@ -1,4 +1,5 @@
 /** Resolves `backup.storageIn`: the IDs that a guest's backup storages have in other clusters. */
+
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestResolveContext, SettingsLayer } from './layers.ts';
 

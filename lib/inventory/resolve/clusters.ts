@@ -1,9 +1,9 @@
 /** Assembles the clusters from the files. Exactly one file of each cluster defines how its API is reached. */
-import { closestMatch, type YamlPath } from '../problems.ts';
-import { wasRejected, type ParsedFile } from '../read/parsed-file.ts';
-import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
+
 import type { Cluster, Credentials, MutualPair, NodeConfig } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { closestMatch, type YamlPath } from '../problems.ts';
+import { wasRejected, type ParsedFile } from '../read/parsed-file.ts';
 import {
   type ResolveContext,
   resolveSecret,
@@ -11,6 +11,7 @@ import {
   resolveTls,
   resolvePrograms,
 } from './named-files.ts';
+import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
 
 export interface ResolvedClusters {
   /** Clusters with a usable `api`. */

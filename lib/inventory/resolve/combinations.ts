@@ -1,4 +1,5 @@
 /** Checks a guest's settings against the supported combinations. */
+
 import { whyUnsupported, type Combination } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestResolveContext } from './layers.ts';

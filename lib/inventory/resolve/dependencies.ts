@@ -1,10 +1,11 @@
 /**
  * Validates `needs:`: each name must exist, and there must be no cycle, since no guest in a cycle could start first.
  */
-import type { ResolveContext } from './named-files.ts';
-import { validGuestEntries, entryPath, rawGuestEntries } from './entries.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
+
 import { closestMatch } from '../problems.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
+import { validGuestEntries, entryPath, rawGuestEntries } from './entries.ts';
+import type { ResolveContext } from './named-files.ts';
 
 interface Dependent {
   readonly part: ParsedFile;

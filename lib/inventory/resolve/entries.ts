@@ -1,8 +1,9 @@
 /** Reads the entries of protected guests. `guests:` and `containers:` mean the same, and a file may have both. */
-import type { ParsedFile } from '../read/parsed-file.ts';
+
 import { formatPath, type YamlPath } from '../problems.ts';
-import type { GuestInput } from '../schema/guest.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
 import { isJsonMap, type Json, type JsonMap } from '../read/yaml.ts';
+import type { GuestInput } from '../schema/guest.ts';
 
 const GUEST_KEYS = ['containers', 'guests'] as const;
 

@@ -1,10 +1,11 @@
 /** Resolves settings of the whole inventory that may be in any file: limits and global hooks. */
-import type { ResolveContext } from './named-files.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
-import type { YamlPath } from '../problems.ts';
-import { sourceLocation } from './problem-collector.ts';
+
 import type { Limits } from '../../model/inventory/inventory.ts';
 import type { Hook } from '../../model/inventory/references.ts';
+import type { YamlPath } from '../problems.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
+import type { ResolveContext } from './named-files.ts';
+import { sourceLocation } from './problem-collector.ts';
 
 type HookPhase = 'before' | 'after';
 const HOOK_PHASES: readonly HookPhase[] = ['before', 'after'];

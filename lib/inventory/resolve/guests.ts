@@ -2,14 +2,16 @@
  * Resolves guests with everything that they inherit: built-in < global hooks < cluster defaults < file defaults <
  * guest.
  */
-import { resolveBackupStoragesIn } from './backup-storages.ts';
-import { resolvePrograms } from './named-files.ts';
-import { validGuestEntries, entryPath } from './entries.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
-import type { YamlPath } from '../problems.ts';
-import type { GuestInput, Settings } from '../schema/guest.ts';
+
 import { DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Hook } from '../../model/inventory/references.ts';
+import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
+import type { YamlPath } from '../problems.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
+import type { GuestInput, Settings } from '../schema/guest.ts';
+import { resolveBackupStoragesIn } from './backup-storages.ts';
+import { warnAboutUnsupportedTargets } from './combinations.ts';
+import { validGuestEntries, entryPath } from './entries.ts';
 import {
   type SettingsLayer,
   type GuestResolveContext,
@@ -17,9 +19,8 @@ import {
   defaultsUnknown,
   nearestSetting,
 } from './layers.ts';
+import { resolvePrograms } from './named-files.ts';
 import { resolveBridges, resolveNodeStorages, resolveStandby, resolveTargets } from './targets.ts';
-import { warnAboutUnsupportedTargets } from './combinations.ts';
-import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 
 /** All guests of all files, by name. */
 export function resolveGuests(

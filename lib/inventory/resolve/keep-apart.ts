@@ -1,8 +1,9 @@
 /** Collects the `keepApart` groups from all files, and validates the guest names in them. */
-import type { ResolveContext } from './named-files.ts';
-import { rawGuestEntries } from './entries.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
+
 import { closestMatch } from '../problems.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
+import { rawGuestEntries } from './entries.ts';
+import type { ResolveContext } from './named-files.ts';
 import { sourceLocation } from './problem-collector.ts';
 
 /** Guest names by group. Reports groups that two files define, and unknown guest names. */

@@ -1,11 +1,12 @@
 /** Finds the source of a guest's settings: its own entry, then the defaults of its file and of its cluster. */
-import type { ResolvedClusters } from './clusters.ts';
-import type { ResolveContext } from './named-files.ts';
-import { entryPath } from './entries.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
+
 import type { YamlPath } from '../problems.ts';
-import type { HookLists } from './global-settings.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
 import type { GuestInput, Settings } from '../schema/guest.ts';
+import type { ResolvedClusters } from './clusters.ts';
+import { entryPath } from './entries.ts';
+import type { HookLists } from './global-settings.ts';
+import type { ResolveContext } from './named-files.ts';
 import type { VmidClaims } from './vmids.ts';
 
 /** A source of settings. Layers are ordered with the most specific first. */

@@ -1,12 +1,13 @@
 /** Finds the files that an inventory names: secrets, certificates and programs. Relative paths become absolute. */
+
 import { isAbsolute } from 'node:path';
-import type { YamlPath } from '../problems.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
-import type { FileFinder } from './programs.ts';
-import type { ProblemCollector } from './problem-collector.ts';
 import type { FenceConfig, SwitchConfig } from '../../model/inventory/fence.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { SecretRef, Tls } from '../../model/inventory/references.ts';
+import type { YamlPath } from '../problems.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
+import type { ProblemCollector } from './problem-collector.ts';
+import type { FileFinder } from './programs.ts';
 
 export interface ResolveContext {
   readonly finder: FileFinder;

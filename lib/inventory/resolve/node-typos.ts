@@ -1,9 +1,10 @@
 /**
  * Finds node names that are probably typos. Pure; these are only warnings, since an inventory need not list every node.
  */
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { closestMatch } from '../problems.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** Finds unlisted nodes that only one guest names, and whose names are close to that of a listed node. */
 export function nodeTypoWarnings(

@@ -1,10 +1,11 @@
 /** Merges the `notify:` and `heartbeat:` of all files, and resolves their programs and secrets. */
-import { resolveSecret, resolveTls, type ResolveContext } from './named-files.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
-import type { YamlPath } from '../problems.ts';
-import { sourceLocation } from './problem-collector.ts';
-import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../../model/inventory/references.ts';
+
 import type { NotifyConfig, NotifyTarget, NotifyChannel } from '../../model/inventory/notify.ts';
+import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../../model/inventory/references.ts';
+import type { YamlPath } from '../problems.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
+import { resolveSecret, resolveTls, type ResolveContext } from './named-files.ts';
+import { sourceLocation } from './problem-collector.ts';
 
 /** Resolves the notification targets. Reports duplicate names, and files that disagree on a shared setting. */
 export function resolveNotify(parts: readonly ParsedFile[], context: ResolveContext): NotifyConfig {

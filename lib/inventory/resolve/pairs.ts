@@ -1,9 +1,10 @@
 /** Resolves `pair`: two stand-alone nodes, which are either each other's witness, or protect each other (`mutual`). */
+
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Cluster, Target } from '../../model/inventory/inventory.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
 import type { ResolvedClusters } from './clusters.ts';
 import type { ResolveContext } from './named-files.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
 
 type PairInput = NonNullable<ParsedFile['input']['pair']>;
 

@@ -1,4 +1,5 @@
 /** Collects problems and warnings while the files are assembled. */
+
 import { formatPath, type YamlPath, type InventoryProblem } from '../problems.ts';
 import { wasRejected, type ParsedFile } from '../read/parsed-file.ts';
 

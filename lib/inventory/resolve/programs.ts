@@ -2,11 +2,12 @@
  * Finds hooks, exec checks and CA files, but only inside the inventory directory, or where the ProxWarden host's
  * configuration allows them. A pull request must not be able to run other programs on that host.
  */
+
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, normalize, relative, sep } from 'node:path';
+import { trySyscall } from '../../util/errors.ts';
 import { printable } from '../../util/text.ts';
 import { errorCode } from '../read/files.ts';
-import { trySyscall } from '../../util/errors.ts';
 
 /** The variable that allows programs outside the inventory directory on this host: absolute paths separated by `:`. */
 const ALLOWED_HOOKS = 'PROXWARDEN_ALLOWED_HOOKS';

@@ -1,16 +1,17 @@
 /** Resolves a guest's `nodes:`, its possible failover targets. */
-import { closestMatch, type YamlPath } from '../problems.ts';
-import type { ParsedFile } from '../read/parsed-file.ts';
+
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type {
   DiskStorages,
   ProtectedGuest,
   Target,
   StandbySettings,
 } from '../../model/inventory/inventory.ts';
-import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
-import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
-import { whyUnsupported } from '../../model/inventory/combinations.ts';
+import { closestMatch, type YamlPath } from '../problems.ts';
+import type { ParsedFile } from '../read/parsed-file.ts';
 import { topologyOf } from './combinations.ts';
+import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
 
 export function resolveTargets(
   cluster: string,

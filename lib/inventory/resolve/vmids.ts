@@ -1,13 +1,14 @@
 /** Keeps names unique in the inventory, and vmids unique in their cluster, including those of future copies. */
-import { entryPath, rawGuestEntries } from './entries.ts';
-import { wasRejected, type ParsedFile } from '../read/parsed-file.ts';
-import type { YamlPath } from '../problems.ts';
-import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
-import { isJsonMap } from '../read/yaml.ts';
+
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { ownShareFirst, derivedIndex, derivedVmids, POOL_STEP } from '../../model/inventory/vmid-pool.ts';
 import { addTo } from '../../util/lists.ts';
+import type { YamlPath } from '../problems.ts';
+import { wasRejected, type ParsedFile } from '../read/parsed-file.ts';
+import { isJsonMap } from '../read/yaml.ts';
 import { unquoted } from '../schema/fields.ts';
+import { entryPath, rawGuestEntries } from './entries.ts';
+import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
 
 /**
  * In other clusters, copies get 10000101, 20000101, … so that they aren't mistaken for copies of a guest there whose

@@ -1,4 +1,5 @@
 /** The value of `backup.storage`: a storage ID, or a list of them. */
+
 import * as z from 'zod';
 import * as f from './fields.ts';
 

@@ -1,10 +1,11 @@
 /** The inventory syntax of checks and canaries. Paths of exec checks stay as written here. */
+
 import * as z from 'zod';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { DAY_MS } from '../../util/units.ts';
 import { joinHostPort, parseHost, parseHostPort, parseHttpUrl } from '../addresses.ts';
 import { count, duration, httpUrl, refuse, issueMessage, strict } from './fields.ts';
 import { serverTls, tlsForUrl } from './tls.ts';
-import type { ProbeSpec } from '../../model/inventory/probe.ts';
-import { DAY_MS } from '../../util/units.ts';
 
 const DEFAULT_TIMEOUT_MS = 3000;
 const DEFAULT_ATTEMPTS = 2;

@@ -1,7 +1,8 @@
 /** Settings for drills and standbys, which act before anything has failed. */
+
 import * as z from 'zod';
-import * as f from './fields.ts';
 import { DAY_MS } from '../../util/units.ts';
+import * as f from './fields.ts';
 
 const TIME_WINDOW = /^(\d\d):(\d\d)-(\d\d):(\d\d)$/;
 

@@ -1,8 +1,9 @@
 /** `agent:` fences: a program of ClusterLabs' fence-agents, and the options that it may get. */
+
 import * as z from 'zod';
-import * as f from './fields.ts';
 import type { SwitchConfig } from '../../model/inventory/fence.ts';
 import type { SecretRef } from '../../model/inventory/references.ts';
+import * as f from './fields.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 

@@ -1,8 +1,9 @@
 /** Shorthands for known smart plugs: each expands to the same fence as a full `http:` entry. */
+
 import * as z from 'zod';
-import * as f from './fields.ts';
 import type { HttpCall, SwitchConfig } from '../../model/inventory/fence.ts';
 import type { SecretRef } from '../../model/inventory/references.ts';
+import * as f from './fields.ts';
 
 type Plug = Extract<SwitchConfig, { driver: 'http' }>;
 

@@ -1,12 +1,13 @@
 /** The fences that can prove a node off, as they are written in the inventory. */
+
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
+import type { FenceConfig, SwitchConfig } from '../../model/inventory/fence.ts';
+import { DAY_MS } from '../../util/units.ts';
 import { agent } from './fence-agent.ts';
 import { shelly, tasmota } from './fence-plugs.ts';
 import * as f from './fields.ts';
 import { tls } from './tls.ts';
-import type { FenceConfig, SwitchConfig } from '../../model/inventory/fence.ts';
-import { DAY_MS } from '../../util/units.ts';
 
 const MANUAL_VALID_MS = 1_800_000;
 const HTTP_TIMEOUT_MS = 10_000;

@@ -1,11 +1,12 @@
 /** The small values in the inventory's schema. Messages of custom checks have two lines: what is wrong, and the fix. */
+
 import * as z from 'zod';
-import { formatDuration, parseDuration, DURATION_PATTERN } from '../../util/units.ts';
-import { ProxwardenError } from '../../util/errors.ts';
-import { isReserved } from '../../util/text.ts';
-import { parseHttpUrl } from '../addresses.ts';
 import type { HttpCall } from '../../model/inventory/fence.ts';
 import type { SecretRef } from '../../model/inventory/references.ts';
+import { ProxwardenError } from '../../util/errors.ts';
+import { isReserved } from '../../util/text.ts';
+import { formatDuration, parseDuration, DURATION_PATTERN } from '../../util/units.ts';
+import { parseHttpUrl } from '../addresses.ts';
 
 /** Builds a schema message from the problem and the fix. `splitMessage` in schema-issues.ts splits it again. */
 export function issueMessage(message: string, fix: string): string {

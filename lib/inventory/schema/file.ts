@@ -2,15 +2,16 @@
  * The schema of a single inventory file. It defines what may be written; load.ts merges the files, applies the defaults
  * and converts them to the types of model/inventory/inventory.ts. Editors show the descriptions.
  */
+
 import * as z from 'zod';
 import { parseEndpoint } from '../addresses.ts';
 import { canary } from './checks.ts';
 import { fence } from './fence.ts';
 import * as f from './fields.ts';
+import { hooks, defaults, guest } from './guest.ts';
+import { heartbeat, notify } from './notify.ts';
 import { bridges, shell } from './restore.ts';
 import { tls } from './tls.ts';
-import { heartbeat, notify } from './notify.ts';
-import { hooks, defaults, guest } from './guest.ts';
 
 const endpoint = z
   .string()

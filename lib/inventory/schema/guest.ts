@@ -1,12 +1,13 @@
 /** The settings of a guest, and of all guests under `defaults`. */
+
 import * as z from 'zod';
-import { drillAndStandbyShape } from './drill-standby.ts';
-import { check, hook } from './checks.ts';
-import { backupStorages } from './backup-storages.ts';
-import * as f from './fields.ts';
-import { restoreShape } from './restore.ts';
 import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
 import { DAY_MS, HOUR_MS } from '../../util/units.ts';
+import { backupStorages } from './backup-storages.ts';
+import { check, hook } from './checks.ts';
+import { drillAndStandbyShape } from './drill-standby.ts';
+import * as f from './fields.ts';
+import { restoreShape } from './restore.ts';
 
 export const hooks = f.strict({
   before: z

@@ -1,10 +1,11 @@
 /** `notify:` and `heartbeat:`: who receives which notifications, and which monitor receives the heartbeat. */
+
 import * as z from 'zod';
+import type { NotifyTarget, NotifyChannel, Topic } from '../../model/inventory/notify.ts';
+import type { UrlRef } from '../../model/inventory/references.ts';
 import { hook } from './checks.ts';
 import * as f from './fields.ts';
 import { serverTls, tlsForUrl } from './tls.ts';
-import type { NotifyTarget, NotifyChannel, Topic } from '../../model/inventory/notify.ts';
-import type { UrlRef } from '../../model/inventory/references.ts';
 
 const TOPICS = [
   'down',

@@ -1,8 +1,9 @@
 /** Restore settings: the storages for disks, the restore method, and the root shell that the method `shell` needs. */
+
 import * as z from 'zod';
-import * as f from './fields.ts';
-import type { ShellConfig } from '../../model/inventory/inventory.ts';
 import { keyPrefixes } from '../../model/cluster/config-keys.ts';
+import type { ShellConfig } from '../../model/inventory/inventory.ts';
+import * as f from './fields.ts';
 
 const NUMBERED_LOSSES = (['lxc', 'qemu'] as const).flatMap((kind) =>
   keyPrefixes(kind, ({ isAcceptable }) => isAcceptable === true),

@@ -1,8 +1,9 @@
 /** The schema for how a server's certificate is checked. It is the same everywhere in the inventory. */
+
 import * as z from 'zod';
+import type { Tls, UrlRef } from '../../model/inventory/references.ts';
 import { parseFingerprint } from '../addresses.ts';
 import * as f from './fields.ts';
-import type { Tls, UrlRef } from '../../model/inventory/references.ts';
 
 const fingerprint = z
   .string()

@@ -1,11 +1,11 @@
 import { reportOf } from '../cluster/reachability.ts';
-import { isShared } from '../storage/types.ts';
 import { guestResource, nodeUsage } from '../guests/view.ts';
+import { majorOf, versionReply } from '../release.ts';
+import { isShared } from '../storage/types.ts';
+import type { World } from '../world.ts';
 import { parameterError } from './http.ts';
 import type { Call, Route } from './route.ts';
 import { taskEntry, visibleTasks } from './tasks.ts';
-import { majorOf, versionReply } from '../release.ts';
-import type { World } from '../world.ts';
 
 /** How long a storage is still listed as available after the nodes stop reporting it. */
 const STATUS_TTL_MS = 300_000;

@@ -1,4 +1,5 @@
 /** The nodes' API daemons: which requests reach them, how they respond, and what a hung daemon does when it resumes. */
+
 import type { NodeState } from '../cluster/node-state.ts';
 import { LabUnreachable, type LabRequest, type LabResponse } from '../types.ts';
 import type { World } from '../world.ts';

@@ -1,10 +1,11 @@
 /** HA rules, which replace groups in 9.x. */
+
 import { createHash } from 'node:crypto';
 import type { HaRule } from '../cluster/ha.ts';
+import { nodesOf, READ, writable, WRITE } from './ha.ts';
 import { ApiError } from './http.ts';
 import { splitList } from './params.ts';
 import type { Call, Route } from './route.ts';
-import { nodesOf, READ, writable, WRITE } from './ha.ts';
 
 export const haRuleRoutes: readonly Route[] = [
   { endpoint: 'GET /cluster/ha/rules', demands: READ, answer: list, since: 9 },

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
-import type { HaGroup, HaResource } from '../cluster/ha.ts';
 import { crmState, serviceState } from '../cluster/ha-service.ts';
+import type { HaGroup, HaResource } from '../cluster/ha.ts';
 import { KINDS } from '../guests/kind.ts';
+import { majorOf } from '../release.ts';
+import type { World } from '../world.ts';
 import { ApiError } from './http.ts';
 import { splitList } from './params.ts';
-import type { World } from '../world.ts';
 import type { Call, Route } from './route.ts';
-import { majorOf } from '../release.ts';
 
 export const READ = ['/', 'Sys.Audit'] as const;
 export const WRITE = ['/', 'Sys.Console'] as const;

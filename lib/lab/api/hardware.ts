@@ -1,4 +1,5 @@
 /** Resource mappings and the nodes' PCI devices, according to the API schema and Proxmox's source. */
+
 import { digestOf } from '../guests/config.ts';
 import { mappingsOf, type Mapping } from '../guests/hardware.ts';
 import type { Call, Route } from './route.ts';

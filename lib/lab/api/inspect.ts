@@ -2,12 +2,13 @@
  * The cluster's settings: clocks, votes, replication. Unmeasured except for a stand-alone node's response to
  * config/nodes. The rest follows the API schema or, where that is unspecific (qdevice, replication), Proxmox's source.
  */
+
 import { digestOf, parseConfig } from '../guests/config.ts';
 import { tagOptions } from '../guests/tags.ts';
+import { versionReply } from '../release.ts';
 import { replicationJobs, type ReplicationJob } from '../storage/replication.ts';
 import { ApiError } from './http.ts';
 import type { Call, Route } from './route.ts';
-import { versionReply } from '../release.ts';
 
 const AUDIT = ['/', 'Sys.Audit'] as const;
 

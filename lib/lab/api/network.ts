@@ -1,7 +1,7 @@
 import { netKeys, parseConfig } from '../guests/config.ts';
-import type { Call, Route } from './route.ts';
 import type { BridgeSpec } from '../spec.ts';
 import type { World } from '../world.ts';
+import type { Call, Route } from './route.ts';
 
 export const networkRoutes: readonly Route[] = [
   { endpoint: 'GET /nodes/{node}/network', answer: network },

@@ -1,11 +1,11 @@
-import { swapBytesOf } from '../guests/hardware.ts';
-import { machinesOf } from '../guests/vm/machine-types.ts';
-import { nodeUsage } from '../guests/view.ts';
 import { shutdownNode } from '../cluster/power.ts';
-import type { Call, Route } from './route.ts';
-import { managerOf } from '../release.ts';
 import { headRequestStatus } from '../cluster/reachability.ts';
+import { swapBytesOf } from '../guests/hardware.ts';
+import { nodeUsage } from '../guests/view.ts';
+import { machinesOf } from '../guests/vm/machine-types.ts';
+import { managerOf } from '../release.ts';
 import { ApiError } from './http.ts';
+import type { Call, Route } from './route.ts';
 
 export const nodeRoutes: readonly Route[] = [
   {

@@ -1,6 +1,6 @@
+import type { World } from '../world.ts';
 import type { Caller } from './access/auth.ts';
 import type { Params } from './params.ts';
-import type { World } from '../world.ts';
 
 /** A validated call, on the node that handles it. */
 export interface Call {

@@ -1,28 +1,28 @@
-import { ApiError } from './http.ts';
-import { verify } from './params.ts';
+import { reach } from '../cluster/reachability.ts';
+import { majorOf, namesIn } from '../release.ts';
+import type { World } from '../world.ts';
 import { accountRoutes } from './access/accounts.ts';
 import type { Caller } from './access/auth.ts';
-import type { Route } from './route.ts';
-import { majorOf, namesIn } from '../release.ts';
-import { reach } from '../cluster/reachability.ts';
-import { agentRoutes } from './guests/agent.ts';
-import { backupJobRoutes } from './storage/backup-jobs.ts';
+import { poolRoutes } from './access/pools.ts';
 import { clusterRoutes } from './cluster.ts';
-import { hardwareRoutes } from './hardware.ts';
-import { haRoutes } from './ha.ts';
-import { haRuleRoutes } from './ha-rules.ts';
-import { inspectRoutes } from './inspect.ts';
+import { agentRoutes } from './guests/agent.ts';
 import { lxcRoutes } from './guests/lxc.ts';
 import { migrateRoutes } from './guests/migrate.ts';
+import { qemuRoutes } from './guests/qemu.ts';
+import { haRuleRoutes } from './ha-rules.ts';
+import { haRoutes } from './ha.ts';
+import { hardwareRoutes } from './hardware.ts';
+import { ApiError } from './http.ts';
+import { inspectRoutes } from './inspect.ts';
 import { networkRoutes } from './network.ts';
 import { nodeRoutes } from './node.ts';
-import { poolRoutes } from './access/pools.ts';
-import { qemuRoutes } from './guests/qemu.ts';
+import { verify } from './params.ts';
+import type { Route } from './route.ts';
+import { backupJobRoutes } from './storage/backup-jobs.ts';
 import { storageRoutes } from './storage/storage.ts';
 import { volumeRoutes } from './storage/volumes.ts';
-import { taskRoutes } from './tasks.ts';
 import { vzdumpRoutes } from './storage/vzdump.ts';
-import type { World } from '../world.ts';
+import { taskRoutes } from './tasks.ts';
 
 const ROUTES: readonly (Route & { method: string; segments: readonly string[] })[] = [
   ...clusterRoutes,

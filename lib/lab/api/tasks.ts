@@ -1,9 +1,9 @@
+import type { Task } from '../tasks.ts';
+import type { World } from '../world.ts';
 import type { Caller } from './access/auth.ts';
 import { Listing, denied, parameterError } from './http.ts';
 import { splitList } from './params.ts';
 import type { Call, Route } from './route.ts';
-import type { Task } from '../tasks.ts';
-import type { World } from '../world.ts';
 
 export const taskRoutes: readonly Route[] = [
   { endpoint: 'GET /nodes/{node}/tasks', answer: list },

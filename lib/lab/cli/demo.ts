@@ -1,4 +1,5 @@
 /** `proxwarden demo`: runs a failover and a failback in a temporary lab. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,10 +7,10 @@ import type { Invocation } from '../../cli/command.ts';
 import { main, type Commands } from '../../cli/main.ts';
 import { printOut } from '../../cli/terminal/print.ts';
 import { EXIT, FailedError, type ExitCode } from '../../util/errors.ts';
+import { labUp, type RunningLab } from '../control/control.ts';
 import { programIn } from '../control/greeting.ts';
 import { writeExample } from '../control/inventory.ts';
 import { DEFAULT_TOPOLOGY } from '../control/topology.ts';
-import { labUp, type RunningLab } from '../control/control.ts';
 import { EXAMPLE } from './lab.ts';
 
 /** How much faster than a real cluster the lab runs here: corosync's 8 s become 1 s, a boot 1.5 s. */

@@ -1,22 +1,23 @@
 /** `proxwarden lab`: starts the simulated cluster, or controls a running one. */
+
 import { spawn } from 'node:child_process';
 import { openSync, readFileSync } from 'node:fs';
 import path, { join } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
+import type { CommonArgs } from '../../cli/directories.ts';
 import { printOut } from '../../cli/terminal/print.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { table } from '../../tell/formats/tables.ts';
+import { createDirectory } from '../../util/directory.ts';
 import { EXIT, FailedError, InputError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
+import { formatStamp } from '../../util/units.ts';
 import { connectLab } from '../control/client.ts';
+import { labUp } from '../control/control.ts';
 import { greeting } from '../control/greeting.ts';
 import { labSettingsFor, type LabSettings } from '../control/inventory.ts';
 import { LAB_VERBS, type LabReport } from '../control/protocol.ts';
 import { labDirectory, labOf, readRunFile, refuseSecondLab } from '../control/runfile.ts';
 import { topologyFromFlags } from '../control/topology.ts';
-import { table } from '../../tell/formats/tables.ts';
-import { createDirectory } from '../../util/directory.ts';
-import { toJson } from '../../tell/formats/json.ts';
-import { formatStamp } from '../../util/units.ts';
-import type { CommonArgs } from '../../cli/directories.ts';
-import { labUp } from '../control/control.ts';
 
 export const ACTIONS = ['up', 'status', 'down', ...LAB_VERBS] as const;
 export const EXAMPLE = 'inventory/example';

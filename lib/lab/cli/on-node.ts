@@ -1,4 +1,5 @@
 /** Runs a command as the instance on a node of the lab's mutual pair: with that node's name, uptime and state. */
+
 import { join, resolve } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
 import { main, type Commands } from '../../cli/main.ts';

@@ -1,6 +1,6 @@
-import type { HaResource } from './ha.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
+import type { HaResource } from './ha.ts';
 
 /**
  * Measured (docs/dev/proxmox.md, “Autostart block”, and its recordings' timelines), in milliseconds.

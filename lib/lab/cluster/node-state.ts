@@ -1,6 +1,6 @@
+import { DAY_MS } from '../../util/units.ts';
 import type { Core } from '../core.ts';
 import type { WorldSpec } from '../spec.ts';
-import { DAY_MS } from '../../util/units.ts';
 
 export interface NodeState {
   readonly name: string;

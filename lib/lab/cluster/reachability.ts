@@ -1,4 +1,5 @@
 /** How one node sees another: whether it can connect, and which status report it shows. */
+
 import { ApiError } from '../api/http.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';

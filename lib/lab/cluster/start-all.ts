@@ -1,4 +1,5 @@
 /** The pve-guests service: how a node starts its guests after a boot. */
+
 import { parseConfig, parseProperties } from '../guests/config.ts';
 import { KINDS } from '../guests/kind.ts';
 import { majorOf } from '../release.ts';

@@ -1,7 +1,7 @@
-import { reportOf } from './reachability.ts';
 import { guestFigures, nodeUsage } from '../guests/view.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
+import { reportOf } from './reachability.ts';
 
 /** How often pvestatd reports its node's status to the other nodes. A report is shown for at most five minutes. */
 const ROUND_MS = 10_000;

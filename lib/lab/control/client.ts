@@ -1,6 +1,7 @@
 /** The client of a running lab, which it locates through the run file in the inventory directory. */
-import { request } from 'undici';
+
 import { resolve } from 'node:path';
+import { request } from 'undici';
 import type * as z from 'zod';
 import { systemClock, withDeadline, type Clock } from '../../util/clock.ts';
 import { FailedError, InputError, messageOf } from '../../util/errors.ts';

@@ -1,13 +1,19 @@
 /** Starts the example lab with its servers and control endpoint, to which client.ts connects. */
+
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { systemClock, type Clock } from '../../util/clock.ts';
-import { InputError } from '../../util/errors.ts';
 import { createDirectory } from '../../util/directory.ts';
+import { InputError } from '../../util/errors.ts';
+import { openLabs } from '../multi-lab.ts';
 import { labCertificate } from '../sockets/certificate.ts';
+import { startPlugs } from '../sockets/plugs.ts';
+import { startLabServer } from '../sockets/server.ts';
+import { startNas, startServices } from '../sockets/services.ts';
+import type { WorldSpec } from '../spec.ts';
+import type { LabControl } from '../types.ts';
 import { startControl } from './endpoint.ts';
-import type { LabReport } from './protocol.ts';
 import {
   backupServerAddress,
   EXAMPLE_TOKEN_ID,
@@ -16,10 +22,7 @@ import {
   nodeAddress,
   sshPort,
 } from './example.ts';
-import { openLabs } from '../multi-lab.ts';
-import { DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
-import { startPlugs } from '../sockets/plugs.ts';
-import { writeSsh } from './ssh-program.ts';
+import type { LabReport } from './protocol.ts';
 import {
   claimRunFile,
   labDirectory,
@@ -29,10 +32,8 @@ import {
   refuseSecondLab,
   releaseRunFile,
 } from './runfile.ts';
-import { startLabServer } from '../sockets/server.ts';
-import { startNas, startServices } from '../sockets/services.ts';
-import type { WorldSpec } from '../spec.ts';
-import type { LabControl } from '../types.ts';
+import { writeSsh } from './ssh-program.ts';
+import { DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
 
 const EVENTS_SHOWN = 50;
 const PROBLEMS_KEPT = 20;

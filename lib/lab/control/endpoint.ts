@@ -1,12 +1,13 @@
 /** The token-protected HTTP endpoint on loopback through which the `lab` command controls a running lab. */
+
 import { timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { KINDS } from '../guests/kind.ts';
 import { InputError, ProxwardenError, messageOf } from '../../util/errors.ts';
-import { LAB_VERBS, LabSsh, type LabReport, type LabVerb } from './protocol.ts';
-import { runBySsh } from './root-shell.ts';
+import { KINDS } from '../guests/kind.ts';
 import { listenTcp } from '../sockets/listen.ts';
 import type { LabControl, LabStatus } from '../types.ts';
+import { LAB_VERBS, LabSsh, type LabReport, type LabVerb } from './protocol.ts';
+import { runBySsh } from './root-shell.ts';
 
 export interface ControlOptions {
   readonly lab: LabControl;

@@ -1,4 +1,5 @@
 /** The inventory of the example's world. */
+
 import {
   backupStorage,
   examplePorts,

@@ -1,6 +1,7 @@
 /** The example: small nodes with a few containers and a virtual machine. Its inventory is in example-inventory.ts. */
-import { InputError } from '../../util/errors.ts';
+
 import { DRILL_POOL, grantsFor, privilegesOf } from '../../model/cluster/roles.ts';
+import { InputError } from '../../util/errors.ts';
 import type { ContainerSpec, ServiceSpec, StorageSpec, VmSpec, WorldSpec } from '../spec.ts';
 import { nodeNames, DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
 

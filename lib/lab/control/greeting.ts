@@ -1,4 +1,5 @@
 /** The usage instructions that are printed when a lab starts. */
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';

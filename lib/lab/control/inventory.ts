@@ -1,8 +1,9 @@
 /** The lab's inventory directory: an existing one is used unchanged, a new one is generated from the example. */
+
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { errnoOf, InputError, messageOf } from '../../util/errors.ts';
 import { createDirectory } from '../../util/directory.ts';
+import { errnoOf, InputError, messageOf } from '../../util/errors.ts';
 import { exampleInventory } from './example-inventory.ts';
 import { examplePorts, FIRST_API } from './example.ts';
 import { topologyFlags, nodeNames, topologyIn, DEFAULT_TOPOLOGY, type Topology } from './topology.ts';

@@ -1,4 +1,5 @@
 /** The messages between the `lab` command and a running lab. */
+
 import * as z from 'zod';
 
 /** All commands to a running lab except `status` and `down`. Each takes one name. */

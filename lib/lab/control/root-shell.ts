@@ -2,9 +2,10 @@
  * The node side of the lab's ssh: parses the scripts that lib/shell/scripts.ts sends, and prints the same output as a
  * real node.
  */
+
+import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { systemClock, type Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
-import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { LabUnreachable, type LabControl } from '../types.ts';
 
 /** How long the script waits for pct before it returns without a result. */

@@ -2,9 +2,10 @@
  * The lab directory `<inventory>/.lab`: the run file with the address of the running lab, its token and its
  * certificate.
  */
+
 import { randomUUID } from 'node:crypto';
-import { chmod, link, mkdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { once } from 'node:events';
+import { chmod, link, mkdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
 /** The `ssh` of a running lab, `.lab/bin/ssh`. Users put it first on their PATH. */
+
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 

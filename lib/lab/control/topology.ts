@@ -1,6 +1,7 @@
 /**
  * The hardware that the lab simulates, as set by the flags of `lab up`. The generated inventory records that command.
  */
+
 import { InputError } from '../../util/errors.ts';
 
 export interface Topology {

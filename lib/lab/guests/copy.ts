@@ -1,13 +1,12 @@
+import type { Disk } from '../storage/storage.ts';
 import { macIn, netKeys, parseProperties } from './config.ts';
 import type { GuestConfig } from './config.ts';
 import type { Kind } from './kind.ts';
-import type { Disk } from '../storage/storage.ts';
-import type { Ended } from './vm/programs.ts';
-
 /**
  * A running copy of a guest. It depends on its node and its disk, not on its config, which can be moved away while the
  * copy runs.
  */ import type { Load } from './load.ts';
+import type { Ended } from './vm/programs.ts';
 
 export interface LabCopy {
   readonly node: string;

@@ -1,16 +1,16 @@
+import { ApiError } from '../api/http.ts';
+import { guestsOf, type ServiceSpec } from '../spec.ts';
+import type { Disk } from '../storage/storage.ts';
+import { recordWrites } from '../storage/writes.ts';
+import { TaskFailure } from '../tasks.ts';
+import type { RunningCopy } from '../types.ts';
+import type { World } from '../world.ts';
 import { changedConfig, formatConfig, parseConfig } from './config.ts';
 import type { GuestConfig } from './config.ts';
-import { ApiError } from '../api/http.ts';
+import { type LabCopy, linkOf, identityOf } from './copy.ts';
 import { configPath, KINDS, nameOf, type Kind } from './kind.ts';
-import type { Disk } from '../storage/storage.ts';
-import { TaskFailure } from '../tasks.ts';
-import { guestsOf, type ServiceSpec } from '../spec.ts';
-import type { RunningCopy } from '../types.ts';
 import { Starts } from './starts.ts';
 import { bootDisk, volumeIn } from './vm/vm-disks.ts';
-import type { World } from '../world.ts';
-import { type LabCopy, linkOf, identityOf } from './copy.ts';
-import { recordWrites } from '../storage/writes.ts';
 
 const FIRST_WRITE_MS = 1_000;
 

@@ -1,4 +1,5 @@
 /** The node hardware that a VM needs in order to start. The checks and their messages are from Proxmox's source. */
+
 import { guestsOf, type MappingSpec } from '../spec.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { World } from '../world.ts';

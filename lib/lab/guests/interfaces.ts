@@ -1,8 +1,9 @@
 /** A container's network, as `lxc-info` and `ip` show it and GET …/interfaces returns it. */
-import { macOf } from '../build.ts';
-import { netKeys, parseProperties } from './config.ts';
+
 import type { Call } from '../api/route.ts';
+import { macOf } from '../build.ts';
 import type { World } from '../world.ts';
+import { netKeys, parseProperties } from './config.ts';
 
 const LOOPBACK = {
   name: 'lo',

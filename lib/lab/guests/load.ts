@@ -1,4 +1,5 @@
 /** The load of a guest that is working, for example on an update. The figures are typical, not measured. */
+
 import type { World } from '../world.ts';
 import type { LabCopy } from './copy.ts';
 

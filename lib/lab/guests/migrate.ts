@@ -2,15 +2,16 @@
  * Proxmox VE's own migration inside a cluster: containers with a restart, VMs online, and stopped guests of both kinds.
  * The order of events and the log of a container were recorded on 9.2; those of a VM follow Proxmox's source.
  */
-import { TaskFailure, type Worker } from '../tasks.ts';
+
 import type { Disk } from '../storage/storage.ts';
 import { throughput } from '../storage/vzdump-write.ts';
+import { TaskFailure, type Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
+import { mountsOf } from './container/restore-disks.ts';
+import { containers } from './container/run-ct.ts';
 import type { LabCopy } from './copy.ts';
 import { KINDS, type Kind } from './kind.ts';
 import { spawnStart } from './power.ts';
-import { mountsOf } from './container/restore-disks.ts';
-import { containers } from './container/run-ct.ts';
 import { drivesOf, volumeIn } from './vm/vm-disks.ts';
 
 /** In milliseconds. */

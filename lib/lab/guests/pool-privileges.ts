@@ -1,4 +1,5 @@
 /** Privileges for a guest that is created in a pool. */
+
 import type { Caller } from '../api/access/auth.ts';
 import { ApiError } from '../api/http.ts';
 import type { Params } from '../api/params.ts';

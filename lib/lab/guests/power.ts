@@ -1,10 +1,11 @@
 /** The tasks that start and stop guests of both kinds. */
+
 import type { Task, Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
-import { KINDS, type Kind } from './kind.ts';
 import { containers } from './container/run-ct.ts';
-import { vms } from './vm/run-vm.ts';
+import { KINDS, type Kind } from './kind.ts';
 import type { ShutdownTimeout, Place, PowerDriver, Stop } from './power-driver.ts';
+import { vms } from './vm/run-vm.ts';
 
 const RUNNERS: Readonly<Record<Kind, PowerDriver>> = { lxc: containers, qemu: vms };
 

@@ -1,13 +1,14 @@
 /** The root shell of a lab node: simulates the effects of the scripts in lib/shell/scripts.ts. */
+
 import { createHash } from 'node:crypto';
+import { DRILL_POOL } from '../../model/cluster/roles.ts';
 import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { stopTask } from '../api/tasks.ts';
-import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
-import { parseConfig } from './config.ts';
-import { DRILL_POOL } from '../../model/cluster/roles.ts';
 import { shutdownNode } from '../cluster/power.ts';
 import type { ServiceSpec } from '../spec.ts';
+import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
 import type { World } from '../world.ts';
+import { parseConfig } from './config.ts';
 import { configPath, KINDS, parseConfigPath, type Kind } from './kind.ts';
 
 /** Recognises the configs that an interrupted restore leaves behind, like the script in lib/shell/scripts.ts. */

@@ -1,11 +1,11 @@
-import { cpusOf } from './hardware.ts';
-import { parseConfig, parseProperties, sizeMiB } from './config.ts';
-import { KINDS, nameOf } from './kind.ts';
-import { loadFigures } from './load.ts';
-import { bootDisk } from './vm/vm-disks.ts';
 import { crmState } from '../cluster/ha-service.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
+import { parseConfig, parseProperties, sizeMiB } from './config.ts';
+import { cpusOf } from './hardware.ts';
+import { KINDS, nameOf } from './kind.ts';
+import { loadFigures } from './load.ts';
+import { bootDisk } from './vm/vm-disks.ts';
 
 const MIB = 1_048_576;
 

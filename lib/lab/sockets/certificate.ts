@@ -1,10 +1,11 @@
 /** The lab's self-signed certificate: created once, stored in the lab directory, and renewed before it expires. */
+
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeAtomically } from '../control/runfile.ts';
 import { errnoOf } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
+import { writeAtomically } from '../control/runfile.ts';
 
 const ADDRESS = '127.0.0.1';
 const VALID_DAYS = 730;

@@ -1,4 +1,5 @@
 /** Binds the lab's sockets with readable error messages, and closes them immediately with all their connections. */
+
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { errnoOf, FailedError, messageOf } from '../../util/errors.ts';
 

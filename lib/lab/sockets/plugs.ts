@@ -3,9 +3,10 @@
  * `GET /plug/pve1/relay?turn=off` switches; both return `{"ison":false}`. The plugs are on a separate network, so the
  * plug of a failed or disconnected node can still be switched.
  */
+
 import { createServer, type IncomingMessage } from 'node:http';
-import { listenTcp } from './listen.ts';
 import type { LabControl } from '../types.ts';
+import { listenTcp } from './listen.ts';
 
 export interface LabPlugs {
   readonly port: number;

@@ -1,10 +1,11 @@
 /** Real HTTPS sockets in front of the lab: one listener per node, like port 8006 of a real node. */
+
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer as createTcpServer, type Socket } from 'node:net';
 import { FailedError, messageOf } from '../../util/errors.ts';
-import { listenTcp, serialised, type TcpListener } from './listen.ts';
 import { LabUnreachable, type LabControl, type LabResponse, type NodeStatus } from '../types.ts';
+import { listenTcp, serialised, type TcpListener } from './listen.ts';
 
 /** The largest body that a real API daemon accepts. */
 const BODY_LIMIT_BYTES = 64 * 1024;

@@ -1,12 +1,13 @@
 /** Opens real sockets for the services of the lab's running guests, so that health checks use real connections. */
+
 import { createSocket } from 'node:dgram';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer as createTcpServer, isIPv6 } from 'node:net';
 import * as dnsPacket from 'dns-packet';
 import { FailedError } from '../../util/errors.ts';
-import { bindError, listenTcp, serialised } from './listen.ts';
 import type { ServiceSpec } from '../spec.ts';
 import type { LabControl, RunningCopy } from '../types.ts';
+import { bindError, listenTcp, serialised } from './listen.ts';
 
 /** The lab's name server returns this address for every query. */
 const DNS_ANSWER = '10.0.0.1';

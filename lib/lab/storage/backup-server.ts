@@ -2,9 +2,10 @@
  * The Proxmox Backup Servers behind storages of type `pbs`: their state, permissions and errors. Measured with
  * proxmox-backup 4.2.1, except for the error when a user without write permission changes notes.
  */
+
+import { InputError } from '../../util/errors.ts';
 import { ApiError } from '../api/http.ts';
 import type { Core } from '../core.ts';
-import { InputError } from '../../util/errors.ts';
 import type { StorageSpec } from '../spec.ts';
 
 const SERVER_STATES = [

@@ -1,9 +1,10 @@
 /** What follows from the chunks that the snapshots of a group share: short backups, little space, inherited damage. */
+
+import { DAY_MS } from '../../util/units.ts';
 import type { World } from '../world.ts';
 import type { ChunkTrouble } from './pbs.ts';
 import { isLocked } from './snapshot-locks.ts';
 import type { Archive } from './storage.ts';
-import { DAY_MS } from '../../util/units.ts';
 
 /** The share of a guest's data that changes in a day. */
 const DAILY_CHANGE = 0.1;

@@ -1,6 +1,7 @@
 /**
  * A restore fills its storage gradually. A thin pool that fills up damages the other guests on it (recorded on 9.2).
  */
+
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import type { Disk } from './storage.ts';

@@ -1,4 +1,5 @@
 /** Archive names and their timestamps. */
+
 import { ApiError } from '../api/http.ts';
 import { KINDS, type Kind } from '../guests/kind.ts';
 import type { StorageSpec } from '../spec.ts';

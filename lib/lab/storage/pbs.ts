@@ -1,8 +1,9 @@
 /** The task log output of the Proxmox Backup Server client, and its errors for unreadable backups. Measured. */
-import { isPbs } from './types.ts';
-import type { Archive } from './storage.ts';
-import { repository } from './backup-server.ts';
+
 import type { StorageSpec } from '../spec.ts';
+import { repository } from './backup-server.ts';
+import type { Archive } from './storage.ts';
+import { isPbs } from './types.ts';
 
 const IN_CONTAINER = 'lxc-usernsexec -m u:0:100000:65536 -m g:0:100000:65536 -- ';
 /** How much of a key's fingerprint errors and logs show. */

@@ -1,4 +1,5 @@
 /** The replication jobs of a world. Each one copies its guest to the first other node, every half hour. */
+
 import type { World } from '../world.ts';
 
 export interface ReplicationJob {

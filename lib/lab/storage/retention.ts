@@ -1,6 +1,7 @@
 /** Which backups a retention setting keeps. The rules are those of Proxmox's source, for files and snapshots alike. */
-import { localTime, weekday } from './calendar.ts';
+
 import { DAY_MS } from '../../util/units.ts';
+import { localTime, weekday } from './calendar.ts';
 
 /** `{ 'keep-last': 3, 'keep-daily': 7 }` */
 export type Retention = Readonly<Record<string, number>>;

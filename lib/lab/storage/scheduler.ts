@@ -1,4 +1,6 @@
 /** The nodes' pvescheduler, which starts the backup jobs. Its rules are from Proxmox's source. */
+
+import { MINUTE_MS } from '../../util/units.ts';
 import { Caller } from '../api/access/auth.ts';
 import { backupJobs, coveredBy } from '../api/storage/backup-jobs.ts';
 import { vzdumpJobs, vzdumpMode } from '../api/storage/vzdump.ts';
@@ -6,7 +8,6 @@ import type { BackupJobSpec } from '../spec.ts';
 import type { Task } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { isScheduled, localTime } from './calendar.ts';
-import { MINUTE_MS } from '../../util/units.ts';
 
 /** How long after the full minute a job starts. Measured on 9.2: 1 to 15 s. */
 const DELAY_MS = 3_000;

@@ -1,4 +1,5 @@
 /** A storage that several labs have mounted: a NAS or backup server shared by independent clusters. */
+
 import type { Archive } from './storage.ts';
 
 /** Archives by the name of the storage behind them (`StorageSpec.export`). */

@@ -2,10 +2,11 @@
  * The locks of a backup server. A restore locks the snapshot that it reads; a backup locks the one that it writes, and
  * the previous one of its group. Measured with proxmox-backup 4.2.3.
  */
+
+import { MINUTE_MS } from '../../util/units.ts';
 import type { Task } from '../tasks.ts';
 import type { World } from '../world.ts';
 import type { Archive } from './storage.ts';
-import { MINUTE_MS } from '../../util/units.ts';
 
 /** When the server's TCP keepalive ends the connection of a failed node (its source). */
 const KEEPALIVE_MS = 13 * MINUTE_MS;

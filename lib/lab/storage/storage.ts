@@ -1,15 +1,15 @@
-import { isDirectory, isPbs, isShared, isSubvolume, isThick } from './types.ts';
-import { isSnapshot } from './names.ts';
-import type { Core } from '../core.ts';
 import { InputError } from '../../util/errors.ts';
 import { ApiError } from '../api/http.ts';
+import type { Core } from '../core.ts';
+import type { Kind } from '../guests/kind.ts';
+import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts';
+import type { Task } from '../tasks.ts';
 import { BackupServers, repository } from './backup-server.ts';
 import { sharedSize } from './chunks.ts';
-import type { Task } from '../tasks.ts';
-import type { Kind } from '../guests/kind.ts';
+import { isSnapshot } from './names.ts';
 import { type ChunkTrouble } from './pbs.ts';
 import { asSeen, type SharedArchives } from './shared-archives.ts';
-import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts';
+import { isDirectory, isPbs, isShared, isSubvolume, isThick } from './types.ts';
 
 /** The simulated content of a disk: the identity and the services of its guest. */
 export interface DiskContent {

@@ -1,4 +1,5 @@
 /** Properties of storage types. */
+
 import type { StorageSpec } from '../spec.ts';
 
 export function isDirectory(storage: StorageSpec): boolean {

@@ -1,7 +1,9 @@
-import { hasSnapshots, isPbs } from './types.ts';
 import { parseProperties } from '../guests/config.ts';
 import { TaskAborted } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
+import type { World } from '../world.ts';
+import { hasSnapshots, isPbs } from './types.ts';
+import { createSnapshot, hasBackupSnapshot, removeSnapshot } from './vzdump-snapshot.ts';
 import {
   BackupFailure,
   tempDirectory,
@@ -10,9 +12,7 @@ import {
   writeFile,
   writeSnapshot,
 } from './vzdump-write.ts';
-import { createSnapshot, hasBackupSnapshot, removeSnapshot } from './vzdump-snapshot.ts';
 import type { BackupOf } from './vzdump.ts';
-import type { World } from '../world.ts';
 
 /** Backs up one container. */
 export async function backUpLxc(

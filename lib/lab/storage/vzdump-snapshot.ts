@@ -1,4 +1,5 @@
 /** The temporary snapshot of a container's backup in snapshot mode, and the locks that go with it (recorded on 9.2). */
+
 import { changedConfig, type GuestConfig } from '../guests/config.ts';
 import type { Kind } from '../guests/kind.ts';
 import type { Worker } from '../tasks.ts';

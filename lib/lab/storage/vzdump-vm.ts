@@ -1,19 +1,20 @@
 /** Backs up one VM. QEMU copies the disks, so a QEMU process must always be running. Measured on 9.2. */
-import { isPbs } from './types.ts';
-import { groupProblem, readingSeconds } from './chunks.ts';
-import { archiveVolid } from './names.ts';
-import { hasAgent } from '../guests/vm/view-vm.ts';
-import { demandStartable } from '../guests/vm/run-vm.ts';
-import { nameOf } from '../guests/kind.ts';
-import { disksOf, drivesOf, isCloudInit, isFirmware, volumeIn } from '../guests/vm/vm-disks.ts';
+
 import { parseProperties } from '../guests/config.ts';
+import { nameOf } from '../guests/kind.ts';
+import { demandStartable } from '../guests/vm/run-vm.ts';
+import { hasAgent } from '../guests/vm/view-vm.ts';
+import { disksOf, drivesOf, isCloudInit, isFirmware, volumeIn } from '../guests/vm/vm-disks.ts';
 import { TaskAborted } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { isSaved } from './archived.ts';
-import type { BackupOf } from './vzdump.ts';
+import { groupProblem, readingSeconds } from './chunks.ts';
+import { archiveVolid } from './names.ts';
+import { isPbs } from './types.ts';
 import { archiveOf, BackupFailure, EXTENSIONS, finish, throughput, unlock, upload } from './vzdump-write.ts';
 import type { WriteJob } from './vzdump-write.ts';
+import type { BackupOf } from './vzdump.ts';
 
 const SHUTDOWN_MS = 3_000;
 /** How long `mode: stop` waits for a guest that doesn't shut down (`stopwait`; Proxmox's source). */

@@ -1,17 +1,18 @@
 /** Writes a backup to a file, or as a snapshot on a backup server, and applies the retention. */
-import { isPbs } from './types.ts';
+
+import { KINDS } from '../guests/kind.ts';
+import type { StorageSpec } from '../spec.ts';
+import { TaskAborted, TaskFailure, type Worker } from '../tasks.ts';
+import type { World } from '../world.ts';
+import { archivedConfig } from './archived.ts';
 import { baseOf, groupProblem, inheritedTrouble, readingSeconds } from './chunks.ts';
-import { expired, formatRetention, mostKept, parseRetention, type Retention } from './retention.ts';
-import { isLocked, withLocks } from './snapshot-locks.ts';
 import { archiveStamp, archiveVolid } from './names.ts';
 import { backupCommand, endLines, helloLines, uploadLines } from './pbs.ts';
+import { expired, formatRetention, mostKept, parseRetention, type Retention } from './retention.ts';
+import { isLocked, withLocks } from './snapshot-locks.ts';
 import type { Archive, Disk, DiskContent, Storages } from './storage.ts';
-import { archivedConfig } from './archived.ts';
-import { KINDS } from '../guests/kind.ts';
-import { TaskAborted, TaskFailure, type Worker } from '../tasks.ts';
-import type { StorageSpec } from '../spec.ts';
+import { isPbs } from './types.ts';
 import type { VzdumpRequest } from './vzdump.ts';
-import type { World } from '../world.ts';
 import { backUpWrites } from './writes.ts';
 
 /** The backup of one guest failed. The job continues with the next guest, unless the task was stopped. */

@@ -1,15 +1,15 @@
-import { isPbs } from './types.ts';
-import { logStamp } from './names.ts';
+import type { Caller } from '../api/access/auth.ts';
+import type { StorageSpec } from '../spec.ts';
 import { TaskAborted, TaskFailure } from '../tasks.ts';
 import type { Task, Worker } from '../tasks.ts';
-import type { Caller } from '../api/access/auth.ts';
+import type { World } from '../world.ts';
+import { logStamp } from './names.ts';
 import type { Retention } from './retention.ts';
-import type { StorageSpec } from '../spec.ts';
+import { isPbs } from './types.ts';
 import { backUpLxc } from './vzdump-ct.ts';
+import { VzdumpLock } from './vzdump-lock.ts';
 import { backUpVm } from './vzdump-vm.ts';
 import { BackupFailure, demandBackupSlot } from './vzdump-write.ts';
-import { VzdumpLock } from './vzdump-lock.ts';
-import type { World } from '../world.ts';
 
 export interface VzdumpRequest {
   readonly vmids: readonly number[];

@@ -1,4 +1,5 @@
 /** Follows what guests write through volumes, backups and restores, so that a test can tell when data is destroyed. */
+
 import { parseConfig, parseProperties, type GuestConfig } from '../guests/config.ts';
 import { mountsOf } from '../guests/container/restore-disks.ts';
 import type { LabCopy } from '../guests/copy.ts';

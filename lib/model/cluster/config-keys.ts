@@ -2,6 +2,7 @@
  * Classifies every key of a guest's config by what a restore on another node does with it. The source is Proxmox VE
  * 9.2: its API schema, qemu-server and pve-container. A key that is missing here is reported as not verified.
  */
+
 import type { GuestKind } from './guest-kind.ts';
 
 export type MappingType = 'pci' | 'usb' | 'dir';

@@ -1,4 +1,5 @@
 /** The empty view, used when no quorate endpoint of the cluster responds. */
+
 import type { ClusterView } from './observation.ts';
 
 export const EMPTY_VIEW = {

@@ -1,4 +1,5 @@
 /** What a fence device has reported about a node. */
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
 

@@ -2,6 +2,7 @@
  * The parts of a guest's config that can make a restore fail, as plain data. They come from the config inside a backup,
  * or from the guest itself. Sizes are bytes.
  */
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
 

@@ -2,6 +2,7 @@
  * The two kinds of guests and their differences, apart from their configs. A vmid is unique in a cluster across both
  * kinds. `lxc` is never stored: a record without `type` is a container, as in all files of earlier versions.
  */
+
 import type { GuestKind } from './guest-kind-schema.ts';
 
 export { GuestKind } from './guest-kind-schema.ts';

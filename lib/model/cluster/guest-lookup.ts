@@ -1,8 +1,9 @@
 /** Finds guests and their details by vmid, without scanning the whole view for each guest. Pure. */
-import type { ClusterView, GuestDetail, GuestView, Observation } from './observation.ts';
-import { POOL_STEP } from '../inventory/vmid-pool.ts';
-import type { Lineage } from '../copies/lineage.ts';
+
 import { groupBy } from '../../util/lists.ts';
+import type { Lineage } from '../copies/lineage.ts';
+import { POOL_STEP } from '../inventory/vmid-pool.ts';
+import type { ClusterView, GuestDetail, GuestView, Observation } from './observation.ts';
 
 /** Up to this length, a search through a list is faster than an index. */
 const LINEAR_SEARCH_MAX = 32;

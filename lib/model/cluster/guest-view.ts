@@ -1,9 +1,10 @@
 /** A guest in an observation: from the cluster's resource list, and in detail from its own node. */
-import { GuestKind } from './guest-kind.ts';
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
-import { ArchivedConfig } from './guest-config.ts';
 import { ObservedStandby } from '../copies/standby.ts';
+import { ArchivedConfig } from './guest-config.ts';
+import { GuestKind } from './guest-kind.ts';
 
 export const GuestView = z.object({
   vmid: z.number().int(),

@@ -1,4 +1,5 @@
 /** The state of Proxmox VE's HA manager in an observation. */
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
 

@@ -1,4 +1,5 @@
 /** What a node offers to VMs. Each field is read only if a VM needs it, and is undefined if it was not read. */
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
 

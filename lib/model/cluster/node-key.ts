@@ -1,7 +1,8 @@
 /** Node keys, `CLUSTER/NODE`, as used in the inventory, in plans and in the state. Pure. */
+
+import { hostIn } from '../../util/url.ts';
 import type { FenceConfig } from '../inventory/fence.ts';
 import type { Inventory, Target } from '../inventory/inventory.ts';
-import { hostIn } from '../../util/url.ts';
 
 export function nodeKey({ cluster, node }: Target): string {
   return `${cluster}/${node}`;

@@ -1,4 +1,5 @@
 /** Whether a node responds. The signs of life that refute a proof are broader: see decide/proof/evidence.ts. Pure. */
+
 import type { ClusterView } from './observation.ts';
 
 /** Whether the node's API has responded to a call through the cluster, so that its guests can be queried. */

@@ -1,6 +1,7 @@
 /**
  * The facts about a node that rarely change. They are read hourly, and remembered for the time when the node is down.
  */
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
 

@@ -2,21 +2,22 @@
  * The data that flows from observe to decide to act. Plain, serialisable, read-only. Times are epoch milliseconds
  * unless the name says otherwise; sizes are bytes. zod schemas, because observations and plans are read back from disk.
  */
-import { GuestKind } from './guest-kind.ts';
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
-import { BootedAlone, SurvivingNode } from './two-node.ts';
-import { NodeVersion } from './node-version.ts';
-import { NodeHardware } from './node-hardware.ts';
-import { Bridge } from './guest-config.ts';
 import { Lineage } from '../copies/lineage.ts';
 import { ObservedStandby } from '../copies/standby.ts';
-import { StorageView, BackupView } from './storage.ts';
-import { HaEntry, HaGroup, HaRule, LrmStatus } from './ha.ts';
+import { FenceStatus } from './fence-status.ts';
+import { Bridge } from './guest-config.ts';
+import { GuestKind } from './guest-kind.ts';
 import { GuestView, GuestDetail } from './guest-view.ts';
+import { HaEntry, HaGroup, HaRule, LrmStatus } from './ha.ts';
+import { NodeHardware } from './node-hardware.ts';
+import { NodeVersion } from './node-version.ts';
 import { OutdatedEntry } from './outdated-view.ts';
 import { PairView } from './pair.ts';
-import { FenceStatus } from './fence-status.ts';
+import { StorageView, BackupView } from './storage.ts';
+import { BootedAlone, SurvivingNode } from './two-node.ts';
 
 export { GuestView, GuestDetail };
 

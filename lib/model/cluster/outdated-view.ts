@@ -1,4 +1,5 @@
 /** A view from a config database that has missed a failover (docs/dev/proxmox.md, “Outdated config database”). */
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
 import { Copy } from '../decision.ts';

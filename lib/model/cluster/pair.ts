@@ -1,4 +1,5 @@
 /** The state of a pair: two stand-alone nodes, each of which is the witness of the other. */
+
 import * as z from 'zod';
 
 /** The result of asking one node to connect to the other's API. */

@@ -1,4 +1,5 @@
 /** Assembles an observation from the results of its reads. Pure: every step returns a new value. */
+
 import { groupBy } from '../../util/lists.ts';
 import type { ClusterView, GuestDetail, NodeView, Observation } from './observation.ts';
 import type { StorageView } from './storage.ts';

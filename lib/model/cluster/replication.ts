@@ -1,4 +1,5 @@
 /** Proxmox VE's storage replication: jobs that copy a guest's ZFS volumes to another node. */
+
 import * as z from 'zod';
 import type { ClusterView } from './observation.ts';
 

@@ -2,6 +2,7 @@
  * Resource mappings: a cluster's names for devices and directories of its nodes. Restoring a guest that uses one needs
  * a privilege for it.
  */
+
 import { keyRule, type MappingType } from './config-keys.ts';
 import type { ArchivedConfig } from './guest-config.ts';
 

@@ -1,9 +1,10 @@
 /** Storages, and the backups on them. */
+
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
+import { Lineage } from '../copies/lineage.ts';
 import { ArchivedConfig } from './guest-config.ts';
 import { GuestKind } from './guest-kind.ts';
-import { Lineage } from '../copies/lineage.ts';
 
 export const StorageView = z.object({
   storage: z.string(),

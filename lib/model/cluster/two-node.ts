@@ -1,7 +1,8 @@
 /** A two-node cluster without a QDevice, in which one node has failed. */
+
 import * as z from 'zod';
-import { GuestKind } from './guest-kind.ts';
 import type { Immutable } from '../../util/immutable.ts';
+import { GuestKind } from './guest-kind.ts';
 
 /** The surviving node has no quorum until its expected votes are lowered. */
 export const SurvivingNode = z.object({

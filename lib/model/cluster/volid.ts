@@ -1,6 +1,7 @@
 /** Parses volids. Pure. */
-import type { GuestKind } from './guest-kind.ts';
+
 import { hasUnprintable } from '../../util/text.ts';
+import type { GuestKind } from './guest-kind.ts';
 
 /** Whether this is a valid name for a volume or an archive, without path traversal. */
 export function isVolid(text: string): boolean {

@@ -2,6 +2,7 @@
  * Copies that an operation abandoned and could not delete. The state records them, since their notes may be missing or
  * unreadable.
  */
+
 import * as z from 'zod';
 import { Copy } from '../decision.ts';
 

@@ -1,8 +1,9 @@
 /** Describes the result of a drill in one sentence. Pure. */
-import type { DrillHistory, DrillResult } from './drill.ts';
-import type { Inventory } from '../inventory/inventory.ts';
+
 import { listed } from '../../util/text.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
+import type { Inventory } from '../inventory/inventory.ts';
+import type { DrillHistory, DrillResult } from './drill.ts';
 
 /** The result, with the expected recovery time, its phases, and the age of the backup. */
 export function drillResultText(result: DrillResult, now: number, { lacksShell = false } = {}): string {

@@ -2,6 +2,7 @@
  * Test copies: restored only to verify that a guest can be recovered. They are not part of any lineage. A dedicated
  * pool, vmid range and notes line distinguish them, and no earlier version mistakes one for a copy of its guest.
  */
+
 import * as z from 'zod';
 import { POOL_STEP } from '../inventory/vmid-pool.ts';
 

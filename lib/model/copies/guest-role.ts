@@ -2,11 +2,12 @@
  * A guest's role for ProxWarden. Its notes decide, never its node or its pool. A vmid can only rule a role out: a
  * standby keeps its vmid when it takes over, and is an ordinary copy from then on. Pure.
  */
-import { DRILL_TAG, hasDrillLine, isDrillVmid } from './drill.ts';
-import { lineageMatchesGuest, parseLineage, PROXWARDEN_TAG, type Lineage } from './lineage.ts';
+
 import { detailOf, lineAt } from '../cluster/guest-lookup.ts';
 import type { ClusterView, GuestView } from '../cluster/observation.ts';
 import { REHEARSAL_GUEST_NAME } from '../rehearsal.ts';
+import { DRILL_TAG, hasDrillLine, isDrillVmid } from './drill.ts';
+import { lineageMatchesGuest, parseLineage, PROXWARDEN_TAG, type Lineage } from './lineage.ts';
 import { parseStandby, STANDBY_TAG } from './standby.ts';
 
 /**

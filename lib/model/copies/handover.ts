@@ -1,4 +1,5 @@
 /** How an old copy's data reached its successor. The state records it, because a node's task log covers only days. */
+
 import * as z from 'zod';
 
 /** The last known sign that a copy was running. */

@@ -2,6 +2,7 @@
  * The notes line with what cannot be seen from a guest's configs, so that hosts with another state identify it alike.
  * Unlike the lineage line, it passes from copy to copy with the operator's text.
  */
+
 import { formatNotesLine, hasPrefix, parseNotesLine } from './notes-line.ts';
 
 const PREFIX = 'proxwarden-identity:';

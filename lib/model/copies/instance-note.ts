@@ -2,6 +2,7 @@
  * The line that an instance of a mutual pair keeps in the notes of the copies on its own node. The instances share no
  * state, so this is all that each knows of the other. A backup carries the line to the other node, where it is void.
  */
+
 import * as z from 'zod';
 import { formatNotesLine, hasPrefix, parseNotesLine } from './notes-line.ts';
 

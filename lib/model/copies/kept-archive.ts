@@ -3,10 +3,11 @@
  * last backup before a failover, and none of what the copies wrote since. So it is newer than the backups around it,
  * but must never be chosen for a failover. Its notes identify it, and the state lists it for `status`.
  */
+
+import { getOwn } from '../../util/lists.ts';
 import { guestLabel } from '../cluster/guest-kind.ts';
 import type { Copy } from '../decision.ts';
 import type { State } from '../state/state.ts';
-import { getOwn } from '../../util/lists.ts';
 
 /** Why a kept archive is no candidate for a failover. */
 export const KEPT_ARCHIVE_REASON = 'the kept archive of a replaced original, which lacks all later data';

@@ -2,6 +2,7 @@
  * What the state remembers of a guest's identity, for the time when a config is unreadable or has been edited. Earlier
  * releases drop this record. The next run then rebuilds it from `identity`, the lineage lines and the configs.
  */
+
 import * as z from 'zod';
 import { Copy } from '../decision.ts';
 import { Lineage } from './lineage.ts';

@@ -5,11 +5,12 @@
  * A description is included in backups, so a line names the cluster and vmid that it was written for. A line found
  * anywhere else belongs to somebody else's restore of our copy. The node is only where the copy was last seen.
  */
+
 import * as z from 'zod';
+import { INSTANCE_PREFIX } from './instance-note.ts';
 import { hasPrefix, parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
 import { ONBOOT_PREFIX } from './onboot-note.ts';
 import { formatStandby, STANDBY_PREFIX, type Standby } from './standby.ts';
-import { INSTANCE_PREFIX } from './instance-note.ts';
 
 /** The content of the lineage line in a copy's description. */
 export const Lineage = z.object({

@@ -2,6 +2,7 @@
  * A machine-readable line in a guest's notes: `proxwarden-lineage: container=dns cluster=home …`. Values are
  * URI-encoded, so they contain no spaces.
  */
+
 import { hasUnprintable, isReserved } from '../../util/text.ts';
 
 /** Writes such a line. Values that are undefined are left out. */

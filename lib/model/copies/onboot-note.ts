@@ -2,6 +2,7 @@
  * The notes line of an original whose onboot a root shell turned off while its node was down. It records the previous
  * onboot and the operations that rely on the change. It is removed when onboot is restored, or the original is retired.
  */
+
 import { hasPrefix, parseNotesLine, formatNotesLine } from './notes-line.ts';
 
 /** The start of the line in the config file. Proxmox VE may have encoded the colon after it. */

@@ -1,4 +1,5 @@
 /** The resources that copies reserve on nodes and storages while they are being created. */
+
 import type { ResourceDemand } from '../decision.ts';
 import type { Target } from '../inventory/inventory.ts';
 

@@ -3,12 +3,13 @@
  * Until then they are not part of any lineage. Dedicated vmids and a notes line distinguish them, and no earlier
  * version mistakes one for a copy of its guest.
  */
+
+import * as z from 'zod';
 import { GuestKind } from '../cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../inventory/inventory.ts';
-import * as z from 'zod';
+import { ownShareFirst } from '../inventory/vmid-pool.ts';
 import { toDrillRange } from './drill.ts';
 import { parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
-import { ownShareFirst } from '../inventory/vmid-pool.ts';
 
 /** The content of the line in a standby's notes. */
 export const Standby = z.object({

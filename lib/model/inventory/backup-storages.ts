@@ -2,6 +2,7 @@
  * The storages that contain a guest's backups. Clusters may have different IDs for one storage, which is then
  * recognized by its position in the list. The inventory's validation ensures that an ID has only one position. Pure.
  */
+
 import { archiveOf, storageOf } from '../cluster/volid.ts';
 import type { ProtectedGuest } from './inventory.ts';
 

@@ -1,4 +1,5 @@
 /** What `sync` records in a clone. The service reads it there, since the clone's owner may not write to the state. */
+
 import * as z from 'zod';
 import { HOUR_MS } from '../../util/units.ts';
 

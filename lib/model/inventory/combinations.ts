@@ -2,6 +2,7 @@
  * The supported combinations of topology, guest kind, identity and source of the copy. The inventory's validation, the
  * decision on a failover and the table in docs/reference/limits.md all come from `SUPPORTED`. Pure.
  */
+
 import type { GuestKind } from '../cluster/guest-kind.ts';
 import type { ProtectedGuest } from './inventory.ts';
 

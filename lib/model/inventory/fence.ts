@@ -1,4 +1,5 @@
 /** The devices that cut a node's power, and how their readings combine. Pure. */
+
 import type { FenceStatus } from '../cluster/fence-status.ts';
 import type { SecretRef, Tls } from './references.ts';
 

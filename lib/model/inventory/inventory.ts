@@ -1,9 +1,9 @@
+import { DAY_MS } from '../../util/units.ts';
+import type { Checkout } from './checkout.ts';
 import type { FenceConfig } from './fence.ts';
 import type { NotifyConfig } from './notify.ts';
 import type { ProbeSpec } from './probe.ts';
 import type { MonitorEndpoint, SecretRef, Hook, Tls } from './references.ts';
-import type { Checkout } from './checkout.ts';
-import { DAY_MS } from '../../util/units.ts';
 
 /** The default of `backup.maxAge`. */
 export const DEFAULT_MAX_AGE_MS = DAY_MS;

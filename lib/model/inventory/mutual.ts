@@ -1,4 +1,5 @@
 /** A mutual pair: two stand-alone nodes, each of which runs an instance of ProxWarden with its own state. Pure. */
+
 import { hostIn } from '../../util/url.ts';
 import type { Inventory, Target } from './inventory.ts';
 

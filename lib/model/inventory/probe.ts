@@ -1,4 +1,5 @@
 /** Checks of a service, an address or a guest. */
+
 import { hostIn } from '../../util/url.ts';
 import type { GuestRef } from '../cluster/guest-kind.ts';
 import type { Tls } from './references.ts';

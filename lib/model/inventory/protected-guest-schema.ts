@@ -1,4 +1,5 @@
 /** Reads a resolved guest back from JSON: operation journals keep the entry that they started with. */
+
 import * as z from 'zod';
 import { GuestKind } from '../cluster/guest-kind.ts';
 import type { ProtectedGuest } from './inventory.ts';

@@ -1,4 +1,5 @@
 /** Guests for which only the running state can be checked. */
+
 import type { ProtectedGuest } from './inventory.ts';
 
 /**

@@ -3,6 +3,7 @@
  * those derived from its vmid. CT 101 has 1000101 … 9000101, 11000101 … and so on: 899 vmids, for as many moves. They
  * need not be listed, because a vmid's owner can be computed, even with ten thousand guests. Pure.
  */
+
 import type { ProtectedGuest } from './inventory.ts';
 
 /** The distance between derived vmids, so that a vmid modulo this is that of the original. */

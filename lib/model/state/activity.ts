@@ -1,4 +1,5 @@
 /** The load of a running guest that fails its checks, during one outage. Times are epoch milliseconds. */
+
 import * as z from 'zod';
 
 export const Activity = z.object({

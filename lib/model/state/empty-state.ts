@@ -1,4 +1,5 @@
 /** The initial state. It is separate from the schemas, since most runs create a state but validate none. */
+
 import type { GuestState, State } from './state.ts';
 
 /** The author of a pause that ProxWarden started itself, because the state was lost. */

@@ -1,4 +1,5 @@
 /** This host's position in the network, and the names that resolve outside it, stored between runs. */
+
 import * as z from 'zod';
 
 export const NetworkPosition = z.object({

@@ -1,4 +1,5 @@
 /** A period in which a guest was failing, as counted runs observed it. */
+
 import * as z from 'zod';
 
 export const Outage = z.object({

@@ -1,4 +1,5 @@
 /** How long a guest's service takes to respond after a start, and whether it has just been started. */
+
 import * as z from 'zod';
 
 export const StartHistory = z.object({

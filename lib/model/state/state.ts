@@ -2,25 +2,26 @@
  * The state that is kept between runs. The cluster is the source of truth about copies; the state only caches and
  * counts.
  */
-import { GuestKind } from '../cluster/guest-kind.ts';
+
 import * as z from 'zod';
-import { NodeVersion } from '../cluster/node-version.ts';
-import { Replica } from '../cluster/replication.ts';
-import { AbandonedCopy, type Attempts } from '../copies/abandoned-copy.ts';
 import { plainText } from '../../util/text.ts';
-import { Copy, Verdict } from '../decision.ts';
-import { OffSince } from '../cluster/two-node.ts';
-import { Lineage } from '../copies/lineage.ts';
-import { KnownGuest } from '../copies/known-guest.ts';
-import { Outage } from './outage.ts';
-import { MissedBy } from '../cluster/outdated-view.ts';
-import { NetworkPosition } from './network-position.ts';
-import { StartHistory } from './start-history.ts';
-import { Activity } from './activity.ts';
-import { Streak } from './streak.ts';
-import { PairCheck } from '../cluster/pair.ts';
 import type { FenceSuspicion } from '../cluster/fence-status.ts';
+import { GuestKind } from '../cluster/guest-kind.ts';
+import { NodeVersion } from '../cluster/node-version.ts';
+import { MissedBy } from '../cluster/outdated-view.ts';
+import { PairCheck } from '../cluster/pair.ts';
+import { Replica } from '../cluster/replication.ts';
+import { OffSince } from '../cluster/two-node.ts';
+import { AbandonedCopy, type Attempts } from '../copies/abandoned-copy.ts';
 import { Handover } from '../copies/handover.ts';
+import { KnownGuest } from '../copies/known-guest.ts';
+import { Lineage } from '../copies/lineage.ts';
+import { Copy, Verdict } from '../decision.ts';
+import { Activity } from './activity.ts';
+import { NetworkPosition } from './network-position.ts';
+import { Outage } from './outage.ts';
+import { StartHistory } from './start-history.ts';
+import { Streak } from './streak.ts';
 
 /**
  * A copy that other guests' operations need not read. Its node has reported its tags and its lineage line (null: an original has

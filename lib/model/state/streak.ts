@@ -1,4 +1,5 @@
 /** A series of counted runs that found a guest in the same condition. */
+
 import * as z from 'zod';
 
 export const Streak = z.object({

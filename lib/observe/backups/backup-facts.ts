@@ -1,17 +1,18 @@
 /** Adds what only a guest's node knows about its backups: the paths that they exclude, and their unpacked size. Read-only. */
-import { excludedFromBackup } from '../../decide/target/omissions.ts';
+
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
+import { excludedFromBackup } from '../../decide/target/omissions.ts';
+import { withUnpackedSize } from '../../decide/target/unpacked-size.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Exclusions } from '../../model/cluster/node-version.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { withViews } from '../../model/cluster/reading.ts';
 import type { State } from '../../model/state/state.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { once } from '../../util/once.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from '../cluster/view.ts';
-import { withUnpackedSize } from '../../decide/target/unpacked-size.ts';
-import { withViews } from '../../model/cluster/reading.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** Returns a reader for the nodes of a view. What can't be read keeps its `known` value. */
 export function exclusionReader(

@@ -2,11 +2,12 @@
  * Finds guests with a backup lock, and whether that backup has ended: the lock remains if its node or the quorum is
  * lost.
  */
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+
 import { isLockedForBackup, mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
-import type { ViewDeps } from '../cluster/view.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ViewDeps } from '../cluster/view.ts';
 
 /** An open console is a task of the guest, but holds no lock. */
 const CONSOLE_TASK = /proxy$/;

@@ -1,10 +1,11 @@
 /** Reads the result of each guest's last backup from the logs of the newest tasks on each node. Read-only. */
+
 import type { UnpackedSizes } from '../../model/cluster/node-version.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { LastBackupResult } from '../../model/cluster/storage.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/http/transport.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 
 const UNITS: Readonly<Record<string, number>> = { B: 1, KB: 2 ** 10, MB: 2 ** 20, GB: 2 ** 30, TB: 2 ** 40 };
 

@@ -1,8 +1,9 @@
 /** Finds a way to a guest's backups while its own cluster has no quorate node. Read-only. */
+
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { ObserveInput } from '../input.ts';
 import { viewThrough } from '../cluster/view.ts';
+import type { ObserveInput } from '../input.ts';
 
 /**
  * The view of a node of `cluster` that responds without quorum, else that of another cluster among the guest's targets.

@@ -2,25 +2,26 @@
  * Lists the backups on a storage through an online node that has access to it, and reads the configs inside the newest
  * ones. Read-only.
  */
-import { apiResponds } from '../../model/cluster/node-online.ts';
+
 import pLimit from 'p-limit';
-import { parseDamageMark } from '../../decide/backups/damaged.ts';
+import { isUninspected } from '../../decide/backups/choose.ts';
 import { clusterClock } from '../../decide/backups/clocks.ts';
 import { backupCreatedAt } from '../../decide/backups/creation-time.ts';
+import { parseDamageMark } from '../../decide/backups/damaged.ts';
 import { encryptionKeyProblem } from '../../decide/backups/encryption.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupView, StorageDefinition } from '../../model/cluster/storage.ts';
-import type { State } from '../../model/state/state.ts';
 import { archiveOf, isPbsSnapshot } from '../../model/cluster/volid.ts';
-import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { isNoResponse } from '../../pve/http/failure.ts';
+import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-archive.ts';
+import { clusterSuffix } from '../../model/fragments.ts';
+import type { State } from '../../model/state/state.ts';
 import type { PveReads } from '../../pve/api.ts';
+import { isNoResponse } from '../../pve/http/failure.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
+import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { listed as inWords } from '../../util/text.ts';
-import { clusterSuffix } from '../../model/fragments.ts';
-import { isUninspected } from '../../decide/backups/choose.ts';
-import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-archive.ts';
 
 /** Makes `Promise.any` continue with the next node. Each node's actual error is recorded separately. */
 const LISTING_FAILED = new Error('no list');

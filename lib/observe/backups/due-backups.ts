@@ -1,24 +1,25 @@
 /** Lists the backups of guests that may need a failover, including those of the copies that they were restored from. */
+
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
-import { healthyUntil } from '../../decide/backups/pre-outage.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
+import { healthyUntil } from '../../decide/backups/pre-outage.ts';
+import { isUnlisted } from '../../decide/backups/storages.ts';
+import { nextToInspect } from '../../decide/backups/to-inspect.ts';
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { withReadings, withViews, type Reading } from '../../model/cluster/reading.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, vmidOfVolid } from '../../model/cluster/volid.ts';
-import { readBackupStorage } from './backups.ts';
-import type { ObserveInput } from '../input.ts';
-import { withFailedStorages, withStorageHosts } from './storage-hosts.ts';
-import { nextToInspect } from '../../decide/backups/to-inspect.ts';
+import type { Copy } from '../../model/decision.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
-import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { groupBy } from '../../util/lists.ts';
-import { isUnlisted } from '../../decide/backups/storages.ts';
-import { withReadings, withViews, type Reading } from '../../model/cluster/reading.ts';
+import type { ObserveInput } from '../input.ts';
+import { readBackupStorage } from './backups.ts';
+import { withFailedStorages, withStorageHosts } from './storage-hosts.ts';
 
 /**
  * Reads the backups of the `due` guests with one listing per storage, regardless of the number of guests. If a copy has

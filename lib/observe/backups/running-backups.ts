@@ -1,11 +1,12 @@
 /**
  * Finds running backups on nodes from which a guest may be moved: the guest's own backup would have to wait for them.
  */
+
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { ViewDeps } from '../cluster/view.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ViewDeps } from '../cluster/view.ts';
 
 /** If the running backups can't be read, they stay unknown; a backup that must not wait is then refused. */
 export async function readRunningBackups(

@@ -1,9 +1,12 @@
 /** Finds the nodes that serve backup storages. Such a storage fails together with its node. */
+
 import pLimit from 'p-limit';
+import { isHostDown } from '../../decide/backups/storages.ts';
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { withReadings, withViews, type StorageReading } from '../../model/cluster/reading.ts';
 import type { Copy } from '../../model/decision.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -14,8 +17,6 @@ import { groupBy } from '../../util/lists.ts';
 import { once } from '../../util/once.ts';
 import { hostIn } from '../../util/url.ts';
 import type { ObserveInput } from '../input.ts';
-import { isHostDown } from '../../decide/backups/storages.ts';
-import { withReadings, withViews, type StorageReading } from '../../model/cluster/reading.ts';
 
 type Input = Pick<ObserveInput, 'inventory' | 'state' | 'apis' | 'runtime' | 'signal'>;
 

@@ -1,15 +1,16 @@
 /** Decides how long to wait for a service or canary that does not respond. That depends on the purpose of the poll. */
-import { onAbort } from '../../util/abort.ts';
-import { abortReason } from '../../util/clock.ts';
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import type { ProbeSpec } from '../../model/inventory/probe.ts';
+
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation, ProbeResult } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { State } from '../../model/state/state.ts';
+import { onAbort } from '../../util/abort.ts';
+import { abortReason } from '../../util/clock.ts';
+import { hostIn } from '../../util/url.ts';
 import { PAUSE_BETWEEN_ATTEMPTS_MS } from './probe.ts';
 import { probeKey, type TimeoutCache } from './timeout-cache.ts';
-import { hostIn } from '../../util/url.ts';
 
 /** A check with a longer timeout is run in full by each poll, since a cached timeout would be too old. */
 const MAX_CACHED_TIMEOUT_MS = 5_000;

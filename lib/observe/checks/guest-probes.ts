@@ -1,14 +1,15 @@
 /**
  * Extends `runtime.probe` with the guest agent and run state checks. Both use a cluster's API instead of an address.
  */
-import { FailedError } from '../../util/errors.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestProbe, ProbeSpec } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { State } from '../../model/state/state.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { FailedError } from '../../util/errors.ts';
 import { runProbe } from './probe.ts';
 
 /**

@@ -6,11 +6,12 @@
  * With `h` pings or plugins hanging, the last of that kind starts after at most floor(h / slots) × (timeout + 200 ms) ×
  * attempts; with fewer hanging than slots, they cause no such delay.
  */
+
 import pLimit from 'p-limit';
-import { abortReason, type Clock } from '../../util/clock.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { ProbeConcurrency } from '../../model/runtime.ts';
+import { abortReason, type Clock } from '../../util/clock.ts';
 import { addTo } from '../../util/lists.ts';
 
 export interface KeyedProbe {

@@ -1,21 +1,22 @@
 /** Runs one check: its attempts, each with a hard deadline. The result is used for display and for decisions. */
+
 import { isIP } from 'node:net';
-import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
-import { messageOf } from '../../util/errors.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
+import { messageOf } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
+import { agentAttempt } from '../probes/agent.ts';
 import { ProbeError, type Attempt, type AttemptOutcome, type ProbeDeps } from '../probes/attempt.ts';
 import { dnsAttempt } from '../probes/dns.ts';
 import { execAttempt } from '../probes/exec.ts';
+import { httpAttempt } from '../probes/http.ts';
 import { lookUpAddresses } from '../probes/lookup.ts';
+import { pingAttempt } from '../probes/ping.ts';
+import { runsAttempt } from '../probes/runs.ts';
 import { tcpAttempt } from '../probes/tcp.ts';
 import { upsAttempt } from '../probes/ups.ts';
-import { httpAttempt } from '../probes/http.ts';
-import { pingAttempt } from '../probes/ping.ts';
-import { agentAttempt } from '../probes/agent.ts';
-import { runsAttempt } from '../probes/runs.ts';
 
 export const PAUSE_BETWEEN_ATTEMPTS_MS = 200;
 

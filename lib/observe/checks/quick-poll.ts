@@ -1,13 +1,14 @@
 /** Polls only the services and the old copies, which is enough between two full runs. */
+
 import pLimit from 'p-limit';
 import { staysStopped } from '../../decide/copies/old-copies.ts';
-import type { Copy } from '../../model/decision.ts';
-import type { PveReads } from '../../pve/api.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import type { PveReads } from '../../pve/api.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { probeAll } from './probe-pool.ts';
 import { completeResults, type CheckSchedule } from './schedule.ts';
 

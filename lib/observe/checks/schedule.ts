@@ -1,4 +1,5 @@
 /** Lets a scheduled poll skip the checks that are not due (decide/health/check-intervals.ts). */
+
 import { intervalOf, isResultCurrent, pollGapMs } from '../../decide/health/check-intervals.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';

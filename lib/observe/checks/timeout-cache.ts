@@ -3,13 +3,14 @@
  * work proceeds. Each poll queries it again, but does not wait for the timeout if a full one has elapsed within the
  * last few seconds: an address that has recovered responds immediately.
  */
+
 import { setMaxListeners } from 'node:events';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView, ProbeResult } from '../../model/cluster/observation.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import type { PveReads } from '../../pve/api.ts';
 import { onAbort } from '../../util/abort.ts';
 import { abortReason, type Clock } from '../../util/clock.ts';
-import type { ProbeSpec } from '../../model/inventory/probe.ts';
-import type { ClusterView, ProbeResult } from '../../model/cluster/observation.ts';
-import type { PveReads } from '../../pve/api.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** An online address that is not busy responds within this time. */
 const QUICK_RESPONSE_MS = 200;

@@ -1,28 +1,35 @@
 /** Reads details beyond the cluster's lists: individual copies, and the backups of unhealthy guests. */
-import { readHardware } from './hardware.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import { guestsAt, guestsInVmidFamily, listedAt } from '../../model/cluster/guest-lookup.ts';
-import { assess } from '../../decide/decide.ts';
-import type { Assessment } from '../../decide/decision-input.ts';
-import { trackedGuests } from '../../decide/copies/removed-guests.ts';
-import type { ClusterView, GuestView, Observation } from '../../model/cluster/observation.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { standbyVmids } from '../../model/copies/standby.ts';
-import { emptyGuestState } from '../../model/state/empty-state.ts';
+
 import {
   clustersOf,
   entriesOnCopyVmids,
   isSameVmid,
   viewsOf,
 } from '../../decide/copies/clusters-and-vmids.ts';
+import { allCopies } from '../../decide/copies/find-copies.ts';
 import { homeOf } from '../../decide/copies/home.ts';
-import { withDueBackups } from '../backups/due-backups.ts';
+import { trackedGuests } from '../../decide/copies/removed-guests.ts';
+import { assess } from '../../decide/decide.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
+import { guestsAt, guestsInVmidFamily, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ClusterView, GuestView, Observation } from '../../model/cluster/observation.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { withReadings } from '../../model/cluster/reading.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
+import { addTo } from '../../util/lists.ts';
+import { HOUR_MS } from '../../util/units.ts';
 import { readBackupLocks } from '../backups/backup-locks.ts';
-import { readZfsReservations } from './zfs-reservations.ts';
+import { withDueBackups } from '../backups/due-backups.ts';
 import { readRunningBackups } from '../backups/running-backups.ts';
-import { readReportedAddresses } from './reported-addresses.ts';
+import type { ObserveInput } from '../input.ts';
 import { readFences } from '../nodes/fences.ts';
+import { readHardware } from './hardware.ts';
+import { readOfflineMacs } from './offline-configs.ts';
+import { readReportedAddresses } from './reported-addresses.ts';
 import {
   readBootTimes,
   withGuestDetails,
@@ -31,14 +38,8 @@ import {
   readPrivileges,
   readVersions,
 } from './view-details.ts';
-import { readOfflineMacs } from './offline-configs.ts';
 import { mapViews, type ViewDeps } from './view.ts';
-import type { ObserveInput } from '../input.ts';
-import { addTo } from '../../util/lists.ts';
-import { allCopies } from '../../decide/copies/find-copies.ts';
-import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
-import { withReadings } from '../../model/cluster/reading.ts';
-import { HOUR_MS } from '../../util/units.ts';
+import { readZfsReservations } from './zfs-reservations.ts';
 
 /** A guest's MACs, addresses and onboot are read again after this time. Backups with a new MAC are unusable meanwhile. */
 const IDENTITY_STALE_MS = 600_000;

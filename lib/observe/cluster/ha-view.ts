@@ -1,10 +1,11 @@
 /** Reads the state of Proxmox VE's own HA manager in a cluster. */
+
 import { supportsHaRules } from '../../decide/copies/ha-guard.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
 import type { PveReads } from '../../pve/api.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 
 interface HaState {
   readonly entries: HaEntry[];

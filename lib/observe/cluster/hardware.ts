@@ -1,9 +1,11 @@
 /** Reads only the hardware that VMs need on their targets. What cannot be read stays unknown. */
+
 import pLimit from 'p-limit';
 import { requiredCpuFlags, versionedMachineType } from '../../decide/target/hardware.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { pciAddresses, type NodeHardware } from '../../model/cluster/node-hardware.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
 import { isExclusiveDevice, mappingOf, type Device } from '../../model/cluster/resource-mappings.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { CallOptions } from '../../pve/http/transport.ts';
@@ -11,7 +13,6 @@ import { vmFacts } from '../../pve/replies/parse-vm.ts';
 import type { MappingEntry } from '../../pve/resources/hardware.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
-import type { Reading } from '../../model/cluster/reading.ts';
 
 type Entry = MappingEntry & { readonly path: string };
 type DeviceInUse = Device & { readonly vmid: number };

@@ -3,18 +3,19 @@
  * failed, or the state was lost. The API would forward the request to that node, but a root shell on any online node
  * can read the configs from the cluster file system.
  */
-import { configPath, type GuestRef, storedKind } from '../../model/cluster/guest-kind.ts';
+
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { clustersOf, entriesOnCopyVmids } from '../../decide/copies/clusters-and-vmids.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { configPath, type GuestRef, storedKind } from '../../model/cluster/guest-kind.ts';
 import { guestsAt, guestsInVmidFamily } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
 import { parseArchivedConfig } from '../../pve/replies/guest.ts';
 import type { ViewDeps } from './view.ts';
-import type { Reading } from '../../model/cluster/reading.ts';
-import type { Situation } from '../../model/situation.ts';
 
 /**
  * Reads the lineage lines of possible later copies, for guests without a copy in the state. Such a guest must not be

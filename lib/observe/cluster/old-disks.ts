@@ -2,24 +2,25 @@
  * Lists the volumes with the guests' vmids on the nodes' storages. Runs only on request: it takes one call per node,
  * storage and vmid.
  */
-import { apiResponds } from '../../model/cluster/node-online.ts';
+
 import pLimit from 'p-limit';
-import { assess } from '../../decide/decide.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { ReplicationJob } from '../../model/cluster/replication.ts';
-import type { Volume } from '../../model/cluster/storage.ts';
-import { heldAt, type Privileges } from '../../model/cluster/privileges.ts';
-import { oldDisks, type OldDisk } from '../../decide/leftovers/old-disks.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import type { PveReads } from '../../pve/api.ts';
-import type { State } from '../../model/state/state.ts';
-import { withGuestDetails } from './view-details.ts';
-import type { Runtime } from '../../model/runtime.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { nextEpoch } from '../../decide/copies/next-copy.ts';
+import { assess } from '../../decide/decide.ts';
+import { oldDisks, type OldDisk } from '../../decide/leftovers/old-disks.ts';
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { heldAt, type Privileges } from '../../model/cluster/privileges.ts';
+import type { ReplicationJob } from '../../model/cluster/replication.ts';
+import type { Volume } from '../../model/cluster/storage.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { State } from '../../model/state/state.ts';
+import type { PveReads } from '../../pve/api.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { withGuestDetails } from './view-details.ts';
 
 const CONCURRENCY = 8;
 

@@ -1,12 +1,14 @@
 /** Reads what shows that an operator has put another guest in the current copy's place. Read-only. */
+
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
 import { listedPlace } from '../../decide/copies/recorded-copies.ts';
 import { isInService, ranBeforeBoot, successorsToSeek } from '../../decide/copies/unsettled.ts';
-import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
 import { isHaSidOf, isSameKind, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, Observation, PowerTask } from '../../model/cluster/observation.ts';
+import { withReadings, withViews } from '../../model/cluster/reading.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
@@ -14,7 +16,6 @@ import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ObserveInput } from '../input.ts';
 import { withGuestDetails } from './view-details.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
-import { withReadings, withViews } from '../../model/cluster/reading.ts';
 
 /** How many guests of a cluster are read in search of a guest's MAC addresses. Those with its name come first. */
 const SEARCH_MAX = 20;

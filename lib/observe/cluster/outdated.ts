@@ -1,17 +1,18 @@
 /** Marks the views that lack a current copy that the state has recorded. Read-only. */
+
 import { findOutdatedEntries } from '../../decide/copies/outdated-view.ts';
-import { rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { Copy } from '../../model/decision.ts';
 import { diskContent, isTask } from '../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { OutdatedEntry } from '../../model/cluster/outdated-view.ts';
+import { withReadings, withViews, type Reading } from '../../model/cluster/reading.ts';
+import type { Copy } from '../../model/decision.ts';
 import { type TaskListEntry, isSuccessStatus } from '../../pve/replies/guest.ts';
+import { rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
 import type { ObserveInput } from '../input.ts';
 import { areDisksHidden, listsDisksWithoutConfig } from './old-disks.ts';
 import { mapViews, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
-import { withReadings, withViews, type Reading } from '../../model/cluster/reading.ts';
 
 type OutdatedContext = Pick<ObserveInput, 'inventory' | 'state'>;
 

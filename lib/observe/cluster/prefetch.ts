@@ -1,4 +1,5 @@
 /** Reads guests at the same time as their cluster, so that a slow API needs fewer consecutive calls for a proof. */
+
 import pLimit from 'p-limit';
 import { STATUS_TIMEOUT_MS } from './view-details.ts';
 import { CONCURRENCY, type ViewDeps } from './view.ts';

@@ -1,11 +1,12 @@
 /** Reads the addresses of running guests that no check reaches: they may have a new address, or be filtered. */
+
 import type { Assessment } from '../../decide/decision-input.ts';
 import { silentAddresses, unreachedAddresses } from '../../decide/health/futile-move.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
 import { orUnknown } from '../../util/errors.ts';
 import type { ViewDeps } from './view.ts';
-import type { Reading } from '../../model/cluster/reading.ts';
 
 /** The agent of a hung guest never responds, and its restart must not wait long for it. */
 const AGENT_TIMEOUT_MS = 2_000;

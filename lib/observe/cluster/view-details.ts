@@ -1,22 +1,23 @@
 /** Reads what a cluster's lists lack, for guests that are not healthy or have more than one copy. Read-only. */
-import { storedKind } from '../../model/cluster/guest-kind.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
+
 import pLimit from 'p-limit';
-import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import { parseLineage } from '../../model/copies/lineage.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, GuestDetail, NodeView } from '../../model/cluster/observation.ts';
-import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
-import { exclusionReader } from '../backups/backup-facts.ts';
-import { mayHaveFirstBackup, readUnpackedSizes } from '../backups/backup-results.ts';
-import { pathsWith } from '../../model/cluster/roles.ts';
 import {
   withReadings,
   type NodeReading,
   type Reading,
   type StorageReading,
 } from '../../model/cluster/reading.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { pathsWith } from '../../model/cluster/roles.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
+import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
+import { exclusionReader } from '../backups/backup-facts.ts';
+import { mayHaveFirstBackup, readUnpackedSizes } from '../backups/backup-results.ts';
+import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 /**
  * How long a poll waits for a node to report whether a guest is running. Waiting for a guest that is starting would

@@ -1,7 +1,9 @@
 /** Reads a cluster through its API, in a number of calls that does not grow with the number of guests. Read-only. */
-import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
+
 import pLimit from 'p-limit';
-import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
+import { EMPTY_VIEW } from '../../model/cluster/empty-view.ts';
+import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
+import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
 import type {
   ClusterView,
   EndpointView,
@@ -9,20 +11,19 @@ import type {
   NodeView,
   Observation,
 } from '../../model/cluster/observation.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { withViews } from '../../model/cluster/reading.ts';
+import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
+import { clusterSuffix } from '../../model/fragments.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
-import type { PveReads } from '../../pve/api.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import type { PveReads } from '../../pve/api.ts';
 import { isNoResponse } from '../../pve/http/failure.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
-import { pingNode } from '../nodes/node-ping.ts';
-import { createTimeoutCache, type TimeoutCache } from '../checks/timeout-cache.ts';
-import { readHaState, readLrms } from './ha-view.ts';
-import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
-import { EMPTY_VIEW } from '../../model/cluster/empty-view.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
-import { clusterSuffix } from '../../model/fragments.ts';
-import { withViews } from '../../model/cluster/reading.ts';
+import { createTimeoutCache, type TimeoutCache } from '../checks/timeout-cache.ts';
+import { pingNode } from '../nodes/node-ping.ts';
+import { readHaState, readLrms } from './ha-view.ts';
 
 /** The limit of parallel requests to one cluster, in addition to the fixed set. */
 export const CONCURRENCY = 8;

@@ -1,9 +1,10 @@
 /** Finds the ZFS storages that reserve the full size of a VM's disk. The cluster's list does not include this. */
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 /** Reads them only if one of `configs` is a VM's. */
 export async function readZfsReservations(

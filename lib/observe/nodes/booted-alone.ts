@@ -2,22 +2,23 @@
  * Observes a node of a two-node cluster that has booted without its peer. Without quorum it refuses API connections for
  * about two minutes (docs/dev/proxmox.md, “Quorum”), so it is queried through the root shell. Read-only.
  */
+
 import * as z from 'zod';
-import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../../decide/regain-quorum.ts';
 import { newestConfigsText, outdatedConfigsText } from '../../decide/nodes/two-node.ts';
-import { SAME_BOOT_MS, type BootedAlone } from '../../model/cluster/two-node.ts';
+import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../../decide/regain-quorum.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { withViews } from '../../model/cluster/reading.ts';
+import { SAME_BOOT_MS, type BootedAlone } from '../../model/cluster/two-node.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { hostIn } from '../../util/url.ts';
-import { shellOutput, readAutostartGuests, type ShellReadDeps, type NodeAddress } from './shell-reads.ts';
-import { readFences } from './fences.ts';
-import type { ObserveInput } from '../input.ts';
-import { pingNode } from './node-ping.ts';
 import { mapViews, type ViewDeps } from '../cluster/view.ts';
-import { withViews } from '../../model/cluster/reading.ts';
+import type { ObserveInput } from '../input.ts';
+import { readFences } from './fences.ts';
+import { pingNode } from './node-ping.ts';
+import { shellOutput, readAutostartGuests, type ShellReadDeps, type NodeAddress } from './shell-reads.ts';
 
 /** The shell's output: `booted 1766000000`, `up 61`, `votes nodes`, one per line. */
 const BootReply = z.object({

@@ -1,15 +1,16 @@
 /** Reads the fences of unresponsive nodes, and operators' confirmations for those nodes. Read-only. */
+
+import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
+import { readWatchdog } from '../../decide/nodes/watchdog.ts';
+import { fenceDoubt, type FenceDoubt } from '../../decide/nodes/wrong-plug.ts';
+import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { fenceDrivers, readPower } from '../../fence/driver.ts';
 import type { PowerRead } from '../../fence/switch.ts';
+import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { FenceStatus } from '../../model/cluster/fence-status.ts';
-import { readWatchdog } from '../../decide/nodes/watchdog.ts';
-import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { fenceDoubt, type FenceDoubt } from '../../decide/nodes/wrong-plug.ts';
 import type { State } from '../../model/state/state.ts';
 import type { ViewDeps } from '../cluster/view.ts';
-import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 
 /** Reads the fence status of `nodes`, and adds operators' confirmations that are still valid. */
 export async function readFences(

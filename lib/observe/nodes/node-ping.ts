@@ -1,4 +1,5 @@
 /** Pings a node's own address: its kernel may be running while its API does not respond. Read-only. */
+
 import { isIP } from 'node:net';
 import type { Runtime } from '../../model/runtime.ts';
 

@@ -1,4 +1,5 @@
 /** Queries one node of a pair about the other. Read-only. */
+
 import pLimit from 'p-limit';
 import {
   isPaired,

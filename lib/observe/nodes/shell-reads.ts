@@ -1,4 +1,5 @@
 /** Uses a root shell on a node to read facts that the API does not provide. Read-only. */
+
 import * as z from 'zod';
 import { AutostartGuest } from '../../model/cluster/two-node.ts';
 import type { ShellCommand } from '../../model/runtime.ts';

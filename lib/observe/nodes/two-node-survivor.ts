@@ -2,20 +2,21 @@
  * Reads the view from the survivor of a two-node cluster, if its expected votes may be lowered. Without a QDevice it
  * has no quorum. Read-only.
  */
-import { labelWithName } from '../../model/rehearsal.ts';
+
 import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../../decide/nodes/two-node.ts';
-import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
-import { QDEVICE_STOPPED_MARKER } from '../../model/cluster/two-node.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { State } from '../../model/state/state.ts';
-import { listed } from '../../util/text.ts';
-import { NODE_DEADLINE_MS, viewThrough, type ViewDeps } from '../cluster/view.ts';
-import { hostIn } from '../../util/url.ts';
-import { shellOutput, readAutostartGuests } from './shell-reads.ts';
-import { viewOfLoneBootedNode } from './booted-alone.ts';
-import type { Reading } from '../../model/cluster/reading.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Reading } from '../../model/cluster/reading.ts';
+import { QDEVICE_STOPPED_MARKER } from '../../model/cluster/two-node.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { labelWithName } from '../../model/rehearsal.ts';
+import type { State } from '../../model/state/state.ts';
+import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import { hostIn } from '../../util/url.ts';
+import { NODE_DEADLINE_MS, viewThrough, type ViewDeps } from '../cluster/view.ts';
+import { viewOfLoneBootedNode } from './booted-alone.ts';
+import { shellOutput, readAutostartGuests } from './shell-reads.ts';
 
 interface SurvivorContext {
   readonly inventory: Pick<Inventory, 'guests'>;

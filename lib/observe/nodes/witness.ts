@@ -2,6 +2,8 @@
  * Keeps at most one query open at each witness, across processes. Where packets are dropped, a query blocks one of the
  * node's three API workers long after its sender has given up (docs/dev/proxmox.md, “Stand-alone nodes”).
  */
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -9,7 +11,6 @@ import type { StateStore } from '../../state/store.ts';
 import { updateWitnessQuery, type WitnessQuery } from '../../state/witness-queries.ts';
 import type { Clock } from '../../util/clock.ts';
 import { LockedError, messageOf, rethrowUnlessRequestFailed, StateError } from '../../util/errors.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** A node gives up connecting after about 130 s, and reading after 180 s. */
 const OPEN_MS = 180_000;

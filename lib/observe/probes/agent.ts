@@ -1,7 +1,8 @@
 /** The agent check: whether a virtual machine's OS is up, as reported by its guest agent through the cluster's API. */
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+
 import type { GuestProbe } from '../../model/inventory/probe.ts';
 import { isAgentUnresponsive } from '../../pve/resources/agent.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /**

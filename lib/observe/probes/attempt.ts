@@ -2,9 +2,10 @@
  * The input and output of a single check attempt. probe.ts runs the attempts; the other files here each implement one
  * kind.
  */
-import type { Clock } from '../../util/clock.ts';
+
 import type { GuestProbe } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { lookUpAddresses } from './lookup.ts';
 
 export interface ProbeDeps {

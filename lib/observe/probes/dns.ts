@@ -1,4 +1,5 @@
 /** The dns check: sends a query to one server, which must return at least one record. */
+
 import { Resolver } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';

@@ -1,4 +1,5 @@
 /** The exec check: a monitoring plugin. Exit 0 is OK, 1 a warning, 2 critical, 3 (and anything else) unknown. */
+
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';

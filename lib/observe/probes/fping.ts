@@ -2,6 +2,7 @@
  * Pings with fping, if it is installed. Attempts that start together share a process, which pings all of their
  * addresses and reports each result immediately.
  */
+
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
 import { execFile } from '../../system/exec.ts';

@@ -2,6 +2,7 @@
  * The http check: verifies the status and, optionally, a text in the body. Redirects are not followed: a 3xx status is
  * evaluated like any other.
  */
+
 import { request, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';

@@ -3,6 +3,7 @@
  * time, so an unresponsive name server would delay every other name. Therefore names in /etc/hosts are read from that
  * file (as the system would), and concurrent look-ups of the same name share one request.
  */
+
 import { lookup as systemLookup, type LookupAddress } from 'node:dns';
 import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';

@@ -1,4 +1,5 @@
 /** The ping check: uses fping or the system's ping, which may open raw sockets, unlike this process. */
+
 import pLimit from 'p-limit';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { ExecResult } from '../../model/runtime.ts';

@@ -1,7 +1,8 @@
 /** Turns socket, TLS and resolver error codes into messages, and determines whether they are a sign of life. */
+
 import { isLoopback } from '../../util/address.ts';
-import { plainText } from '../../util/text.ts';
 import { messageOf } from '../../util/errors.ts';
+import { plainText } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import { ProbeError } from './attempt.ts';
 

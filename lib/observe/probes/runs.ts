@@ -2,8 +2,9 @@
  * The check for a guest that can't be checked in any other way: whether its node reports it as running, through the
  * cluster's API.
  */
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+
 import type { GuestProbe } from '../../model/inventory/probe.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /** States in which QEMU exists, but the guest OS is not running. */

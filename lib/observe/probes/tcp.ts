@@ -1,4 +1,5 @@
 /** The tcp check: the port accepts a connection. Nothing is sent. */
+
 import { connect } from 'node:net';
 import type { Attempt, AttemptOutcome } from './attempt.ts';
 import { socketLookup } from './lookup.ts';

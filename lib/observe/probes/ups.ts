@@ -1,4 +1,5 @@
 /** The ups check, for canaries: reads a UPS's state from its NUT server (networkupstools.org, “Network protocol”). */
+
 import { connect } from 'node:net';
 import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';

@@ -2,13 +2,14 @@
  * Chooses the endpoint for each request. Reads go to the current endpoint, then to the others in order if the response
  * is incomplete or the endpoint has no address for the node. Writes go only to the current endpoint, and only once.
  */
+
 import type * as z from 'zod';
+import { clusterSuffix } from '../../model/fragments.ts';
 import type { Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
-import type { CallOptions, Call } from './transport.ts';
 import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from './failure.ts';
 import type { Login } from './tickets.ts';
-import { clusterSuffix } from '../../model/fragments.ts';
+import type { CallOptions, Call } from './transport.ts';
 
 /** An unresponsive endpoint is skipped for this long, so that it costs one timeout instead of one per call. */
 const SKIP_UNRESPONSIVE_MS = 60_000;

@@ -1,4 +1,5 @@
 /** Classifies failed requests, and determines whether they may have been carried out. */
+
 import { DeadlineError } from '../../util/clock.ts';
 import { PveError, messageOf, type Outcome, FingerprintError } from '../../util/errors.ts';
 

@@ -1,9 +1,10 @@
 /** Logs into the API: with a token in every request, or as a user (http/tickets.ts). */
+
+import { clusterSuffix } from '../../model/fragments.ts';
 import { InputError } from '../../util/errors.ts';
 import { registerSecret } from '../../util/redact.ts';
 import { RequestError } from './failure.ts';
 import { createTicketLogin, type LoginOptions, type Login } from './tickets.ts';
-import { clusterSuffix } from '../../model/fragments.ts';
 
 /** The secret values, read from the locations that the inventory names. */
 export type PveCredentials =

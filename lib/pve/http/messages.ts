@@ -1,10 +1,11 @@
 /** Explains PVE's error responses in one sentence: what happened and what to do. */
-import type { Outcome } from '../../util/errors.ts';
-import { isDrillVmid } from '../../model/copies/drill.ts';
+
 import { DRILL_POOL, grantCommand, privilegesOf } from '../../model/cluster/roles.ts';
-import { isPeerCertificateError, outcomeOfStatus, type FailureKind } from './failure.ts';
-import { explainPveError } from './error-explanations.ts';
+import { isDrillVmid } from '../../model/copies/drill.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
+import type { Outcome } from '../../util/errors.ts';
+import { explainPveError } from './error-explanations.ts';
+import { isPeerCertificateError, outcomeOfStatus, type FailureKind } from './failure.ts';
 
 export interface ErrorResponse {
   readonly cluster: string;

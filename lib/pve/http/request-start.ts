@@ -1,6 +1,7 @@
 /**
  * Detects exactly when a request is about to be written to a connected socket. Before that, nothing can have been sent.
  */
+
 import type { Dispatcher } from 'undici';
 import { forwardingHandler } from '../../system/forward-handler.ts';
 

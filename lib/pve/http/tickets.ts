@@ -5,14 +5,15 @@
  * unmeasured: the response to a correct password was not recorded. Its fields are from the schema. The two-hour
  * lifetime of a ticket, and renewal with the ticket as the password, are Proxmox's documented behaviour.
  */
+
+import type * as z from 'zod';
+import { clusterSuffix } from '../../model/fragments.ts';
 import { abortReason, DeadlineError, withDeadline, type Clock } from '../../util/clock.ts';
 import { registerSecret } from '../../util/redact.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
-import type { CallOptions, Call, Transport } from './transport.ts';
-import { isNetworkFailure, RequestError } from './failure.ts';
 import { TicketReply } from '../replies/schemas.ts';
-import type * as z from 'zod';
-import { clusterSuffix } from '../../model/fragments.ts';
+import { isNetworkFailure, RequestError } from './failure.ts';
+import type { CallOptions, Call, Transport } from './transport.ts';
 
 export interface LoginOptions {
   readonly cluster: string;

@@ -2,22 +2,23 @@
  * Sends a request to one endpoint, with a deadline on the injected clock and a limit on the response size. Classifies
  * every failure as not-sent, refused or unknown, and never retries.
  */
+
 import { request, type Dispatcher } from 'undici';
 import type * as z from 'zod';
-import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
-import { ProxwardenError, PveError } from '../../util/errors.ts';
+import { clusterSuffix } from '../../model/fragments.ts';
 import type { Tls } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import { describeNetworkError, neverConnected, RequestError } from './failure.ts';
-import { explainResponse } from './messages.ts';
+import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
+import { ProxwardenError, PveError } from '../../util/errors.ts';
+import { redact } from '../../util/redact.ts';
+import { plainText } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
 import { readReply } from '../replies/reply.ts';
 import { Envelope, ErrorBody } from '../replies/schemas.ts';
-import { redact } from '../../util/redact.ts';
-import { formatDuration } from '../../util/units.ts';
-import { plainText } from '../../util/text.ts';
+import { describeNetworkError, neverConnected, RequestError } from './failure.ts';
+import { explainResponse } from './messages.ts';
 import { onRequestStartHook } from './request-start.ts';
-import { waitingFor } from '../../util/waits.ts';
-import { clusterSuffix } from '../../model/fragments.ts';
 
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;

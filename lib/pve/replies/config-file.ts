@@ -1,4 +1,5 @@
 /** Writes a config from the API in the format of /etc/pve. replies/parse.ts reads that format. */
+
 import { ENVIRONMENT } from './parse.ts';
 import type { GuestConfig } from './raw-config.ts';
 

@@ -1,4 +1,5 @@
 /** Reads the lines of a guest's config, and the parts of their values: `local:101/disk.raw,mp=/data,size=8G`. */
+
 import type { Net } from '../../model/cluster/guest-config.ts';
 
 type Values = Readonly<Record<string, string>>;

@@ -1,12 +1,13 @@
 /** Reads a guest's config, status, tasks and archives from API responses. */
-import { GuestKind, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
+
 import type * as z from 'zod';
-import { parseLineage } from '../../model/copies/lineage.ts';
+import { GuestKind, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
 import { firstConnectedNet } from '../../model/cluster/nets.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
-import { parseStandby, type ObservedStandby } from '../../model/copies/standby.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot, guestKindOfVolid, vmidOfVolid } from '../../model/cluster/volid.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
+import { parseStandby, type ObservedStandby } from '../../model/copies/standby.ts';
 import { configFacts, configFromText, netLines, type ConfigFacts } from './parse.ts';
 import type { GuestConfig } from './raw-config.ts';
 import type { ContentReply, TasksReply } from './schemas.ts';

@@ -1,4 +1,5 @@
 /** The replies that only `doctor` reads, about the cluster's configuration. Loose, like those in replies/schemas.ts. */
+
 import * as z from 'zod';
 import { lenient, listOf, omitted } from './reply.ts';
 import { flag, integer, nodeName, number, seconds, text } from './scalars.ts';

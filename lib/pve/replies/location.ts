@@ -1,4 +1,5 @@
 /** Reads from a storage's definition where its backups are. */
+
 import { posix } from 'node:path';
 import type * as z from 'zod';
 import type { StorageLocation } from '../../model/cluster/storage.ts';

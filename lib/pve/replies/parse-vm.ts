@@ -1,11 +1,12 @@
 /** Reads the parts of a virtual machine's config that can make a restore fail. */
-import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
-import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
+
 import { keyPrefixes, keyRule } from '../../model/cluster/config-keys.ts';
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
 import type { GuestConfig } from './raw-config.ts';
 import { isOn } from './scalars.ts';
-import { storageOf } from '../../model/cluster/volid.ts';
 
 const DISKS = keyPrefixes('qemu', ({ part }) => part === 'disk');
 const DEVICES = keyPrefixes('qemu', ({ part }) => part === 'device');

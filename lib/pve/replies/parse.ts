@@ -1,14 +1,15 @@
 /** Reads a guest's config, from the API or from the file inside an archive. */
-import { isSmbiosUuid } from '../../model/cluster/nets.ts';
+
 import type * as z from 'zod';
-import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { isUnchecked } from '../../model/cluster/config-keys.ts';
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
+import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
-import { isOn } from './scalars.ts';
 import { vmFacts } from './parse-vm.ts';
-import type { ConfigReply } from './schemas.ts';
 import type { GuestConfig } from './raw-config.ts';
+import { isOn } from './scalars.ts';
+import type { ConfigReply } from './schemas.ts';
 
 export interface ConfigFacts {
   readonly hostname: string;

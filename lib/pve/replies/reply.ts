@@ -8,6 +8,7 @@
  *
  * An unreadable row is never dropped silently: it fails a `listOf`, and a `partialListOf` reports it.
  */
+
 import * as z from 'zod';
 
 /**

@@ -1,4 +1,5 @@
 /** Scalar values of PVE's replies. Perl doesn't keep numbers and strings apart, so both are accepted everywhere. */
+
 import * as z from 'zod';
 import { isReserved, plainText } from '../../util/text.ts';
 import { parseUpid } from './upid.ts';

@@ -2,6 +2,7 @@
  * The replies that the client reads, by the rules of replies/reply.ts. The objects are loose: a newer Proxmox VE adds
  * keys, which must not break anything.
  */
+
 import * as z from 'zod';
 import { isVolid } from '../../model/cluster/volid.ts';
 import { lenient, listOf, omitted, partialListOf } from './reply.ts';

@@ -2,6 +2,7 @@
  * Interprets the errors of `query-url-metadata`, which is how a node reports on a connection (docs/dev/proxmox.md,
  * “Stand-alone nodes”).
  */
+
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 
 const NO_CONNECTION =

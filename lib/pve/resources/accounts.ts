@@ -2,16 +2,17 @@
  * Manages what `init` creates with root's password: users, tokens, roles and ACL entries, which `uninstall` removes,
  * and backup jobs, which remain.
  */
+
 import * as z from 'zod';
 import type { JobChange } from '../../model/cluster/storage.ts';
-import { type TaskListEntry, taskEntries } from '../replies/guest.ts';
 import { getCall, path } from '../calls.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import type { Call, CallOptions } from '../http/transport.ts';
+import { type TaskListEntry, taskEntries } from '../replies/guest.ts';
 import { UsersReply } from '../replies/inspect-schemas.ts';
 import { listOf, omitted } from '../replies/reply.ts';
-import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { flag, number, text } from '../replies/scalars.ts';
 import { TasksReply } from '../replies/schemas.ts';
-import type { Call, CallOptions } from '../http/transport.ts';
 
 /** A role that a user or token has at a path. */
 export interface AclEntry {

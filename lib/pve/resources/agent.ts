@@ -2,14 +2,15 @@
  * Calls to a VM's guest agent: checks whether the system is up, and runs programs in it. Errors are those of the API: a
  * node reports an unresponsive agent after three seconds.
  */
+
 import * as z from 'zod';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { guestPath } from '../calls.ts';
-import { RequestError } from '../http/failure.ts';
-import { lenient, omitted } from '../replies/reply.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
-import { flag, text, integer } from '../replies/scalars.ts';
+import { RequestError } from '../http/failure.ts';
 import type { Call, CallOptions } from '../http/transport.ts';
+import { lenient, omitted } from '../replies/reply.ts';
+import { flag, text, integer } from '../replies/scalars.ts';
 
 /** How a program has ended. */
 export interface AgentExecResult {

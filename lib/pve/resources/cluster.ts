@@ -1,4 +1,5 @@
 /** Reads the cluster's own lists. */
+
 import type * as z from 'zod';
 import type { Bridge } from '../../model/cluster/guest-config.ts';
 import type { EndpointView, GuestView } from '../../model/cluster/observation.ts';

@@ -1,10 +1,17 @@
 /** Reads one guest from its own node: its config, whether it runs, and who has started or stopped it. */
+
 import type * as z from 'zod';
-import type { Clock } from '../../util/clock.ts';
-import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { Clock } from '../../util/clock.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../api.ts';
+import { archivedCall, configCall, getCall, guestPath } from '../calls.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { isNetworkFailure, isPeerFailure } from '../http/failure.ts';
+import type { CallOptions } from '../http/transport.ts';
+import type { GuestKindCache } from '../kinds.ts';
+import { diskBytesOf, isStoppedForBackup, isBackupOnlyQemu, standstillOf } from '../qemu.ts';
 import {
   type TaskListEntry,
   guestDetailFrom,
@@ -12,14 +19,8 @@ import {
   standbyFrom,
   runningStartTask,
 } from '../replies/guest.ts';
-import { archivedCall, configCall, getCall, guestPath } from '../calls.ts';
-import { isNetworkFailure, isPeerFailure } from '../http/failure.ts';
-import type { GuestKindCache } from '../kinds.ts';
 import { configFacts, configFromReply, configFromText, netLines } from '../replies/parse.ts';
-import { diskBytesOf, isStoppedForBackup, isBackupOnlyQemu, standstillOf } from '../qemu.ts';
-import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { ConfigReply, ExtractedConfigReply, GuestStatusReply } from '../replies/schemas.ts';
-import type { CallOptions } from '../http/transport.ts';
 
 const NO_TASKS = { lastTask: null, starting: undefined, tasks: [] };
 

@@ -1,14 +1,15 @@
 /** The client's calls that change a guest: back it up, restore it, start and stop it, write its config, delete it. */
+
 import * as z from 'zod';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { guestKindOfVolid } from '../../model/cluster/volid.ts';
 import type { PveApi } from '../api.ts';
 import * as calls from '../calls.ts';
-import { isOverruleRefused, RequestError } from '../http/failure.ts';
-import type { GuestKindCache } from '../kinds.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
-import { UpidReply } from '../replies/schemas.ts';
+import { isOverruleRefused, RequestError } from '../http/failure.ts';
 import type { Call, CallOptions } from '../http/transport.ts';
+import type { GuestKindCache } from '../kinds.ts';
+import { UpidReply } from '../replies/schemas.ts';
 
 /** The config may be locked; Proxmox VE then refuses a change after ten seconds. */
 const CONFIG_TIMEOUT_MS = 15_000;

@@ -1,10 +1,11 @@
 /** The client's calls for the HA manager's entries, groups (8.x) and rules (9.x). */
+
 import * as z from 'zod';
 import type { PveApi } from '../api.ts';
-import type { CallOptions, Call } from '../http/transport.ts';
-import * as calls from '../ha-calls.ts';
 import { getCall } from '../calls.ts';
+import * as calls from '../ha-calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import type { CallOptions, Call } from '../http/transport.ts';
 import {
   HaGroupsReply,
   HaManagerReply,

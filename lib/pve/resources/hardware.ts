@@ -1,4 +1,5 @@
 /** Reads what a VM can need from a node: resource mappings, PCI devices and snippets. Reads only. */
+
 import * as z from 'zod';
 import type { MappingType } from '../../model/cluster/config-keys.ts';
 import type { PciDevice } from '../../model/cluster/node-hardware.ts';

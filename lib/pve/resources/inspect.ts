@@ -1,20 +1,21 @@
 /** The reads that only `doctor` needs, about the cluster's configuration. Reads only. */
-import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
+
 import type { Snapshot } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
-import type { BackupJob, Retention, StorageDefinition } from '../../model/cluster/storage.ts';
-import { storageOf } from '../../model/cluster/volid.ts';
-import type { TagAccess } from '../../model/cluster/tag-access.ts';
-import { createHardwareInspection, type HardwareInspection } from './hardware.ts';
-import { readTagAccess } from './tags.ts';
-import type { CallOptions } from '../http/transport.ts';
-import { getCall, guestPath, path } from '../calls.ts';
-import { locationOf } from '../replies/location.ts';
-import * as schemas from '../replies/inspect-schemas.ts';
-import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
-import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { jobKeyEffect } from '../../model/cluster/job-keys.ts';
 import type { Exclusions } from '../../model/cluster/node-version.ts';
+import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
+import type { BackupJob, Retention, StorageDefinition } from '../../model/cluster/storage.ts';
+import type { TagAccess } from '../../model/cluster/tag-access.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import { getCall, guestPath, path } from '../calls.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import type { CallOptions } from '../http/transport.ts';
+import * as schemas from '../replies/inspect-schemas.ts';
+import { locationOf } from '../replies/location.ts';
+import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
+import { createHardwareInspection, type HardwareInspection } from './hardware.ts';
+import { readTagAccess } from './tags.ts';
 
 /** How many tasks are read. A job backs up all its guests in one task; ProxWarden and operators use one per guest. */
 const BACKUP_TASKS_MAX = 10;

@@ -1,11 +1,14 @@
 /** The client's calls about nodes: the view of each endpoint, whether a node responds, and what is on it. */
+
 import * as z from 'zod';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { plainText } from '../../util/text.ts';
 import type { PveApi } from '../api.ts';
 import { getCall, onbootDelayCall, path, powerNodeCall } from '../calls.ts';
-import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
-import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from '../http/failure.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from '../http/failure.ts';
+import type { Login } from '../http/tickets.ts';
+import type { Call } from '../http/transport.ts';
 import {
   ClusterStatusReply,
   HaStatusReply,
@@ -14,10 +17,8 @@ import {
   NodeMachineReply,
   NodeStatusReply,
 } from '../replies/schemas.ts';
-import type { Login } from '../http/tickets.ts';
 import { urlQueryResult } from '../replies/url-query.ts';
-import { plainText } from '../../util/text.ts';
-import type { Call } from '../http/transport.ts';
+import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
 
 // Short deadlines, to detect unresponsive endpoints. A refused login takes three seconds and must not look like a
 // timeout. A recently unresponsive endpoint is tried again, as it may have recovered, but gets less time.

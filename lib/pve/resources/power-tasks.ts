@@ -1,10 +1,11 @@
 /** The client's calls that show when guests, and whole nodes, were started and stopped. */
-import { getOwn } from '../../util/lists.ts';
+
 import { PowerTask } from '../../model/cluster/observation.ts';
+import { getOwn } from '../../util/lists.ts';
 import type { PveApi } from '../api.ts';
-import { type TaskListEntry, isSuccessStatus, taskEntries } from '../replies/guest.ts';
 import { getCall, path } from '../calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { type TaskListEntry, isSuccessStatus, taskEntries } from '../replies/guest.ts';
 import { TasksReply } from '../replies/schemas.ts';
 
 const NODE_TASKS_MAX = 10;

@@ -1,10 +1,11 @@
 /** The client's calls about storages: their content, the tasks that write to them now, and deletions. */
+
 import * as z from 'zod';
 import { isVolid } from '../../model/cluster/volid.ts';
 import type { PveApi } from '../api.ts';
 import { deleteBackupCall, getCall, noteCall, path, protectCall } from '../calls.ts';
-import { backupViews, taskEntries } from '../replies/guest.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { backupViews, taskEntries } from '../replies/guest.ts';
 import {
   ContentReply,
   DeletedReply,

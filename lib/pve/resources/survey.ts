@@ -1,8 +1,11 @@
 /** The reads with which `init` and `doctor` survey a cluster. Reads only. */
+
 import * as z from 'zod';
-import type { CallOptions } from '../http/transport.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { NodeNetwork } from '../../model/cluster/node-hardware.ts';
 import { configCall, getCall, path } from '../calls.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import type { CallOptions } from '../http/transport.ts';
 import { StorageDefinitionsReply } from '../replies/inspect-schemas.ts';
 import {
   configFacts,
@@ -12,10 +15,8 @@ import {
   type Network,
 } from '../replies/parse.ts';
 import { lenient, listOf, omitted, partialListOf } from '../replies/reply.ts';
-import type { EndpointRotation } from '../http/endpoint-rotation.ts';
-import { ClusterStatusReply, ConfigReply } from '../replies/schemas.ts';
 import { text } from '../replies/scalars.ts';
-import type { NodeNetwork } from '../../model/cluster/node-hardware.ts';
+import { ClusterStatusReply, ConfigReply } from '../replies/schemas.ts';
 
 export interface ClusterNames {
   /** null: a stand-alone node. */

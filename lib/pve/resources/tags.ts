@@ -1,12 +1,13 @@
 /** Reads who may set which tags, from the datacenter's options. */
+
 import * as z from 'zod';
 import type { TagAccess } from '../../model/cluster/tag-access.ts';
 import { getCall } from '../calls.ts';
-import { listOf, omitted } from '../replies/reply.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import type { CallOptions } from '../http/transport.ts';
+import { listOf, omitted } from '../replies/reply.ts';
 import { text } from '../replies/scalars.ts';
 import { PermissionsReply } from '../replies/schemas.ts';
-import type { CallOptions } from '../http/transport.ts';
 
 const tags = omitted(listOf(text), []);
 

@@ -1,10 +1,11 @@
 /** The client's calls about tasks: their status, their logs, and lists of them. */
+
 import * as z from 'zod';
 import { InputError } from '../../util/errors.ts';
 import type { PveApi } from '../api.ts';
 import { getCall, path, stopTaskCall } from '../calls.ts';
-import { taskEntries } from '../replies/guest.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { taskEntries } from '../replies/guest.ts';
 import { TaskLogReply, TasksReply, TaskStatusReply } from '../replies/schemas.ts';
 import { parseUpid } from '../replies/upid.ts';
 

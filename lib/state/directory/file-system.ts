@@ -3,8 +3,9 @@
  * the state needs: a symlink is created atomically with its target, and by only one of several processes; a file is
  * replaced atomically, even while it is being read; and a reader sees all earlier writes.
  */
-import type { Mount } from './mounts.ts';
+
 import { getOwn } from '../../util/lists.ts';
+import type { Mount } from './mounts.ts';
 
 export type FileSystemSupport =
   /** A local disk. */

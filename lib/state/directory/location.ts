@@ -4,12 +4,13 @@
  * there. Host-local files (observation, plans, events) stay on the local disk, since every byte on pmxcfs is sent to
  * all nodes and files there are limited to 1 MiB.
  */
+
 import { resolve } from 'node:path';
+import { realPath } from '../../util/directory.ts';
 import { FailedError, InputError } from '../../util/errors.ts';
-import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
 import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';
 import { mountOf, readMounts } from './mounts.ts';
-import { realPath } from '../../util/directory.ts';
+import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
 
 /** ProxWarden's directory on pmxcfs: the state directory is this one or a subdirectory. */
 const CLUSTER_STATE_ROOT = `${CLUSTER_FS}/proxwarden`;

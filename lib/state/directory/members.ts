@@ -1,8 +1,9 @@
 /** Reads the cluster's members, as pmxcfs on this node sees them. */
+
 import * as z from 'zod';
 import { FailedError, ReadOnlyStateError } from '../../util/errors.ts';
-import { CLUSTER_FS } from './pmxcfs.ts';
 import { readText } from '../durable.ts';
+import { CLUSTER_FS } from './pmxcfs.ts';
 
 const FILE = `${CLUSTER_FS}/.members`;
 

@@ -1,4 +1,5 @@
 /** Finds the file system of a directory in the kernel's mount table. */
+
 import { readFileSync } from 'node:fs';
 import { errnoOf } from '../../util/errors.ts';
 

@@ -1,4 +1,5 @@
 /** The owner of the state directory. The service runs as that user, and could not read files that belong to root. */
+
 import { lchownSync, statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 import type { User } from '../../system/as-user.ts';

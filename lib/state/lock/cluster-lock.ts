@@ -11,6 +11,7 @@
  * - During a membership change pmxcfs delays every write, including `mkdir`, by about 8 s. The lock timeout is
  *   therefore longer than on other file systems.
  */
+
 import { lstatSync, mkdirSync, rmdirSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Clock } from '../../util/clock.ts';

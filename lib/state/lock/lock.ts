@@ -3,12 +3,13 @@
  * milliseconds, and never during a restore. The implementation depends on the file system: ticket-lock.ts,
  * cluster-lock.ts.
  */
+
 import type { Clock } from '../../util/clock.ts';
 import { messageOf, StateError } from '../../util/errors.ts';
+import { beginWait, refreshWaitLine } from '../../util/waits.ts';
 import { isOnClusterFs } from '../directory/pmxcfs.ts';
 import { clusterLock } from './cluster-lock.ts';
 import { ticketLock } from './ticket-lock.ts';
-import { beginWait, refreshWaitLine } from '../../util/waits.ts';
 import type { Lock, HeldLock } from './types.ts';
 
 export interface LockOptions {

@@ -1,4 +1,5 @@
 /** Identifies processes and determines whether they are still running, for the lock and for operation leases. */
+
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname, uptime } from 'node:os';
 import type { Lease } from '../../model/operation.ts';

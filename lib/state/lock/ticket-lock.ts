@@ -16,11 +16,13 @@
  * - Two acquisitions in one process cannot overlap: nothing is awaited between creating and releasing a ticket. So a
  *   ticket of this process is one whose release failed (a disk error), and the next number may be taken.
  */
+
 import { join } from 'node:path';
-import { LockedError, StateError } from '../../util/errors.ts';
 import { createSubdirectory } from '../../util/directory.ts';
+import { LockedError, StateError } from '../../util/errors.ts';
+import { MINUTE_MS } from '../../util/units.ts';
+import { giveToOwner } from '../directory/owner.ts';
 import { fileFailure } from '../durable.ts';
-import type { BusyLock, HeldLock, Lock } from './types.ts';
 import { describeOwner, livenessOf, sameOwner, thisProcess } from './owner.ts';
 import {
   highestTicket,
@@ -31,8 +33,7 @@ import {
   ticketPath,
   type Holder,
 } from './tickets.ts';
-import { giveToOwner } from '../directory/owner.ts';
-import { MINUTE_MS } from '../../util/units.ts';
+import type { BusyLock, HeldLock, Lock } from './types.ts';
 
 /** How many times a lost race is retried immediately, before any wait. */
 const MAX_RACE_RETRIES = 5;

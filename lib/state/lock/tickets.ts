@@ -7,12 +7,13 @@
  * loss can't leave an empty ticket of unknown ownership (links are journalled with the directory). On common file
  * systems it needs no data block either, so a full disk does not prevent releasing the lock.
  */
+
 import { randomBytes } from 'node:crypto';
 import { lstatSync, readdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Lease } from '../../model/operation.ts';
-import type { Owner } from './owner.ts';
 import { errnoOf } from '../../util/errors.ts';
+import type { Owner } from './owner.ts';
 
 /** Tickets this far below the highest are deleted. */
 const RETAINED_TICKETS = 50;

@@ -1,4 +1,5 @@
 /** The interface of a lock, however it is implemented, and of its holder. */
+
 import type { StateError, LockedError } from '../../util/errors.ts';
 
 export interface Lock {

@@ -1,4 +1,5 @@
 /** Displays the copy keys in rows that are also printed as JSON. Pure. */
+
 import { copyName, parseCopyKey } from '../../decide/copies/names.ts';
 import type { GuestRef } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';

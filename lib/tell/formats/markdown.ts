@@ -1,4 +1,5 @@
 /** Formats Markdown, escaping untrusted text so that it cannot become markup. Pure. */
+
 import { oneLine } from '../../util/text.ts';
 
 export function list(items: readonly string[]): string {

@@ -1,4 +1,5 @@
 /** Formats text tables, with secrets redacted. */
+
 import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
 import { wrapLines, wrapText } from './wrap.ts';

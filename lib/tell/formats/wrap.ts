@@ -1,4 +1,5 @@
 /** Word-wraps text for terminals. Secrets are redacted first, because a split secret would no longer be recognized. */
+
 import { redact } from '../../util/redact.ts';
 
 /** A command in backquotes is one word, so that it can be copied. An arrow stays with the next word, and CT or VM with its vmid. */

@@ -2,35 +2,36 @@
  * Derives the current conditions from a run's result. They are stored as `needs`, the one list behind the alerts,
  * `status` and the status page. Pure.
  */
+
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState } from '../../act/exit-code.ts';
-import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
-import { repeatedOutagesText } from '../../decide/health/outages.ts';
-import { nodesDown } from '../../decide/node-down.ts';
-import { isAwaitingPeer } from '../../decide/nodes/silent-peer.ts';
-import { bootOrder } from '../../decide/nodes/boot-order.ts';
-import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
-import type { Decision } from '../../model/decision.ts';
-import type { GuestState } from '../../model/state/state.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
-import { nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
-import { withDowntime } from './downtime-alerts.ts';
-import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
-import { pauseAlerts } from './pause-alerts.ts';
-import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
-import type { Operation } from '../../model/operation.ts';
-import { countDoneSteps } from '../../model/phase.ts';
-import type { Alert } from './notices.ts';
-import { addTo } from '../../util/lists.ts';
-import { listed } from '../../util/text.ts';
 import { blockingGate, plainEvidence, stoppingGate } from '../../decide/gate.ts';
-import { INTERNAL } from '../../model/internal.ts';
+import { repeatedOutagesText } from '../../decide/health/outages.ts';
+import { isLeftToPeer } from '../../decide/instances.ts';
+import { nodesDown } from '../../decide/node-down.ts';
+import { bootOrder } from '../../decide/nodes/boot-order.ts';
+import { isAwaitingPeer } from '../../decide/nodes/silent-peer.ts';
+import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { lowStorages } from '../../decide/target/low-space.ts';
-import { isLeftToPeer } from '../../decide/instances.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
-import { DAY_MS, WEEK_MS } from '../../util/units.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { Decision } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { ownNode } from '../../model/inventory/mutual.ts';
+import type { Operation } from '../../model/operation.ts';
+import { countDoneSteps } from '../../model/phase.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { addTo } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
+import { DAY_MS, WEEK_MS } from '../../util/units.ts';
+import { withDowntime } from './downtime-alerts.ts';
+import { nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
+import type { Alert } from './notices.ts';
+import { pauseAlerts } from './pause-alerts.ts';
+import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
+import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
 
 /** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;

@@ -1,10 +1,11 @@
 /** Builds the alerts about a host's inventory. If it is invalid, they go to the targets of the last valid one. Pure. */
+
 import { createHash } from 'node:crypto';
-import { groupBy } from '../../util/lists.ts';
-import { DAY_MS, formatAgo, MINUTE_MS } from '../../util/units.ts';
 import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import { groupBy } from '../../util/lists.ts';
+import { DAY_MS, formatAgo, MINUTE_MS } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
 /** The key is `inventory HOST DIGEST`, because hosts that share the state each have their own inventory files. */

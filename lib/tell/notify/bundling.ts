@@ -1,4 +1,5 @@
 /** Decides which notices are sent now, so that an operator gets one message per event, not one per guest and step. Pure. */
+
 import { poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Operation } from '../../model/operation.ts';

@@ -2,6 +2,7 @@
  * Delays the notice that a service is up again, because the end of its failover reports that too. The notice is sent
  * separately only if the failover takes long to finish.
  */
+
 import type { Clock } from '../../util/clock.ts';
 import { UP_DELAY_MS, type Notice } from './notices.ts';
 

@@ -1,19 +1,20 @@
 /** Sends one message to one target. */
+
 import { request } from 'undici';
-import { withDeadline } from '../../util/clock.ts';
-import { FailedError, messageOf } from '../../util/errors.ts';
 import { whyUnsafeToRun } from '../../inventory/resolve/programs.ts';
 import { readSecret } from '../../inventory/secrets.ts';
-import type { SecretRef, Tls } from '../../model/inventory/references.ts';
 import type { NotifyTarget, NotifyChannel } from '../../model/inventory/notify.ts';
-import { redact } from '../../util/redact.ts';
+import type { SecretRef, Tls } from '../../model/inventory/references.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { withCertificateHint } from '../../system/certificate.ts';
+import { withDeadline } from '../../util/clock.ts';
+import { FailedError, messageOf } from '../../util/errors.ts';
+import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { errorInResponse } from '../response-errors.ts';
+import { httpRequestOf, type HttpRequest } from './http-requests.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
-import { httpRequestOf, type HttpRequest } from './http-requests.ts';
 
 /** A slower service counts as unreachable, and the message waits in the outbox. */
 const TIMEOUT_MS = 10_000;

@@ -1,4 +1,5 @@
 /** Alerts for downtime that no failure count reports: during a move, while checks are inconclusive, or unnoticed by them. Pure. */
+
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';

@@ -1,6 +1,7 @@
 /** Builds each service's HTTP request for a message. Pure: the caller supplies the secrets. */
-import type { SecretRef, UrlRef } from '../../model/inventory/references.ts';
+
 import type { NotifyChannel } from '../../model/inventory/notify.ts';
+import type { SecretRef, UrlRef } from '../../model/inventory/references.ts';
 import { fillTemplate, messageText, shorten, shortenBytes, type Message } from './message.ts';
 
 export interface HttpRequest {

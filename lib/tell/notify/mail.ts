@@ -1,12 +1,13 @@
 /** Sends e-mail by SMTP. nodemailer is only loaded when there is a mail to send. */
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
 import type { SMTPEnvelope } from 'nodemailer/lib/smtp-connection';
 import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import type { MailRequest } from '../../model/runtime.ts';
-import { isLoopback } from '../../util/address.ts';
 import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
+import { isLoopback } from '../../util/address.ts';
 import { formatStamp } from '../../util/units.ts';
 import type { Message } from './message.ts';
 

@@ -1,4 +1,6 @@
 /** Composes a message and adapts it to each service. Pure. */
+
+import { getOwn } from '../../util/lists.ts';
 import { formatStamp } from '../../util/units.ts';
 import {
   RESOLVED,
@@ -8,7 +10,6 @@ import {
   type MessageGroup,
 } from '../progress/group-messages.ts';
 import type { Notice } from './notices.ts';
-import { getOwn } from '../../util/lists.ts';
 
 export interface Message {
   readonly title: string;

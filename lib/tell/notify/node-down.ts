@@ -1,13 +1,14 @@
 /** The alert for a failed node whose guests wait for an operator: `pve1 is down (3 guests)`. Pure. */
+
+import { stoppingGate, tooOldBackup } from '../../decide/gate.ts';
 import type { NodeDown } from '../../decide/node-down.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
-import { stoppingGate, tooOldBackup } from '../../decide/gate.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted } from '../../util/text.ts';
 import { formatMoment, formatSpan } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
 export function nodeDownAlert(

@@ -1,14 +1,15 @@
 /** Builds the notifications for state transitions. Pure. */
+
 import * as z from 'zod';
-import type { Topic } from '../../model/inventory/notify.ts';
-import { type Operation, dataOf } from '../../model/operation.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
-import { formatDuration, formatMoment } from '../../util/units.ts';
 import type { Event } from '../../model/events.ts';
-import { RESOLVED } from '../progress/group-messages.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import type { Topic } from '../../model/inventory/notify.ts';
+import { type Operation, dataOf } from '../../model/operation.ts';
 import { endingOf } from '../../model/step-names.ts';
+import { formatDuration, formatMoment } from '../../util/units.ts';
+import { RESOLVED } from '../progress/group-messages.ts';
 
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */

@@ -1,16 +1,17 @@
 /** Queues notices in the outbox and delivers them. */
+
+import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
-import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import { redact } from '../../util/redact.ts';
-import type { OutboxStore } from './outbox.ts';
 import { plainText } from '../../util/text.ts';
+import { waitingFor } from '../../util/waits.ts';
+import { isEventOpen, type Progress } from './bundling.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
 import { composeMessage, withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
-import { waitingFor } from '../../util/waits.ts';
-import { isEventOpen, type Progress } from './bundling.ts';
+import type { OutboxStore } from './outbox.ts';
 
 const TEXT_MAX = 2000;
 

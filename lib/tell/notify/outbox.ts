@@ -2,16 +2,17 @@
  * outbox.json holds undelivered messages, so that they survive a crash or a network outage. Delivery is at least once:
  * if a run is killed between sending a message and recording that, the message is sent again.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../../util/clock.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
-import { Notice } from './notices.ts';
 import { isOnClusterFs } from '../../state/directory/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';
 import { withLockSync } from '../../state/lock/lock.ts';
-import { bundle } from './bundling.ts';
+import type { Clock } from '../../util/clock.ts';
 import { DAY_MS, HOUR_MS } from '../../util/units.ts';
+import { bundle } from './bundling.ts';
+import { Notice } from './notices.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;

@@ -1,4 +1,5 @@
 /** Alerts for pauses and maintenance. Pure. */
+
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { LONG_SUSPENSION_MS, pauseText } from '../../decide/suspensions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';

@@ -1,13 +1,14 @@
 /** Alerts for guests that are running, but would not survive the next node failure. Pure. */
+
+import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
+import { DAY_MS } from '../../util/units.ts';
 import { isMoving } from './bundling.ts';
 import type { Alert } from './notices.ts';
-import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
-import { DAY_MS } from '../../util/units.ts';
 
 export function dailyCheckAlerts({ state }: RunResult): Alert[] {
   return (state.ahead?.found ?? []).map(({ key, title, text, guests }) => ({

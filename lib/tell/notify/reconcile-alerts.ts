@@ -1,4 +1,5 @@
 /** Decides which alerts are sent, repeated or resolved in a run. Pure. */
+
 import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';

@@ -1,6 +1,7 @@
 /** Describes what is true once an alert has ended. It goes by the alert's key, which is the same in all versions. Pure. */
-import { RESOLVED } from '../progress/group-messages.ts';
+
 import { listed } from '../../util/text.ts';
+import { RESOLVED } from '../progress/group-messages.ts';
 import { failbackAdvice, nodeIsBackTitle, type Notice } from './notices.ts';
 
 export interface Resolution extends Pick<Notice, 'follows' | 'joins'> {

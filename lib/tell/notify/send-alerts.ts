@@ -1,24 +1,25 @@
 /** Sends the alerts at the end of a run, and the notices that an interrupted run failed to send. */
+
 import type { RunResult } from '../../act/check-and-failover.ts';
-import { LockedError, messageOf, StateError } from '../../util/errors.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
-import { redact } from '../../util/redact.ts';
-import type { State } from '../../model/state/state.ts';
-import type { Operation } from '../../model/operation.ts';
-import type { StateStore } from '../../state/store.ts';
-import type { Runtime } from '../../model/runtime.ts';
-import { thisProcess } from '../../state/lock/owner.ts';
-import { mergeAcrossHosts, inventoryAlerts, stoppedSyncAlerts } from './broken-inventory.ts';
-import { isShownInStatus, alertsOf } from './alerts.ts';
-import { noticesOfOperation, type Alert } from './notices.ts';
-import type { Present } from './resolved.ts';
-import type { Notifier } from './notifier.ts';
-import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
 import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { ownUptimeMs } from '../../decide/instances.ts';
-import { DAY_MS } from '../../util/units.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { State } from '../../model/state/state.ts';
+import { thisProcess } from '../../state/lock/owner.ts';
+import type { StateStore } from '../../state/store.ts';
+import { LockedError, messageOf, StateError } from '../../util/errors.ts';
+import { redact } from '../../util/redact.ts';
+import { DAY_MS } from '../../util/units.ts';
+import { isShownInStatus, alertsOf } from './alerts.ts';
+import { mergeAcrossHosts, inventoryAlerts, stoppedSyncAlerts } from './broken-inventory.ts';
+import { noticesOfOperation, type Alert } from './notices.ts';
+import type { Notifier } from './notifier.ts';
+import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
+import type { Present } from './resolved.ts';
 
 /** Operations that ended longer ago than this are no longer reported. */
 const RECENT_MS = DAY_MS;

@@ -1,4 +1,5 @@
 /** The alert for clusters and guests that ProxWarden cannot see. Pure. */
+
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { hasConnectivity } from '../../decide/health/connectivity.ts';

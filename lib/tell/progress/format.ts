@@ -1,13 +1,14 @@
 /** Writes one line of text per event. Golden logs consist of these lines. */
+
+import type { CopyProof } from '../../decide/copy-proofs.ts';
+import { blockingGate, isFailback, stoppingGate } from '../../decide/gate.ts';
 import { PROOF_NAMES, type Decision, type Gate } from '../../model/decision.ts';
+import type { Event } from '../../model/events.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepLabel } from '../../model/step-names.ts';
-import type { CopyProof } from '../../decide/copy-proofs.ts';
-import { formatDuration } from '../../util/units.ts';
 import { failureCount, oneLine } from '../../util/text.ts';
-import type { Event } from '../../model/events.ts';
-import { blockingGate, isFailback, stoppingGate } from '../../decide/gate.ts';
-import { INTERNAL } from '../../model/internal.ts';
+import { formatDuration } from '../../util/units.ts';
 
 type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
 

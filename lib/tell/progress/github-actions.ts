@@ -2,11 +2,12 @@
  * Prints events in a GitHub Actions job. Each operation is a collapsible group, and events that require operator action
  * become annotations. Workflow commands are lines that start with `::`.
  */
+
 import { relative } from 'node:path';
 import { formatProblem, type InventoryProblem } from '../../inventory/problems.ts';
-import { oneLine } from '../../util/text.ts';
 import type { Event, Reporter } from '../../model/events.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { oneLine } from '../../util/text.ts';
 import { formatEvent } from './format.ts';
 
 /** `plain` prints the lines; `command` sends a command to the runner, unchanged. */

@@ -1,4 +1,5 @@
 /** Merges messages about several guests into one line, however many failed with their node. Pure. */
+
 import { getOwn } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 

@@ -1,4 +1,5 @@
 /** Draws an operation in the list: a line for each step, and a bar for steps that take time. */
+
 import type { DefaultRenderer, Listr, ListrTask, ListrTaskWrapper, SimpleRenderer } from 'listr2';
 import { stepLabel } from '../../model/step-names.ts';
 import { redact } from '../../util/redact.ts';

@@ -2,15 +2,16 @@
  * The plain reporter: timestamped lines for cron and CI, NDJSON for --json. On a terminal, Listr2 draws the steps
  * (steps-reporter.ts).
  */
-import type { Clock } from '../../util/clock.ts';
-import { redact } from '../../util/redact.ts';
-import { githubActionsReporter } from './github-actions.ts';
+
 import type { Event, Reporter } from '../../model/events.ts';
-import { formatEvent } from './format.ts';
+import type { Clock } from '../../util/clock.ts';
+import { addTo } from '../../util/lists.ts';
+import { redact } from '../../util/redact.ts';
+import { formatStamp } from '../../util/units.ts';
 import { toJson } from '../formats/json.ts';
 import { wrapLines } from '../formats/wrap.ts';
-import { formatStamp } from '../../util/units.ts';
-import { addTo } from '../../util/lists.ts';
+import { formatEvent } from './format.ts';
+import { githubActionsReporter } from './github-actions.ts';
 
 export interface ReporterOptions {
   readonly io: {

@@ -1,11 +1,12 @@
 /** Draws operations on a terminal with Listr2: simultaneous ones in one list, with the steps of each below it. */
-import type { Event, Reporter } from '../../model/events.ts';
+
 import { SLOT_WAIT_STEP } from '../../act/operation/restore-slot.ts';
-import { createOperationView, type OperationView, type TerminalInfo } from './operation-view.ts';
-import { bar, formatEvent, operationTitle } from './format.ts';
-import { waitText } from '../../util/waits.ts';
-import { after, openTaskList, type TaskList } from './task-list.ts';
+import type { Event, Reporter } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { waitText } from '../../util/waits.ts';
+import { bar, formatEvent, operationTitle } from './format.ts';
+import { createOperationView, type OperationView, type TerminalInfo } from './operation-view.ts';
+import { after, openTaskList, type TaskList } from './task-list.ts';
 
 const HINT_EVERY_MS = 500;
 

@@ -1,7 +1,8 @@
 /** Draws one Listr2 list on the terminal, with spare slots for operations that start later. */
+
 import { Listr, Spinner, type DefaultRenderer, type ListrTask } from 'listr2';
-import { type OperationView, type TerminalInfo, createTaskSlot } from './operation-view.ts';
 import { reserveTerminal } from '../../util/waits.ts';
+import { type OperationView, type TerminalInfo, createTaskSlot } from './operation-view.ts';
 
 export interface TaskList {
   /** Adds an operation to the list. Returns false if the list is full. */

@@ -1,4 +1,6 @@
 /** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
+
+import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
 import { isShownInStatus, errorStateReason } from '../notify/alerts.ts';
@@ -10,7 +12,6 @@ import {
   nextSteps,
   reasonsOf,
 } from '../progress/group-messages.ts';
-import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
 
 /** `since`: epoch ms. */
 export type RequiredAction = GuestMessage & { readonly since: number };

@@ -1,16 +1,16 @@
 /** Formats the output of `backup list` and `backup prune`. Pure. */
-import type { BackupChoice } from '../../decide/backups/choose.ts';
 
-import type { BackupView } from '../../model/cluster/storage.ts';
+import type { BackupChoice } from '../../decide/backups/choose.ts';
+import { identifyBackup, type BackupOwnerRules } from '../../decide/backups/identity.ts';
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import type { PruneEntry } from '../../decide/backups/prune.ts';
-import { identifyBackup, type BackupOwnerRules } from '../../decide/backups/identity.ts';
-import { formatSpan, formatSize, formatStamp } from '../../util/units.ts';
-import { table } from '../formats/tables.ts';
+import { RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { groupBy } from '../../util/lists.ts';
-import { RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 import { shellWord } from '../../util/text.ts';
+import { formatSpan, formatSize, formatStamp } from '../../util/units.ts';
+import { table } from '../formats/tables.ts';
 
 /** A backup; also a row of `--json`. Times are epoch ms, sizes bytes. */
 export interface BackupRow {

@@ -1,13 +1,14 @@
 /** Describes pauses and maintenance for `status`, each run and `maintenance list`. Pure. */
+
 import { pauseText, suspensionEndText } from '../../decide/suspensions.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import type { Suspension, State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { isPastSafeRollback } from '../../model/phase.ts';
-import { formatAgo, formatUntil } from '../../util/units.ts';
+import type { Suspension, State } from '../../model/state/state.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { formatAgo, formatUntil } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /** A line while everything is paused; otherwise none. */
 export function pauseLines({ paused }: Pick<State, 'paused'>, now: number): string[] {

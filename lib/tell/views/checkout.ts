@@ -1,4 +1,5 @@
 /** Warns in `status` and on the status page that merged changes do not arrive. Pure. */
+
 import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { formatAgo } from '../../util/units.ts';

@@ -1,11 +1,12 @@
 /** Formats the plan of `cleanup` as text and JSON rows. Pure. */
-import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
-import { volumeBytes } from '../../model/cluster/guest-config.ts';
+
 import { copyKey, copyName } from '../../decide/copies/names.ts';
+import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
+import { lossText, type Loss } from '../../decide/leftovers/unique-data.ts';
+import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { formatSize } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
-import { lossText, type Loss } from '../../decide/leftovers/unique-data.ts';
 
 export interface CleanupRow {
   readonly copy: string;

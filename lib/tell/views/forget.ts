@@ -1,4 +1,5 @@
 /** Describes the effects of `forget` on a guest that has left the inventory. Pure. */
+
 import type { ForgottenGuest } from '../../act/run/forget.ts';
 import { copyKeyName } from '../formats/copy-key.ts';
 

@@ -1,11 +1,12 @@
 /** Describes, for `status`, the offline nodes whose guests are still in their grace period. Pure. */
+
 import { graceLeftMs } from '../../decide/health/grace.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { NodeRow } from './node-table.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 interface GraceInput {
   readonly inventory: Inventory;

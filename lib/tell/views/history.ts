@@ -1,14 +1,15 @@
 /** Lists past operations with their steps and times, from the journals. Pure. */
-import { failoverCost, type FailoverCost } from '../../decide/times/cost.ts';
+
 import { copyName } from '../../decide/copies/names.ts';
+import { failoverCost, type FailoverCost } from '../../decide/times/cost.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
-import { operationLabel, statusLabel, stepLabel } from '../../model/step-names.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
 import type { Operation, Requester } from '../../model/operation.ts';
+import { operationLabel, statusLabel, stepLabel } from '../../model/step-names.ts';
 import { formatDuration, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import { wrapLines, wrapText } from '../formats/wrap.ts';
-import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
 
 export interface HistoryRow extends FailoverCost {
   readonly operation: string;

@@ -1,4 +1,5 @@
 /** Describes inventory changes as text and as a pull request comment. Pure. */
+
 import type { InventoryChange } from '../../inventory/changes.ts';
 import { groupBy } from '../../util/lists.ts';
 import { counted, listed, plainText } from '../../util/text.ts';

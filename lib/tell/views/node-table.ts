@@ -1,19 +1,20 @@
 /** Describes the nodes for `status` and `report`, from the state and the last observation. Pure. */
-import { maintenanceGate, nodeInMaintenance } from '../../decide/suspensions.ts';
-import { showsSignOfLife } from '../../decide/nodes/unreachable-since.ts';
+
+import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
 import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import { showsSignOfLife } from '../../decide/nodes/unreachable-since.ts';
+import { maintenanceGate, nodeInMaintenance } from '../../decide/suspensions.ts';
+import type { FenceStatus } from '../../model/cluster/fence-status.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import type { State } from '../../model/state/state.ts';
+import { addTo } from '../../util/lists.ts';
 import { counted, listed } from '../../util/text.ts';
 import { formatAge, formatAgo } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
-import { addTo } from '../../util/lists.ts';
-import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
 
 /**
  * What happens to a guest if its node fails, as `doctor` predicts: `automatic` is failed over, `by-hand` waits for an

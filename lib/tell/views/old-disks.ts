@@ -1,4 +1,5 @@
 /** Lists the disks that earlier copies left on the nodes' storages, with commands to inspect them. */
+
 import type { OldDisk } from '../../decide/leftovers/old-disks.ts';
 import { formatAgo, formatSize } from '../../util/units.ts';
 

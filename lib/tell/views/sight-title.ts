@@ -1,4 +1,5 @@
 /** The title of the alert about incomplete cluster views. Pure. */
+
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';

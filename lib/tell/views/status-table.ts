@@ -1,23 +1,24 @@
 /** The table of `check`, `status` and the demo: one line per guest. Pure. */
+
+import { copyKey, copyName } from '../../decide/copies/names.ts';
+import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
+import { failoversWithinDay } from '../../decide/limits.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { remainingText } from '../../decide/times/estimates.ts';
-import { failoversWithinDay } from '../../decide/limits.ts';
-import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
+import { withoutLatency } from '../../model/fragments.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { emptyGuestState } from '../../model/state/empty-state.ts';
-import type { GuestState, State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepsAt } from '../../model/phase.ts';
-import { formatAgo, formatDuration, formatSince, formatSpan } from '../../util/units.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
 import { operationLabel, stepLabel } from '../../model/step-names.ts';
 import { counted, failureCount } from '../../util/text.ts';
+import { formatAgo, formatDuration, formatSince, formatSpan } from '../../util/units.ts';
 import { copyKeyName } from '../formats/copy-key.ts';
 import { table } from '../formats/tables.ts';
 import { wrapLines } from '../formats/wrap.ts';
-import { withoutLatency } from '../../model/fragments.ts';
-import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 
 export interface StatusRow {
   readonly container: string;

@@ -1,20 +1,21 @@
 /** Formats `status` as a list, and as a continuously redrawn screen. Pure. */
+
 import type { StandbyOverview } from '../../decide/standby/overview.ts';
-import type { DrillHistory } from '../../model/copies/drill.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
-import type { Suspension, State } from '../../model/state/state.ts';
-import type { Operation } from '../../model/operation.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { DrillHistory } from '../../model/copies/drill.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { Suspension, State } from '../../model/state/state.ts';
 import { counted, listed } from '../../util/text.ts';
 import { formatAgo, formatMoment } from '../../util/units.ts';
+import { wrapLines } from '../formats/wrap.ts';
+import { requiredActionLines, type RequiredAction } from './action-required.ts';
 import { pauseLines, type MaintenanceRow } from './brakes.ts';
+import type { InstanceStatus } from './instances.ts';
 import { nodeTable, type NodeRow } from './node-table.ts';
 import { statusTable, type StatusRow } from './status-table.ts';
-import { requiredActionLines, type RequiredAction } from './action-required.ts';
-import { wrapLines } from '../formats/wrap.ts';
-import { INTERNAL } from '../../model/internal.ts';
-import type { InstanceStatus } from './instances.ts';
-import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
 
 /** The rows without their error reasons, which are shown above the tables. `brief`: also without operation ids. */
 export function withoutReasons(rows: readonly StatusRow[], brief = false): StatusRow[] {

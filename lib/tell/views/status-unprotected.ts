@@ -1,12 +1,13 @@
 /** Names, for `status`, the guests that no failover would bring back. Pure. */
+
 import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
-import { labelWithName } from '../../model/rehearsal.ts';
+import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import { labelWithName } from '../../model/rehearsal.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
-import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 
 const MAX_NAMED = 20;
 

@@ -3,6 +3,7 @@
  * go to $PROXWARDEN_LEAKS, and make test.ts fail. Every test secret contains a marker (test/secrets.ts), and so does
  * every ticket that the lab issues.
  */
+
 import childProcess from 'node:child_process';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

@@ -3,6 +3,7 @@
  * are refused and recorded in $PROXWARDEN_BEYOND, which makes test.ts fail. Programs other than Node (ping, ssh) are
  * not monitored.
  */
+
 import dgram from 'node:dgram';
 import dns from 'node:dns';
 import { appendFileSync } from 'node:fs';

@@ -4,6 +4,7 @@
  * tests themselves must stay: without it the tests of a `describe` have no parent, and a file whose `after` has to
  * close something never exits.
  */
+
 import asyncHooks from 'node:async_hooks';
 
 const { createHook } = asyncHooks;

@@ -2,6 +2,7 @@
  * Replaces yargs' translations in the bundle. yargs would read them at each start from `../locales`, where anyone may
  * have put files. ProxWarden is English-only, and yargs' phrases are already in English.
  */
+
 import { format } from 'node:util';
 
 /** The interface that yargs expects. */

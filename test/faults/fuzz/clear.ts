@@ -1,4 +1,5 @@
 /** Checks the messages that a user gets for any error. */
+
 import assert from 'node:assert/strict';
 import { ProxwardenError } from '../../../lib/util/errors.ts';
 

@@ -2,6 +2,7 @@
  * Runs malformed command lines. Each exits 2 with one message, or prints the command's own output. No operation is
  * started.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,12 +10,12 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import * as fc from 'fast-check';
 import { main } from '../../../lib/cli/main.ts';
-import { EXIT, InputError } from '../../../lib/util/errors.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
+import { EXIT, InputError } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { container, HEAD } from '../../unit/inventory/folder.ts';
-import { ODD_TEXTS } from './edits.ts';
 import { assertClearProblem, assertReadable } from './clear.ts';
+import { ODD_TEXTS } from './edits.ts';
 import { fuzz, fuzzCounted } from './fuzz.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'proxwarden-fuzz-cli-'));

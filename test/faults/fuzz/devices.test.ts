@@ -1,4 +1,5 @@
 /** Feeds in malformed responses from plugs, management controllers, name servers and web servers. */
+
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -7,15 +8,15 @@ import { encode } from 'dns-packet';
 import * as fc from 'fast-check';
 import { Agent } from 'undici';
 import { createHttpFence } from '../../../lib/fence/http.ts';
-import { createTasmotaFence } from '../../../lib/fence/tasmota.ts';
 import { createRedfishFence } from '../../../lib/fence/redfish.ts';
 import type { PowerSwitch } from '../../../lib/fence/switch.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
+import { createTasmotaFence } from '../../../lib/fence/tasmota.ts';
 import { ProbeResult } from '../../../lib/model/cluster/observation.ts';
-import { execFile } from '../../../lib/system/exec.ts';
 import type { HttpCall } from '../../../lib/model/inventory/fence.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 import { runProbe } from '../../../lib/observe/checks/probe.ts';
+import { execFile } from '../../../lib/system/exec.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { rawServer } from '../../integration/contract/raw-server.ts';
 import { password } from '../../secrets.ts';
 import { assertClear, assertReadable } from './clear.ts';

@@ -1,17 +1,18 @@
 /** Regression tests for the bugs that fuzzing has found. */
+
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { createHttpFence } from '../../../lib/fence/http.ts';
-import { runHooks } from '../../../lib/act/operation/hooks.ts';
 import { executeOperation } from '../../../lib/act/failover/execute.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
+import { runHooks } from '../../../lib/act/operation/hooks.ts';
 import { main } from '../../../lib/cli/main.ts';
-import { formatLineage, parseLineage } from '../../../lib/model/copies/lineage.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { createHttpFence } from '../../../lib/fence/http.ts';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
+import { formatLineage, parseLineage } from '../../../lib/model/copies/lineage.ts';
 import { parseArchivedConfig } from '../../../lib/pve/replies/guest.ts';
 import * as schemas from '../../../lib/pve/replies/schemas.ts';
-import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { ActBench } from '../../integration/act/bench.ts';
 import { client, serve, UPID } from '../../unit/pve/harness.ts';

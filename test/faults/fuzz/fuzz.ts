@@ -5,12 +5,13 @@
  * the memory that they leave behind, and a watchdog ends a process that hangs forever, and prints the seed. A failing input is
  * made smaller and printed with the command that replays it. FUZZ_NAME=plans: only that kind.
  */
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
+import { test, type TestContext } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Worker } from 'node:worker_threads';
-import { test, type TestContext } from 'node:test';
 import * as fc from 'fast-check';
 import * as z from 'zod';
 import { count } from '../../integration/contract/count.ts';

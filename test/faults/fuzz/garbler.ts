@@ -1,4 +1,5 @@
 /** Garbles responses on their way to ProxWarden, reproducibly for the same seed. */
+
 import type { LabResponse } from '../../../lib/lab/types.ts';
 import { numbers } from '../../numbers.ts';
 import { bentBytes, bentJson, type Edit } from './edits.ts';

@@ -2,6 +2,7 @@
  * Loads malformed inventory directories, with several files and their hooks. The result is an inventory, or a list of
  * problems with their positions.
  */
+
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,10 +10,10 @@ import { after } from 'node:test';
 import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import { main } from '../../../lib/cli/main.ts';
-import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
-import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
-import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
+import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
+import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { assertClear, assertReadable } from './clear.ts';

@@ -1,4 +1,5 @@
 /** Arbitraries of real samples that were edited. */
+
 import * as fc from 'fast-check';
 import { bentBytes, bentJson, editLines, type Edit } from './edits.ts';
 

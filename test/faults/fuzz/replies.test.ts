@@ -3,12 +3,13 @@
  * shape. The inputs are mutated real responses of a recorded cluster and of the lab, including the bytes on the wire. A
  * write request is sent only once, whatever the response.
  */
+
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import * as fc from 'fast-check';
 import * as z from 'zod';
-import { EndpointView, GuestDetail, GuestView, PowerTask } from '../../../lib/model/cluster/observation.ts';
 import { HaEntry, HaGroup, HaRule, LrmStatus } from '../../../lib/model/cluster/ha.ts';
+import { EndpointView, GuestDetail, GuestView, PowerTask } from '../../../lib/model/cluster/observation.ts';
 import { BackupView, StorageView } from '../../../lib/model/cluster/storage.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { DRIVES } from '../../integration/contract/drives.ts';

@@ -1,4 +1,5 @@
 /** Real files of a state directory, as runs in a scenario's world have written them. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';

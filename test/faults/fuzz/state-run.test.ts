@@ -6,6 +6,7 @@
  * The same few inputs are used every time; `FUZZ_RUNS=500`, or SOAK=1, takes a tenth of that number: each plays a story of its
  * own.
  */
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,17 +1,18 @@
 /** Reads state directories with malformed files: each file is refused in one clear line, or read as it is. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after } from 'node:test';
 import { main } from '../../../lib/cli/main.ts';
-import { EXIT, InputError } from '../../../lib/util/errors.ts';
-import type { Runtime } from '../../../lib/model/runtime.ts';
 import { isSameAction } from '../../../lib/decide/plan.ts';
+import type { Runtime } from '../../../lib/model/runtime.ts';
 import { readEvents } from '../../../lib/state/events.ts';
 import { readObservation } from '../../../lib/state/observation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { loadPlan } from '../../../lib/state/plans.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { EXIT, InputError } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { assertClear, assertClearProblem, assertReadable } from './clear.ts';

@@ -1,4 +1,5 @@
 /** Feeds in malformed texts from every other source: configs, logs, lineage lines, program output, the lab's run file. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,25 +7,25 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import * as fc from 'fast-check';
 import * as z from 'zod';
-import { createAgentFence } from '../../../lib/fence/agent.ts';
 import { runHooks } from '../../../lib/act/operation/hooks.ts';
-import { rootShell } from '../../../lib/shell/ssh.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
+import { createAgentFence } from '../../../lib/fence/agent.ts';
+import { readRunFile, RunFile } from '../../../lib/lab/control/runfile.ts';
+import { ProbeResult } from '../../../lib/model/cluster/observation.ts';
+import { BackupView } from '../../../lib/model/cluster/storage.ts';
 import {
   composeDescription,
   formatLineage,
   parseLineage,
   Lineage,
 } from '../../../lib/model/copies/lineage.ts';
-import { ProbeResult } from '../../../lib/model/cluster/observation.ts';
-import { BackupView } from '../../../lib/model/cluster/storage.ts';
-import { readRunFile, RunFile } from '../../../lib/lab/control/runfile.ts';
+import type { ExecResult, ShellRequest } from '../../../lib/model/runtime.ts';
 import { runProbe } from '../../../lib/observe/checks/probe.ts';
 import { parseArchivedConfig } from '../../../lib/pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../../lib/pve/replies/progress.ts';
 import { TaskLogReply, TaskStatusReply } from '../../../lib/pve/replies/schemas.ts';
 import { createdArchive, waitForTask } from '../../../lib/pve/task.ts';
-import type { ExecResult, ShellRequest } from '../../../lib/model/runtime.ts';
+import { rootShell } from '../../../lib/shell/ssh.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { ActBench } from '../../integration/act/bench.ts';
 import { replies } from '../../integration/contract/recordings.ts';
 import { jumpingClock, UPID } from '../../unit/pve/harness.ts';

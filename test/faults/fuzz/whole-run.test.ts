@@ -4,9 +4,10 @@
  *
  * The stories are the same every time; `GARBLE_RUNS=200 npm test -- fuzz/whole-run` plays that many new ones.
  */
+
 import * as fc from 'fast-check';
-import { NAMES, NODES } from '../random/worlds.ts';
 import { tellStories } from '../random/stories.ts';
+import { NAMES, NODES } from '../random/worlds.ts';
 
 const node = fc.constantFrom(...NODES);
 const name = fc.constantFrom(...NAMES);

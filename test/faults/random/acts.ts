@@ -3,6 +3,7 @@
  * that no careful operator would take (start an original after its failover, or confirm that a running node is off) are left out
  * when their time comes (play.ts).
  */
+
 import * as fc from 'fast-check';
 import { NAMES, NODES, type RandomWorld } from './worlds.ts';
 

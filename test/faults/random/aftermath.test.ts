@@ -1,4 +1,5 @@
 /** Tests the end of the owner's stories with one that random runs rarely draw. */
+
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'yaml';

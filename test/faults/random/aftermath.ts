@@ -1,4 +1,5 @@
 /** The end of a story in which the owner has acted: invariants 14 and 15. */
+
 import assert from 'node:assert/strict';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { Stage } from '../../scenarios/harness/stage.ts';

@@ -3,6 +3,7 @@
  * `DEFAULT_RUNS=200 npm test -- default-setup` plays that many new ones, `DEFAULT_SEED=7` replays one, and `SOAK=1` adds
  * a year in each topology.
  */
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, describe, test } from 'node:test';

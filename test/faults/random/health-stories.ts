@@ -2,6 +2,7 @@
  * Random variants of the troubles that decide whether a guest is left alone or recovered. Each plays in the world of a
  * scenario, and ends with its expectations. The steps are sentences of scenarios (harness/steps.ts).
  */
+
 import * as fc from 'fast-check';
 
 export interface Trouble {

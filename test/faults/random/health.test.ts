@@ -2,6 +2,7 @@
  * Plays one variant of each trouble in health-stories.ts, and checks the invariants after every step.
  * `HEALTH_RUNS=20 npm test -- random/health` plays that many new ones of each.
  */
+
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Random events for a mutual pair. The operator confirms only what is true, but powers nodes on at any time. */
+
 import * as fc from 'fast-check';
 import { OF_NODE, OUTSIDE } from '../../scenarios/harness/links.ts';
 import { CALLS, trouble, worldly } from './acts.ts';

@@ -2,6 +2,7 @@
  * Plays random stories in a mutual pair, with one-way and partial network faults.
  * `MUTUAL_RUNS=100 npm test -- random/mutual` plays that many new ones.
  */
+
 import { mutualSteps } from './mutual-acts.ts';
 import { mutualWorld } from './standalone-worlds.ts';
 import { tellStories } from './stories.ts';

@@ -3,6 +3,7 @@
  * of them is a reason to move anything. Without the grace periods, some would lead to a failover, so the troubles are real ones.
  * `ORDINARY_RUNS=100 npm test -- ordinary` plays that many new stories of eight troubles at each pace.
  */
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';

@@ -4,6 +4,7 @@
  * containers. No container has a standby, which would wait only 20 seconds for a node that does not respond. The events are sentences of
  * scenarios (harness/steps.ts).
  */
+
 import * as fc from 'fast-check';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';

@@ -2,13 +2,14 @@
  * Plays the random stories while the owner keeps using Proxmox VE: between any two steps, and in the middle of
  * operations. `OWNER_RUNS=100 npm test -- random/owner` plays that many new stories.
  */
+
 import * as fc from 'fast-check';
+import { parseDocument } from 'yaml';
 import { OWNER_ACTIONS } from '../../scenarios/harness/owner.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
 import { CALLS, randomSteps } from './acts.ts';
 import { tellStories } from './stories.ts';
 import { NAMES, randomWorld, type RandomWorld } from './worlds.ts';
-import { parseDocument } from 'yaml';
 
 /** Most actions concern the first guest, so that they meet its failover. */
 const name = fc.constantFrom(NAMES[0], NAMES[0], NAMES[0], ...NAMES);

@@ -2,6 +2,7 @@
  * Plays the random stories of random.test.ts on a pair: two stand-alone nodes that fence each other.
  * `PAIR_RUNS=100 npm test -- random/pair` plays that many new ones.
  */
+
 import { randomSteps } from './acts.ts';
 import { pairWorld } from './standalone-worlds.ts';
 import { tellStories } from './stories.ts';

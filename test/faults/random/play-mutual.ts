@@ -1,4 +1,5 @@
 /** Plays a story in a mutual pair, in which both instances run, and checks invariants 1 and 12 for it. */
+
 import assert from 'node:assert/strict';
 import type { RunningCopy } from '../../../lib/lab/types.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';

@@ -1,10 +1,11 @@
 /** Plays a random story to its end, then repairs everything and checks the state of the containers. */
+
 import assert from 'node:assert/strict';
 import { guestLabel } from '../../../lib/model/cluster/guest-kind.ts';
-import { assertReadable } from '../fuzz/clear.ts';
 import { assertRecovers } from '../../scenarios/harness/recovery.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
+import { assertReadable } from '../fuzz/clear.ts';
 import { isCommand } from './acts.ts';
 import { attachments, cleanUp, goHome, settle } from './aftermath.ts';
 import { Truth } from './truth.ts';

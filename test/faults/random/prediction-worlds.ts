@@ -1,4 +1,5 @@
 /** Random set-ups for predictions: guest configs, node hardware, storages, fences, and dependencies that are guests. */
+
 import * as fc from 'fast-check';
 import { stringify } from 'yaml';
 import { WorldFile } from '../../scenarios/harness/world.ts';

@@ -2,6 +2,7 @@
  * Invariant 13: in random set-ups, every prediction of `audit` comes true when the node fails. Each seed is one set-up.
  * `PREDICTION_RUNS=500 npm test -- random/predictions` tests that many new ones, and `PREDICTION_SEEDS=7,12` repeats those.
  */
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { describe, test } from 'node:test';

@@ -1,4 +1,5 @@
 /** Asks `audit` what a node's failure would do, fails that node in the lab, and compares (invariant 13). */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

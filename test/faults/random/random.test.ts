@@ -4,6 +4,7 @@
  * is checked against the invariants. At the end all faults are removed, and every guest must exist once.
  * The stories are always the same; `RANDOM_RUNS=1000 npm test -- random` plays that many new ones.
  */
+
 import { randomSteps } from './acts.ts';
 import { tellStories } from './stories.ts';
 import { randomWorldWithJob } from './worlds.ts';

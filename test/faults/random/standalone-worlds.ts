@@ -1,4 +1,5 @@
 /** Random worlds of two stand-alone nodes, whose containers and virtual machines have equal vmids. */
+
 import * as fc from 'fast-check';
 import { stringify } from 'yaml';
 import { WorldFile } from '../../scenarios/harness/world.ts';

@@ -2,6 +2,7 @@
  * Plays the random stories of random.test.ts on two stand-alone nodes, with containers and virtual machines.
  * `STANDALONE_RUNS=100 npm test -- random/standalone` plays that many new ones.
  */
+
 import { randomSteps } from './acts.ts';
 import { standaloneWorld } from './standalone-worlds.ts';
 import { tellStories } from './stories.ts';

@@ -2,6 +2,7 @@
  * Plays random stories in worker threads. A story that fails is shortened, and printed with the command that replays it. A test
  * file that calls `tellStories` is also loaded as a worker.
  */
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';

@@ -1,11 +1,12 @@
 /** Checks the invariants against the lab's true state and the journals, beyond the checks of every scenario (harness/rules.ts). */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { archiveOf } from '../../../lib/model/cluster/volid.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import { Operation } from '../../../lib/model/operation.ts';
 import type { Stage } from '../../scenarios/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';
-import { archiveOf } from '../../../lib/model/cluster/volid.ts';
 
 /** A period in which a copy responds. */
 interface Up {

@@ -1,4 +1,5 @@
 /** Random worlds: a cluster with its containers and backups, and an inventory with the rules for them. */
+
 import * as fc from 'fast-check';
 import { stringify } from 'yaml';
 import { WorldFile } from '../../scenarios/harness/world.ts';

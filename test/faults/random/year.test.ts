@@ -4,6 +4,7 @@
  * Every test run plays four weeks; `SOAK=1 npm test -- random/year` plays the whole year, and `RECORD=1` in addition rewrites
  * the list. Review it as an operator who gets these titles on a phone.
  */
+
 import assert from 'node:assert/strict';
 import { lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,6 +2,7 @@
  * A year of a small cluster in Berlin, on virtual time, with the events of each day. Proxmox's own job backs up all guests at
  * night. ProxWarden runs as cron starts it, but on quiet days only now and then.
  */
+
 import assert from 'node:assert/strict';
 import { formatStamp } from '../../../lib/util/units.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';

@@ -1,4 +1,5 @@
 /** The observer, and what feeds it from a real node. */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,9 +7,9 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { scratchFolder } from '../../scratch.ts';
 import { Observer, type Copy } from '../../real/observer.ts';
 import { LIST_COPIES, sessionReader } from '../../real/watch.ts';
+import { scratchFolder } from '../../scratch.ts';
 
 const MAC = 'BC:24:11:00:00:01';
 const original: Copy = { node: 'pve1', vmid: 101, kind: 'container', name: 'web', macs: [MAC] };

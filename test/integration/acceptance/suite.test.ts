@@ -1,4 +1,5 @@
 /** The suite's own safeguards. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,14 +1,15 @@
 /** Creating, protecting and pruning backups. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backUpNow, describeBackup } from '../../../lib/act/backup/manual-backup.ts';
 import { listGuestBackups } from '../../../lib/act/backup/list.ts';
+import { backUpNow, describeBackup } from '../../../lib/act/backup/manual-backup.ts';
 import { planPrune, pruneNow } from '../../../lib/act/backup/prune.ts';
 import type { RemovalResult } from '../../../lib/act/operation/batch-removal.ts';
 import { formatBackupNotes, parseBackupNotes } from '../../../lib/decide/backups/notes.ts';
-import { BlockedError, PveError } from '../../../lib/util/errors.ts';
 import type { BackupView } from '../../../lib/model/cluster/storage.ts';
 import { taskName } from '../../../lib/model/operation.ts';
+import { BlockedError, PveError } from '../../../lib/util/errors.ts';
 import { MINUTE, NOW } from '../../unit/decide/parts.ts';
 import { ActBench, SPEC } from './bench.ts';
 import { refusal } from './cluster.ts';

@@ -1,18 +1,25 @@
 /** The environment of an operation, with a lab on a virtual clock: the real client, and real state and journals on disk. */
+
 import assert from 'node:assert/strict';
 import { chmodSync, rmSync } from 'node:fs';
 import type { Dispatcher } from 'undici';
-import type { ActContext } from '../../../lib/act/operation/context.ts';
-import type { OperationContext } from '../../../lib/act/operation/steps.ts';
-import { createOperation } from '../../../lib/act/operation/create.ts';
 import { beginOperation, executeOperation } from '../../../lib/act/failover/execute.ts';
-import type { OperationOutcome } from '../../../lib/act/operation/outcome.ts';
+import type { ActContext } from '../../../lib/act/operation/context.ts';
+import { createOperation } from '../../../lib/act/operation/create.ts';
 import { observeGuestFresh } from '../../../lib/act/operation/observe-fresh.ts';
+import type { OperationOutcome } from '../../../lib/act/operation/outcome.ts';
+import { SlotSignal } from '../../../lib/act/operation/slot-signal.ts';
+import type { OperationContext } from '../../../lib/act/operation/steps.ts';
 import { applyObservation } from '../../../lib/act/run/update-state.ts';
 import { decide } from '../../../lib/decide/decide.ts';
-import type { Decision, FailoverRequest } from '../../../lib/model/decision.ts';
-import type { ProtectedGuest } from '../../../lib/model/inventory/inventory.ts';
+import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
+import type { WorldSpec } from '../../../lib/lab/spec.ts';
+import { LabUnreachable } from '../../../lib/lab/types.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
+import type { Decision, FailoverRequest } from '../../../lib/model/decision.ts';
+import type { Event } from '../../../lib/model/events.ts';
+import type { ProtectedGuest } from '../../../lib/model/inventory/inventory.ts';
+import type { Operation } from '../../../lib/model/operation.ts';
 import type {
   ExecRequest,
   ExecResult,
@@ -20,22 +27,16 @@ import type {
   ShellRequest,
   ShellResult,
 } from '../../../lib/model/runtime.ts';
-import { openOperations } from '../../../lib/state/operations.ts';
-import type { Operation } from '../../../lib/model/operation.ts';
-import { openState } from '../../../lib/state/store.ts';
-import { SlotSignal } from '../../../lib/act/operation/slot-signal.ts';
-import type { Event } from '../../../lib/model/events.ts';
-import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
-import type { WorldSpec } from '../../../lib/lab/spec.ts';
-import { LabUnreachable } from '../../../lib/lab/types.ts';
-import { createPveClient } from '../../../lib/pve/client.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
-import { MAC, MINUTE } from '../../unit/decide/parts.ts';
-import { world, type World } from '../../unit/decide/world.ts';
+import { createPveClient } from '../../../lib/pve/client.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { openState } from '../../../lib/state/store.ts';
 import { probeLab, type Network } from '../../scenarios/harness/prober.ts';
 import { TOKEN, WorldFile, worldOf } from '../../scenarios/harness/world.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { password } from '../../secrets.ts';
+import { MAC, MINUTE } from '../../unit/decide/parts.ts';
+import { world, type World } from '../../unit/decide/world.ts';
 import { Cluster } from './cluster.ts';
 
 /** `dns` (101) runs on pve1, and has one backup, of an hour ago. */

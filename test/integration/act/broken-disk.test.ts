@@ -2,6 +2,7 @@
  * Makes each disk write of a failover fail, once or until the run ends. The failover sends no request that it could not
  * journal and stays open, and the next run completes it with the same result as an undisturbed one.
  */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { executeOperation, takeOverOperation } from '../../../lib/act/failover/execute.ts';

@@ -1,13 +1,14 @@
 /** A lab for tests of single steps: its configs are files that a test may edit, and writes to it are described in a few words. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../../../lib/util/clock.ts';
-import { changedConfig, formatConfig, parseConfig } from '../../../lib/lab/guests/config.ts';
 import { ApiError, errorResponse } from '../../../lib/lab/api/http.ts';
+import { changedConfig, formatConfig, parseConfig } from '../../../lib/lab/guests/config.ts';
 import { Lab } from '../../../lib/lab/lab.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
 import { countingHex } from '../../scenarios/harness/hex.ts';
 import { ADMIN_TOKEN } from '../../scenarios/harness/world.ts';
 

@@ -1,4 +1,5 @@
 /** A failback is stored as a failover, but is reported as a failback. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { beginOperation, executeOperation } from '../../../lib/act/failover/execute.ts';

@@ -1,13 +1,14 @@
 /** Tests leases that are renewed, and leases that another process has taken over. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backUpNow } from '../../../lib/act/backup/manual-backup.ts';
+import { executeOperation, takeOverOperation } from '../../../lib/act/failover/execute.ts';
 import { clearHandOver, recordHandOver } from '../../../lib/act/operation/hand-over.ts';
 import { setConfig } from '../../../lib/act/operation/read-back.ts';
-import { executeOperation, takeOverOperation } from '../../../lib/act/failover/execute.ts';
 import { runTask } from '../../../lib/act/operation/task.ts';
-import { PveError } from '../../../lib/util/errors.ts';
 import { openOperations, type OperationStore } from '../../../lib/state/operations.ts';
+import { PveError } from '../../../lib/util/errors.ts';
 import { MINUTE } from '../../unit/decide/parts.ts';
 import { ActBench } from './bench.ts';
 

@@ -1,4 +1,5 @@
 /** Where a failover is refused, removes each field of the lab's replies in turn. No missing field may lift the refusal. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';

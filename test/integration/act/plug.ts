@@ -1,4 +1,5 @@
 /** A mock smart plug. Tests see the requests and set the responses. */
+
 import { MockAgent } from 'undici';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import type { ActBench } from './bench.ts';

@@ -1,4 +1,5 @@
 /** Steps that had nothing to do are marked, so that logs can leave them out. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ActBench, SPEC } from './bench.ts';

@@ -1,4 +1,5 @@
 /** A fake of GitHub's API on loopback, with the parts that the workflows' scripts use. */
+
 import { createServer } from 'node:http';
 import type { TestContext } from 'node:test';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
 /** Runs a workflow's steps as GitHub's runner would: its environment, its event, its files; `uses:` are given as functions. */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -3,6 +3,7 @@
  * package. The steps run against the lab, a bare repository and a fake GitHub API on loopback. 2a219fd0/ has the files
  * that users have copied from that release. For a runner beside the service, see test/programs/forge.test.ts.
  */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import {

@@ -1,18 +1,19 @@
 /** Tests the default inventory and state directories. */
+
 import assert from 'node:assert/strict';
 import { symlinkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { inventoryDir, stateDir } from '../../../lib/cli/directories.ts';
-import { installWrapper, removeWrapper } from '../../../lib/features/setup/install/wrapper.ts';
-import { installedDirs } from '../../../lib/system/service-paths.ts';
-import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/install/service-files.ts';
-import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { stateOfOpenOperations } from '../../../lib/cli/local-state.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/install/service-files.ts';
+import { installWrapper, removeWrapper } from '../../../lib/features/setup/install/wrapper.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { draftOperation } from '../state/fixtures.ts';
+import { installedDirs } from '../../../lib/system/service-paths.ts';
 import { folder as folderWith } from '../../unit/inventory/folder.ts';
+import { draftOperation } from '../state/fixtures.ts';
 
 test('prefers the local inventory to the system inventory, each with its state directory', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-folders-'));

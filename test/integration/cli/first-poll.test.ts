@@ -1,4 +1,5 @@
 /** Tests how `install` waits for a poll by a cron job. The newcomer's end-to-end tests cover systemd. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { awaitFirstPoll } from '../../../lib/features/setup/install/first-poll.ts';

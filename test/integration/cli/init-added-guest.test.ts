@@ -1,11 +1,12 @@
 /** A guest that `init` adds to a known cluster gets its first backup and a test restore. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parseDocument } from 'yaml';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { inProcess } from '../../e2e/in-process.ts';
 import { told } from '../../e2e/stage.ts';
 import { rootStage } from './init-stage-root.ts';

@@ -1,18 +1,19 @@
 /** `init` tests an alert target and each plug before it adds them, and keeps their secrets out of the inventory. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import * as z from 'zod';
 import { offerAlertTarget } from '../../../lib/features/setup/cli/init/devices/alerts.ts';
-import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { offerPlugs } from '../../../lib/features/setup/cli/init/devices/plugs.ts';
+import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
 import { deliver } from '../../../lib/tell/notify/deliver.ts';
 import { messageText, testMessage } from '../../../lib/tell/notify/message.ts';
-import { listen } from '../observe/probe-helpers.ts';
 import { password, tokenSecret } from '../../secrets.ts';
+import { listen } from '../observe/probe-helpers.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 

@@ -1,4 +1,5 @@
 /** Tests `init` on nodes that are in no cluster. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -1,13 +1,14 @@
 /** `init` creates or extends a backup job only if it fits the storage, suits the guests, and prunes nothing without confirmation. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import type { InitFlags } from '../../../lib/features/setup/cli/init/types.ts';
-import { InputError } from '../../../lib/util/errors.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import type { BackupSpec, BackupJobSpec, StorageSpec, VmSpec, WorldSpec } from '../../../lib/lab/spec.ts';
 import type { HostRoute } from '../../../lib/model/runtime.ts';
+import { InputError } from '../../../lib/util/errors.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 

@@ -1,4 +1,5 @@
 /** A first `init` offers the boot hold, and `uninstall --cluster` names the command that removes it. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runDiagnosis } from '../../../lib/features/doctor/cli/diagnose.ts';

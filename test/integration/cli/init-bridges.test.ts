@@ -1,13 +1,14 @@
 /** `init --rights` lets the token change a copy's bridge, but only if the inventory needs that. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parseDocument } from 'yaml';
-import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import {
   missingPrivilegeCommands,
   updateClusterPrivileges,
 } from '../../../lib/features/setup/cli/init/access/update-privileges.ts';
+import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { rootStage } from './init-stage-root.ts';
 
 test('VM.Config.Network is granted on /vms once a network has different bridges', async (t) => {

@@ -1,15 +1,16 @@
 /** Clusters on loopback for the tests of `init`. */
+
 import { X509Certificate } from 'node:crypto';
 import { createServer } from 'node:https';
 import type { TestContext } from 'node:test';
-import { systemClock } from '../../../lib/util/clock.ts';
 import { Lab } from '../../../lib/lab/lab.ts';
 import { startLabServer } from '../../../lib/lab/sockets/server.ts';
 import { startServices } from '../../../lib/lab/sockets/services.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { containers, network } from '../../e2e/init-stage.ts';
-import { countingHex } from '../../unit/lab/world.ts';
 import { password } from '../../secrets.ts';
+import { countingHex } from '../../unit/lab/world.ts';
 import { identity, listen, type Identity } from '../observe/probe-helpers.ts';
 
 export const SECRET = '0badc0de-aaaa-bbbb-cccc-0123456789ab';

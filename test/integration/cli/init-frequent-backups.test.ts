@@ -1,11 +1,12 @@
 /** `init --frequent-backups` creates the job only once its storage exists, and lists that storage in the inventory. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setUpFrequentBackups } from '../../../lib/features/setup/cli/init/backups/frequent-backups.ts';
-import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { writeStorageLists } from '../../../lib/features/setup/cli/init/backups/list-storages.ts';
+import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
 import { withValue } from '../../../lib/features/setup/inventory/edit-values.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';

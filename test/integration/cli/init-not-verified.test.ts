@@ -1,4 +1,5 @@
 /** `init` does not call a guest ready if its prediction relies on something that was not verified. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inProcess } from '../../e2e/in-process.ts';

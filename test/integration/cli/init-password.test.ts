@@ -1,8 +1,9 @@
 /** The root password is never printed, wherever it is entered by mistake. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { obtainLogin } from '../../../lib/features/setup/cli/init/connect/login.ts';
+import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { InputError } from '../../../lib/util/errors.ts';
 import { inProcess } from '../../e2e/in-process.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';

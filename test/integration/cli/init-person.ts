@@ -1,10 +1,11 @@
 /** Runs `init` in this process, with scripted answers to its prompts. */
+
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import type { InitContext, InitFlags } from '../../../lib/features/setup/cli/init/types.ts';
-import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { TOKEN } from './init-cluster.ts';
 
 /** Answers the prompts in order. An additional prompt fails the test. */

@@ -2,6 +2,7 @@
  * Tests how `init` creates its user, roles, pool and token with the root password: what it creates and asks, and that it
  * never replaces anything.
  */
+
 import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,18 +10,18 @@ import { test } from 'node:test';
 import { updateClusterPrivileges } from '../../../lib/features/setup/cli/init/access/update-privileges.ts';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
-import { BlockedError, InputError } from '../../../lib/util/errors.ts';
 import { readCreatedResources } from '../../../lib/features/setup/install/privileges/created-resources.ts';
 import { privilegeCommands } from '../../../lib/features/setup/install/privileges/text.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import { DRILL_POOL, grantsFor, privilegesOf } from '../../../lib/model/cluster/roles.ts';
 import { drillDescription } from '../../../lib/model/copies/drill.ts';
 import { formatLineage } from '../../../lib/model/copies/lineage.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
-import { DRILL_POOL, grantsFor, privilegesOf } from '../../../lib/model/cluster/roles.ts';
+import { BlockedError, InputError } from '../../../lib/util/errors.ts';
 import { lineOf } from '../../unit/decide/parts.ts';
 import { ROOT } from './init-cluster.ts';
-import { rootStage } from './init-stage-root.ts';
 import { person } from './init-person.ts';
+import { rootStage } from './init-stage-root.ts';
 
 for (const pve of [8, 9] as const)
   test(`the root password yields a token with exactly the required privileges (${pve}.x)`, async (t) => {

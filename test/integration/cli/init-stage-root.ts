@@ -1,4 +1,5 @@
 /** The setup for `init` with the root password, in a cluster that has no token yet. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';

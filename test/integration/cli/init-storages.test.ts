@@ -1,4 +1,5 @@
 /** `init` proposes the storages that the guests use today, and the token may use them. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';

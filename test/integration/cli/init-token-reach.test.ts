@@ -1,9 +1,10 @@
 /** What `init` writes works with the token that it creates, and not only with root's login. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runDiagnosis } from '../../../lib/features/doctor/cli/diagnose.ts';
-import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { updateClusterPrivileges } from '../../../lib/features/setup/cli/init/access/update-privileges.ts';
+import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { rootStage } from './init-stage-root.ts';
 

@@ -1,9 +1,11 @@
 /** Two simulated stand-alone nodes without a token, on the virtual clock, and an operator who runs commands for them. */
+
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { defineCommand } from '../../../lib/cli/command.ts';
 import { main } from '../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
@@ -11,6 +13,7 @@ import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
+import { EXIT } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { countingHex } from '../../scenarios/harness/hex.ts';
 import { Labs } from '../../scenarios/harness/labs.ts';
@@ -19,8 +22,6 @@ import { routeTo } from '../../scenarios/harness/routes.ts';
 import { WorldFile, worldOf } from '../../scenarios/harness/world.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { password } from '../../secrets.ts';
-import { defineCommand } from '../../../lib/cli/command.ts';
-import { EXIT } from '../../../lib/util/errors.ts';
 
 export const ADDRESSES = { pve1: '10.0.0.11', pve2: '10.0.1.11' } as const;
 export const FINGERPRINT = Array<string>(32).fill('AB').join(':');

@@ -1,8 +1,12 @@
 /** Tests the setup of two stand-alone nodes in one run of `init`. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { EXIT } from '../../../lib/util/errors.ts';
+import { inProcess } from '../../e2e/in-process.ts';
+import { tempFolder } from '../observe/probe-helpers.ts';
+import { git, publish, write } from '../sync/repository.ts';
 import {
   ADDRESSES,
   guest,
@@ -12,9 +16,6 @@ import {
   twoNodes,
   type Replies,
 } from './init-two-nodes-stage.ts';
-import { git, publish, write } from '../sync/repository.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
-import { inProcess } from '../../e2e/in-process.ts';
 
 const SERVERS = [LOCAL, serverOn('pve1'), serverOn('pve2')];
 const NAS = { id: 'nas', type: 'nfs', content: ['backup'], shared: true, export: 'nas', server: '10.0.0.9' };

@@ -3,11 +3,11 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { parseDocument, stringify } from 'yaml';
-import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import {
   missingPrivilegeCommands,
   updateClusterPrivileges,
 } from '../../../lib/features/setup/cli/init/access/update-privileges.ts';
+import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { rootStage } from './init-stage-root.ts';
 
 const plug = (host: string): unknown => ({ fence: [{ shelly: { host, gen: 2 } }] });

@@ -1,4 +1,5 @@
 /** Tests the decisions of `init` in this process: which certificates it trusts, which endpoints and guests it lists, and what it never writes. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,8 +8,8 @@ import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import type { InitResult } from '../../../lib/features/setup/cli/init/types.ts';
 import type { InitFlags } from '../../../lib/features/setup/cli/init/types.ts';
-import { FailedError, InputError, PveError } from '../../../lib/util/errors.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import { FailedError, InputError, PveError } from '../../../lib/util/errors.ts';
 import { identity, tempFolder } from '../observe/probe-helpers.ts';
 import { cluster, listener, SECRET, TOKEN } from './init-cluster.ts';
 import { person, setting } from './init-person.ts';

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../../lib/util/clock.ts';
-import { writeObservation } from '../../../lib/state/observation.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import { writeObservation } from '../../../lib/state/observation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
-import { world } from '../../unit/decide/world.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { inProcess } from '../../e2e/in-process.ts';
+import { world } from '../../unit/decide/world.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 import { draftOperation } from '../state/fixtures.ts';
 

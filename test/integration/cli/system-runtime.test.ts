@@ -1,15 +1,16 @@
 /** Tests connections to API endpoints: certificates are checked before a byte of a request is sent. */
+
 import assert from 'node:assert/strict';
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { InputError, PveError } from '../../../lib/util/errors.ts';
-import type { Tls } from '../../../lib/model/inventory/inventory.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import type { Tls } from '../../../lib/model/inventory/inventory.ts';
+import { InputError, PveError } from '../../../lib/util/errors.ts';
 import { identity, listen, probe, tempFolder, type Identity } from '../observe/probe-helpers.ts';
 
 type Version = 'TLSv1.2' | 'TLSv1.3';

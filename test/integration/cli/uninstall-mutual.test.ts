@@ -1,4 +1,5 @@
 /** Tests that `uninstall --cluster` removes the lines of a mutual pair's instances from the notes of the guests. */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';

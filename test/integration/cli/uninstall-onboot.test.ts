@@ -1,12 +1,13 @@
 /** Tests that `uninstall` never leaves a guest with neither onboot nor a service that starts it. */
+
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { writeManagedFile } from '../../../lib/features/setup/install/managed-files.ts';
-import { EXIT } from '../../../lib/util/errors.ts';
-import { guest, LOCAL, serverOn, twoNodes } from './init-two-nodes-stage.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
+import { EXIT } from '../../../lib/util/errors.ts';
 import { draftOperation } from '../state/fixtures.ts';
+import { guest, LOCAL, serverOn, twoNodes } from './init-two-nodes-stage.ts';
 
 const storages = [LOCAL, serverOn('pve1'), serverOn('pve2')];
 const HOME = {

@@ -1,4 +1,5 @@
 /** Checks requests against PVE's own API schema. */
+
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
 import { formatComplaint } from './formats.ts';

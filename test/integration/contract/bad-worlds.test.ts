@@ -2,13 +2,14 @@
  * Sends the client bytes that no Proxmox VE sends. Each case must lead to a clear error or a sane default, in time, and without
  * a second request.
  */
+
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { PveApi } from '../../../lib/pve/api.ts';
-import type { Clock } from '../../../lib/util/clock.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
 import { client, json, SECRET, serve } from '../../unit/pve/harness.ts';
 import { rawServer } from './raw-server.ts';
 

@@ -1,21 +1,22 @@
 /** Checks that the client's schemas can read every recorded reply of a real PVE to a call that the client makes. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
+import { volumeBytes } from '../../../lib/model/cluster/guest-config.ts';
+import { backupViews, taskEntries } from '../../../lib/pve/replies/guest.ts';
+import * as inspect from '../../../lib/pve/replies/inspect-schemas.ts';
+import { configFacts, configFromReply } from '../../../lib/pve/replies/parse.ts';
+import * as schemas from '../../../lib/pve/replies/schemas.ts';
+import { failureLine } from '../../../lib/pve/replies/task-log.ts';
+import { parseUpid } from '../../../lib/pve/replies/upid.ts';
 import { AclReply, PoolsReply } from '../../../lib/pve/resources/accounts.ts';
 import { endpointViewFrom, resourcesFrom } from '../../../lib/pve/resources/cluster.ts';
-import { backupViews, taskEntries } from '../../../lib/pve/replies/guest.ts';
 import { bridgesFrom } from '../../../lib/pve/resources/cluster.ts';
-import { volumeBytes } from '../../../lib/model/cluster/guest-config.ts';
-import { configFacts, configFromReply } from '../../../lib/pve/replies/parse.ts';
-import * as inspect from '../../../lib/pve/replies/inspect-schemas.ts';
 import { ignoresEntries } from '../../../lib/pve/resources/ha.ts';
-import * as schemas from '../../../lib/pve/replies/schemas.ts';
 import { AgentInterfacesReply, InterfacesReply, NodesReply } from '../../../lib/pve/resources/survey.ts';
 import { OptionsReply } from '../../../lib/pve/resources/tags.ts';
-import { failureLine } from '../../../lib/pve/replies/task-log.ts';
 import { createdArchive } from '../../../lib/pve/task.ts';
-import { parseUpid } from '../../../lib/pve/replies/upid.ts';
 import { count } from './count.ts';
 import { replies } from './recordings.ts';
 import { pathsInSources } from './seen-calls.ts';

@@ -3,22 +3,23 @@
  * known and valid, and all required ones present. Nothing can be forgotten: every method of the client must have been called,
  * every `…Call` of calls.ts must have run, and every path in the sources must have been requested.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PARAMETERS } from '../../../lib/lab/api/params-table.ts';
-import { getOwn } from '../../../lib/util/lists.ts';
-import * as calls from '../../../lib/pve/calls.ts';
 import * as z from 'zod';
+import { PARAMETERS } from '../../../lib/lab/api/params-table.ts';
 import { heldAt, type Privileges } from '../../../lib/model/cluster/privileges.ts';
-import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import { DRILL_POOL, grantsFor, privilegesOf } from '../../../lib/model/cluster/roles.ts';
-import { client, json, serve, UPID, type TestServer } from '../../unit/pve/harness.ts';
+import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
+import * as calls from '../../../lib/pve/calls.ts';
+import { getOwn } from '../../../lib/util/lists.ts';
 import { password } from '../../secrets.ts';
+import { fc } from '../../seeded.ts';
+import { client, json, serve, UPID, type TestServer } from '../../unit/pve/harness.ts';
 import { complaints, described, loadSchema, type SchemaEntry, type Sent } from './api-schema.ts';
 import { count } from './count.ts';
 import { DRIVES, VOLID } from './drives.ts';
 import { functionsThatRan, pathsInSources, recorded } from './seen-calls.ts';
-import { fc } from '../../seeded.ts';
 
 /** A server that accepts and records every request. */
 async function listener(sent: Sent[]): Promise<TestServer> {

@@ -2,15 +2,16 @@
  * Checks faults on the wire with real sockets: the client must report correctly whether a request may have been carried out,
  * and must send a POST only once.
  */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { after, before, test } from 'node:test';
 import { inspect } from 'node:util';
-import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
-import { PveError } from '../../../lib/util/errors.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
+import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
+import { PveError } from '../../../lib/util/errors.ts';
 import {
   client,
   json,

@@ -1,4 +1,5 @@
 /** config-keys.json lists the keys of guest configs in Proxmox VE 9.2, with containers' raw lines, and of backup jobs. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -6,8 +7,8 @@ import * as z from 'zod';
 import { unverifiedKeys } from '../../../lib/decide/target/unverified-keys.ts';
 import { keyRule } from '../../../lib/model/cluster/config-keys.ts';
 import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
-import { configFacts, configFromText } from '../../../lib/pve/replies/parse.ts';
 import { jobKeyEffect } from '../../../lib/model/cluster/job-keys.ts';
+import { configFacts, configFromText } from '../../../lib/pve/replies/parse.ts';
 
 const NAMES = z
   .object({ qemu: z.array(z.string()).min(80), lxc: z.array(z.string()).min(100), job: z.array(z.string()) })

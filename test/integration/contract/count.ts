@@ -1,4 +1,5 @@
 /** The coverage of the contract tests: each test reports it, and `npm test` prints it again at the end. */
+
 import { appendFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 

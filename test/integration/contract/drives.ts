@@ -1,4 +1,5 @@
 /** Every call of the client, with all combinations of its arguments. */
+
 import type { PveApi } from '../../../lib/pve/api.ts';
 
 export const VOLID = 'nas:backup/vzdump-lxc-101-2026_11_22-20_16_47.tar.zst';

@@ -2,6 +2,7 @@
  * The formats of PVE's schema that our calls use, checked as PVE does it (PVE::JSONSchema and the modules that register
  * formats). A call with another format fails its test until the format is added here.
  */
+
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 
 const NODE = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i;

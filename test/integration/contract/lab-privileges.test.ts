@@ -3,6 +3,7 @@
  * then without each of them. The lab must refuse at the same point in the same words, or return the same silently shortened
  * list.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -3,6 +3,7 @@
  * reason phrase and body must be equal, apart from times, pids, sizes and the like. Requests that are left out are listed in
  * replay-parts.ts with their reasons, and counted in the output.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { count } from './count.ts';

@@ -3,11 +3,12 @@
  * formats, lists, ranges and lengths must be the same. Parameters that 8.4 doesn't know are marked `@9` there, and a lab of 8.4
  * refuses them.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PARAMETERS } from '../../../lib/lab/api/params-table.ts';
-import { count } from './count.ts';
 import { loadSchema, type SchemaEntry } from './api-schema.ts';
+import { count } from './count.ts';
 
 /** `volid: str! <255`: a parameter in the notation of the table. */
 function words(entry: SchemaEntry): Map<string, string> {

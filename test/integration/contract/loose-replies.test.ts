@@ -2,17 +2,18 @@
  * Varies the recorded replies of real nodes as Perl may, and reads them with the client. A variation may make a reply unusable
  * or a value unknown. It must never yield a fact that the true reply did not state, since only facts permit actions.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { PveError } from '../../../lib/util/errors.ts';
-import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import { dataResponse } from '../../../lib/lab/api/http.ts';
+import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import { groupBy } from '../../../lib/util/lists.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
-import { client, UPID } from '../../unit/pve/harness.ts';
+import { PveError } from '../../../lib/util/errors.ts';
+import { groupBy } from '../../../lib/util/lists.ts';
 import { fc } from '../../seeded.ts';
+import { client, UPID } from '../../unit/pve/harness.ts';
 import { replies } from './recordings.ts';
 import { fieldsOf, isMeaningfulOmission, varied, type FieldPath, type Variation } from './variations.ts';
 

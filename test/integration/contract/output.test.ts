@@ -2,6 +2,7 @@
  * Tests that programs keep finding what they read: the keys of every `--json` output, of stored plans and of webhook bodies,
  * and the variables of hooks. `RECORD=1 npm test -- contract/output` adds new keys to the list; none is ever taken out.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
@@ -11,8 +12,8 @@ import * as z from 'zod';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { inProcess, openInside } from '../../e2e/in-process.ts';
 import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
-import { keyPaths, keysOfScenario } from './output/record.ts';
 import { repository } from '../sync/repository.ts';
+import { keyPaths, keysOfScenario } from './output/record.ts';
 
 const KEYS = join('test', 'integration', 'contract', 'output', 'keys.txt');
 

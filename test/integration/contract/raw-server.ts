@@ -1,4 +1,5 @@
 /** A server that sends exactly the given bytes. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';

@@ -2,6 +2,7 @@
  * The recorded responses of real clusters: every request with its response, in order. `8/` is from Proxmox VE 8.4.21, `9/` from
  * 9.1.10, and `pbs/` from 9.2.11 with a backup server (recordings/README.md).
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';

@@ -1,5 +1,5 @@
 /** Recordings with failed or disconnected nodes, moved configs, locks and odd requests. */
-import type { Part } from './replay.ts';
+
 import {
   NOT_IN_LAB,
   CLUSTER,
@@ -13,6 +13,7 @@ import {
   edit,
   moveConfig,
 } from './replay-world.ts';
+import type { Part } from './replay.ts';
 
 export const minority: Part = {
   files: ['8/11-no-quorum-minority'],

@@ -2,8 +2,9 @@
  * Recordings of a single node's first container, of the cluster that was then made from the node, and of quorum lost in the
  * middle of a task.
  */
-import type { Part } from './replay.ts';
+
 import { at, CLUSTER, DEATH_WORLD, LOCAL, moveConfig, NOT_IN_LAB, SHARED } from './replay-world.ts';
+import type { Part } from './replay.ts';
 
 const BROKEN = 'the test node was not fully set up (no qemu-img, and a container that stopped unexpectedly)';
 

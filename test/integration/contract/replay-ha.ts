@@ -1,6 +1,7 @@
 /** Recordings about the HA manager: entries for a failed node's containers, the autostart block, and blocked copies without a config. */
-import type { Part } from './replay.ts';
+
 import { NOT_IN_LAB, CLUSTER, LOCAL, SHARED, at, bare, moveConfig } from './replay-world.ts';
+import type { Part } from './replay.ts';
 
 const TOMB_VMIDS = [110, 111, 112, 113, 120, 121, 122, 123];
 

@@ -1,6 +1,7 @@
 /** Recordings without a fault: life cycle, backups, restores, tokens and their privileges. */
-import { TICKET, type Part, type Replay } from './replay.ts';
+
 import { NOT_IN_LAB, CLUSTER, LOCAL, SHARED, container, FIRST, at, bare } from './replay-world.ts';
+import { TICKET, type Part, type Replay } from './replay.ts';
 
 export const standalone: Part = {
   files: ['8/00-standalone'],

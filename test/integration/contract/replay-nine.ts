@@ -1,7 +1,8 @@
 /** Recordings from Proxmox VE 9.1.10. */
+
 import type { ContainerSpec, TokenSpec, WorldSpec } from '../../../lib/lab/spec.ts';
-import type { Part } from './replay.ts';
 import { at, container, ROOT } from './replay-world.ts';
+import type { Part } from './replay.ts';
 
 const PRIVILEGED = 'VM.Audit VM.Backup VM.PowerMgmt VM.Config.Options VM.Allocate'.split(' ');
 const STORES = ['Datastore.Audit', 'Datastore.AllocateSpace'];

@@ -1,7 +1,7 @@
-import type { Part } from './replay.ts';
 import { configMove, facts, locks, midBackup, minority, orphans } from './replay-faults.ts';
 import { firstContainer, joined, partition, quorumLost } from './replay-first.ts';
 import { guardedOrphans, guards } from './replay-ha.ts';
+import { lifecycle, privileges, restoreOptions, standalone } from './replay-life.ts';
 import {
   backups9,
   CRM,
@@ -18,11 +18,11 @@ import {
 } from './replay-nine.ts';
 import * as pbs from './replay-pbs.ts';
 import * as storage from './replay-storage.ts';
-import * as vms from './replay-vm.ts';
 import * as vmFaults from './replay-vm-faults.ts';
 import * as vmIncidents from './replay-vm-incidents.ts';
+import * as vms from './replay-vm.ts';
 import { oneVote9, qdevice9, twoNodes9 } from './replay-votes.ts';
-import { lifecycle, privileges, restoreOptions, standalone } from './replay-life.ts';
+import type { Part } from './replay.ts';
 
 /** Whole files that can't be replayed, with the reasons. The count says how many entries they have. */
 export const LEFT_OUT: Readonly<Record<string, string>> = {

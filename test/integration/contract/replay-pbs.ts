@@ -1,7 +1,8 @@
 /** Recordings with a real Proxmox Backup Server (4.2.1) and Proxmox VE 9.2.11. */
+
 import type { BackupSpec, StorageSpec, WorldSpec } from '../../../lib/lab/spec.ts';
-import type { Part, Replay } from './replay.ts';
 import { at, container, ROOT } from './replay-world.ts';
+import type { Part, Replay } from './replay.ts';
 
 const KEY = '85:9b:5e:df:6a:70:ae:54:cd:fd:aa:f2:3f:26:7e:99:68:99:07:30:c6:b5:20:b3:f8:bf:e9:7d:1f:19:91:ad';
 

@@ -1,12 +1,13 @@
 /** Recordings of LVM-thin, ZFS and replication, from Proxmox VE 9.2.11. */
+
 import * as z from 'zod';
 import { macOf } from '../../../lib/lab/build.ts';
 import type { BackupSpec, ContainerSpec, StorageSpec, WorldSpec } from '../../../lib/lab/spec.ts';
 import { TEMPLATE } from '../../../lib/lab/storage/storage.ts';
 import { privilegesOf } from '../../../lib/model/cluster/roles.ts';
 import { recorded } from './recordings.ts';
-import { TICKET, type Part, type Replay } from './replay.ts';
 import { at, edit, moveConfig, ROOT } from './replay-world.ts';
+import { TICKET, type Part, type Replay } from './replay.ts';
 
 const DISKS = ['rootdir', 'images'];
 const STORAGES: readonly StorageSpec[] = [

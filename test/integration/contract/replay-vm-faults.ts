@@ -1,6 +1,6 @@
 /** Recordings of virtual machines whose node fails or is disconnected, whose workers end early, or that ignore commands. */
+
 import { CRM } from './replay-nine.ts';
-import type { Part } from './replay.ts';
 import {
   vm,
   SPECIAL,
@@ -19,6 +19,7 @@ import {
   CUT,
 } from './replay-vm-world.ts';
 import { at, moveConfig } from './replay-world.ts';
+import type { Part } from './replay.ts';
 
 const DEATH = at('6B2C73FC');
 export const vmDeath: Part = {

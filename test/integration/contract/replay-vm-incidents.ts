@@ -1,11 +1,12 @@
 /** Recordings 27 to 34 of virtual machines: single responses from incidents on a cluster that `init` had set up. */
+
 import * as z from 'zod';
 import type { VmSpec, WorldSpec } from '../../../lib/lab/spec.ts';
 import { DRILL_POOL, grantsFor, privilegesOf } from '../../../lib/model/cluster/roles.ts';
 import { recorded } from './recordings.ts';
-import { TICKET, type Part, type Replay } from './replay.ts';
 import { saved, world } from './replay-vm-world.ts';
 import { at, edit } from './replay-world.ts';
+import { TICKET, type Part, type Replay } from './replay.ts';
 
 const TOKEN = 'PVEAPIToken=proxwarden@pve!cli=secret';
 const START = at('6B2EC680');

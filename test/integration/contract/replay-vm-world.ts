@@ -1,8 +1,9 @@
 /** The virtual machines of the recordings (Proxmox VE 9.2.11, QEMU 10.2.2 without KVM), and the changes that shells made to them. */
+
 import type { BackupSpec, TokenSpec, VmSpec, WorldSpec } from '../../../lib/lab/spec.ts';
 import { recorded, type Entry } from './recordings.ts';
-import type { Part, Replay } from './replay.ts';
 import { edit, ROOT } from './replay-world.ts';
+import type { Part, Replay } from './replay.ts';
 
 const CREATED = '1798074467';
 

@@ -1,5 +1,5 @@
 /** Recordings of virtual machines: status, backup, restore, permissions, devices. */
-import type { Part } from './replay.ts';
+
 import {
   vm,
   CLEANED,
@@ -15,6 +15,7 @@ import {
   CUT,
 } from './replay-vm-world.ts';
 import { at, moveConfig } from './replay-world.ts';
+import type { Part } from './replay.ts';
 
 /** The first VM as it was created, before a shell added a serial console. */
 const NEW = { config: { tablet: '', vga: '' } };

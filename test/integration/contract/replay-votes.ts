@@ -1,8 +1,9 @@
 /** Recordings of two nodes, with and without a QDevice, on Proxmox VE 9.1.10. */
+
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
-import type { Part } from './replay.ts';
 import { CRM, ct, WORLD } from './replay-nine.ts';
 import { at } from './replay-world.ts';
+import type { Part } from './replay.ts';
 
 const START = at('6B25B36A');
 

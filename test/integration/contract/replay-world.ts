@@ -1,4 +1,5 @@
 /** The machines that several recordings have in common. */
+
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { configPath, type Kind } from '../../../lib/lab/guests/kind.ts';

@@ -1,4 +1,5 @@
 /** Records which methods, functions and paths of the client a run has used, so that no new call can be forgotten. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import type { PveApi } from '../../../lib/pve/api.ts';

@@ -2,13 +2,14 @@
  * Lists every error text of the recordings, from calls and tasks, with the message that the user gets for it, in
  * sentences.txt. Read the changed lines there whenever it changes (`RECORD=1 npm test -- sentences`).
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { PveError } from '../../../lib/util/errors.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
 import { waitForTask } from '../../../lib/pve/task.ts';
+import { PveError } from '../../../lib/util/errors.ts';
 import { client, jumpingClock, refuse, serve } from '../../unit/pve/harness.ts';
 import { count } from './count.ts';
 import { replies, type Reply } from './recordings.ts';

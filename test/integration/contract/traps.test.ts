@@ -1,11 +1,12 @@
 /** Checks the known pitfalls of Proxmox VE: responses that only look like a success, and data that looks like other data. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { PveError } from '../../../lib/util/errors.ts';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { waitForTask } from '../../../lib/pve/task.ts';
+import { PveError } from '../../../lib/util/errors.ts';
 import { Bench, WORLD } from '../../unit/lab/world.ts';
 import { client, json, SECRET, serve } from '../../unit/pve/harness.ts';
 

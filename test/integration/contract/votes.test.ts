@@ -2,6 +2,7 @@
  * Checks who has quorum, second by second: a lab gets the same treatment as the real clusters of two nodes, and must return
  * the same result each time that corosync was asked for its votes.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';

@@ -1,12 +1,13 @@
 /** Tests the check for leaked secrets (scripts/dev/preload/leaks.ts): it finds them everywhere, and makes the run fail. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { COMMAND } from '../../e2e/stage.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
 import { password, tokenSecret } from '../../secrets.ts';
+import { tempFolder } from '../observe/probe-helpers.ts';
 
 /** NODE_OPTIONS loads the check into each process of a test run. */
 const { PATH, NODE_OPTIONS } = process.env;

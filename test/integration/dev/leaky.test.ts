@@ -1,4 +1,5 @@
 /** Fixtures for the leak and loopback guards: they do forbidden things when the tests of those guards ask for it. */
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';

@@ -2,10 +2,11 @@
  * Tests the guard that keeps tests on loopback (scripts/dev/preload/loopback.ts). Here 127.0.0.99, where this test runs a
  * server, and the name localhost count as external, so nothing would leave this machine even if the guard failed.
  */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';

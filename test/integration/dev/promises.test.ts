@@ -1,4 +1,5 @@
 /** Tests that an unhandled error makes its test file fail, although promises are not followed (scripts/dev/preload/promises.ts). */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';

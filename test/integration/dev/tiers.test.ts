@@ -1,4 +1,5 @@
 /** Tests that no tier can be forgotten, and that the runner's settings reach the scenarios. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Compares the manual's table of combinations with the code. `UPDATE_DOCS=1 npm test -- docs/combinations` rewrites it. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';

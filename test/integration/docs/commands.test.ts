@@ -1,9 +1,10 @@
 /** Runs the command lines of each page of the manual in a lab, in order, with names in place of the placeholders. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { commandLines } from './command-lines.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
+import { commandLines } from './command-lines.ts';
 import { openStage } from './transcripts.ts';
 
 /** The generated list of keys only mentions commands by name. e2e/readme runs the README. */

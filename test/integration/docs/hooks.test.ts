@@ -1,4 +1,5 @@
 /** docs/reference/hooks.md lists exactly the environment variables that the code passes to each kind of program. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

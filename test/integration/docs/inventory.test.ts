@@ -2,6 +2,7 @@
  * docs/reference/inventory-keys.md is the reference of every key, generated from the schema. `UPDATE_SCHEMA=1 npm test -- docs/inventory`
  * updates it.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** The alerts that the manual promises for plugs and the five-minute job: scenarios, played with a mail target. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

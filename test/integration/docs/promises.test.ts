@@ -2,6 +2,7 @@
  * The manual's promises, on the inventory that `init` writes: no plugs, and automatic failover off. Outages, boots, old
  * backups and backup jobs are covered by faults/random/default-setup.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,13 +1,14 @@
 /** The pages name only commands and flags that exist, their YAML is a valid inventory, and their links lead somewhere. */
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import test from 'node:test';
 import * as z from 'zod';
-import { loadInventory } from '../../../lib/inventory/load.ts';
 import { main } from '../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { loadInventory } from '../../../lib/inventory/load.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { commandLines } from './command-lines.ts';
 

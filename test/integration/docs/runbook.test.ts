@@ -2,6 +2,7 @@
  * Runs the transcripts of the runbook, each section in a new lab, and compares the output with the runbook.
  * `UPDATE_DOCS=1 npm test -- docs/runbook` rewrites the output: review the change.
  */
+
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { assertCurrent, executed } from './transcripts.ts';

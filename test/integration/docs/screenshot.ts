@@ -1,4 +1,5 @@
 /** `npm run screenshot`: fails and recovers a node in a lab, and saves the status page as the README's picture. */
+
 import { writeFileSync } from 'node:fs';
 import * as z from 'zod';
 import { carryOut } from '../../scenarios/harness/steps.ts';

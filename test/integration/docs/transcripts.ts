@@ -1,6 +1,7 @@
 /** Executes the commands of a document: the steps in its comments happen in a lab, and the output goes below them. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+
 import assert from 'node:assert/strict';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
 /** Tests the text of `audit`, which predicts the failure of each node, for 4 guests and for 90. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { auditOf, staysDown, type NodeAudit } from '../../../lib/features/doctor/tell/audit/model.ts';

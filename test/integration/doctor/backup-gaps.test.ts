@@ -1,4 +1,5 @@
 /** The gap between backups is measured where nothing has been pruned, and is a finding only while it lasts. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from './clinic.ts';

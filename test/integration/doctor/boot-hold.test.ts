@@ -1,4 +1,5 @@
 /** `doctor` and `audit` state the risk of a boot with outdated configs, and never promise more than was verified. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bootRisks } from '../../../lib/features/doctor/tell/audit/model.ts';

@@ -1,4 +1,5 @@
 /** Tests the prediction for a firewall whose second bridge has no port on pve2. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from './clinic.ts';

@@ -1,10 +1,11 @@
 /** Tests that predictions add up the memory and the restore times of all guests of a failed node. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { restored } from '../../unit/decide/times/journals.ts';
 import { visit, type Patient } from './clinic.ts';
 import { crowded } from './crowd.ts';
 import { unplugged } from './plants.ts';
-import { restored } from '../../unit/decide/times/journals.ts';
 
 async function fates(plant: (patient: Patient) => void): Promise<Record<string, string>> {
   const { diagnosis } = await visit(plant);

@@ -1,4 +1,5 @@
 /** Tests the text of the predictions of `doctor` and `audit` in special cases. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from '../../../lib/features/doctor/decide/diagnose.ts';

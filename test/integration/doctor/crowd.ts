@@ -1,4 +1,5 @@
 /** A node whose guests compete for the memory of another node. */
+
 import { WorldFile, worldOf } from '../../scenarios/harness/world.ts';
 import { healthyInventory, type Patient } from './clinic.ts';
 

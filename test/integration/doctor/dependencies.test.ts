@@ -1,9 +1,10 @@
 /** Tests how dependencies are located and affect `audit`. The scenarios `depends-*` compare the predictions with the outcome. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { locate } from '../../../lib/features/doctor/decide/dependencies/locate.ts';
-import { FAULTS } from './faults.ts';
 import { visit, type Visit } from './clinic.ts';
+import { FAULTS } from './faults.ts';
 
 function notAutomatic({ diagnosis }: Visit): unknown[] {
   return diagnosis.consequences

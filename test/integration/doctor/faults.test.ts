@@ -1,14 +1,15 @@
 /** Injects no fault, each fault alone, and all faults together. Doctor must report exactly those faults. */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { BOOT_RISKS } from '../../../lib/features/doctor/decide/cluster/boot-hold.ts';
+import { BOOT_PRICES } from '../../../lib/features/doctor/decide/cluster/mutual-boot.ts';
 import { FINDINGS, type FindingId } from '../../../lib/features/doctor/decide/facts.ts';
 import { doctorReport } from '../../../lib/features/doctor/tell/doctor.ts';
 import { visit, type Visit } from './clinic.ts';
 import { FAULTS } from './faults.ts';
 import { small, withHoldOn } from './plants.ts';
 import { WORLDS } from './worlds.ts';
-import { BOOT_PRICES } from '../../../lib/features/doctor/decide/cluster/mutual-boot.ts';
 
 /** The ids of warnings and failures, without notes. */
 function found({ diagnosis }: Visit): FindingId[] {

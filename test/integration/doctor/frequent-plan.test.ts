@@ -1,4 +1,5 @@
 /** The five-minute job is planned only for guests for which it is cheap, and follows their copies. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobCommand } from '../../../lib/decide/backups/job-coverage.ts';

@@ -1,4 +1,5 @@
 /** Setups with a backup server, before and after they get the five-minute job. */
+
 import type { BackupJobSpec, StorageSpec } from '../../../lib/lab/spec.ts';
 import type { Patient } from './clinic.ts';
 import { rights, yaml } from './plants.ts';

@@ -1,6 +1,7 @@
 /** Faults of guests, their backups and their copies that cannot be combined with the other faults. */
-import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
+
 import { DRILL_POOL } from '../../../lib/model/cluster/roles.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
 import { restored } from '../../unit/decide/times/journals.ts';
 import {
   container,

@@ -1,4 +1,5 @@
 /** `audit` locates what a failover needs, or reports that it could not. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Tests the advice for a new setup with three nodes, plugs and Proxmox VE 9. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { healthyInventory, healthyWorld, visit } from './clinic.ts';

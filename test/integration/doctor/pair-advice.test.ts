@@ -1,4 +1,5 @@
 /** `onboot-unguarded` recommends `init --pair` only where that command can help. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit, type Patient } from './clinic.ts';

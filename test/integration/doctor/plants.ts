@@ -1,11 +1,12 @@
 /** Injects single faults, and builds the setups that they need. */
-import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
+
 import assert from 'node:assert/strict';
+import { fenceFingerprint } from '../../../lib/decide/nodes/verified-fences.ts';
 import type { FindingId } from '../../../lib/features/doctor/decide/facts.ts';
 import type { ContainerSpec, StorageSpec } from '../../../lib/lab/spec.ts';
 import type { LabResponse } from '../../../lib/lab/types.ts';
 import { HOLD_INSTALLED } from '../../../lib/model/cluster/boot-hold.ts';
-import { fenceFingerprint } from '../../../lib/decide/nodes/verified-fences.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
 import type { Trap } from '../../scenarios/harness/staged-lab.ts';
 import { healthyInventory, healthyWorld, print, type Patient } from './clinic.ts';
 

@@ -1,4 +1,5 @@
 /** Tests that only two-node clusters are advised to add a QDevice, with commands that fit them. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { qdeviceRecipe } from '../../../lib/features/doctor/decide/cluster/qdevice.ts';

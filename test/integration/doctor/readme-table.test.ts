@@ -2,6 +2,7 @@
  * Generates the table of common setups from the predictions of doctor, on a lab of each setup.
  * `UPDATE_README=1 npm test -- doctor/readme` rewrites it.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';

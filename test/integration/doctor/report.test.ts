@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { doctorJson, doctorReport } from '../../../lib/features/doctor/tell/doctor.ts';
-import { unplugged, yaml } from './plants.ts';
 import { healthyInventory, healthyWorld, visit } from './clinic.ts';
 import { crowded } from './crowd.ts';
+import { unplugged, yaml } from './plants.ts';
 
 /** Three nodes; pve1 is fenced manually, pve2 has no fence device, CT 103 has an old backup. */
 async function example() {

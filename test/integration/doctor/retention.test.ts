@@ -1,4 +1,5 @@
 /** Tests the advice that reduces data loss: a backup job that runs more often and keeps at least as much as before. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { retainingRules } from '../../../lib/decide/backups/prune.ts';
@@ -7,9 +8,9 @@ import { runsOfWeek } from '../../../lib/features/doctor/decide/backups/schedule
 import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts';
 import type { RetentionPolicy } from '../../../lib/model/inventory/inventory.ts';
 import { parseBackupResults } from '../../../lib/observe/backups/backup-results.ts';
+import { fc } from '../../seeded.ts';
 import { visit, type Patient } from './clinic.ts';
 import { saved, yaml } from './plants.ts';
-import { fc } from '../../seeded.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

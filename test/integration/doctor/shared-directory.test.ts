@@ -1,4 +1,5 @@
 /** Tests that doctor finds stand-alone nodes that prune each other's backups, and no others. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts';

@@ -1,4 +1,5 @@
 /** Tests findings about standbys that the single faults do not cover. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from './clinic.ts';

@@ -1,22 +1,23 @@
 /** Tests the end of the trial week: one notification, and the command that enables automatic failover. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { enableAutoFailover } from '../../../lib/features/setup/cli/init/enable-auto.ts';
 import { reportTrialWeek } from '../../../lib/features/doctor/cli/trial-week.ts';
-import { InputError } from '../../../lib/util/errors.ts';
-import { loadInventory } from '../../../lib/inventory/load.ts';
+import { enableAutoFailover } from '../../../lib/features/setup/cli/init/enable-auto.ts';
 import { withAutoEnabled } from '../../../lib/inventory/edit-auto.ts';
+import { loadInventory } from '../../../lib/inventory/load.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { DrillResult } from '../../../lib/model/copies/drill.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import { recordDrillResult } from '../../../lib/state/drill-results.ts';
 import { appendEvents } from '../../../lib/state/events.ts';
 import { openState } from '../../../lib/state/store.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { InputError } from '../../../lib/util/errors.ts';
 import { setting } from '../cli/init-person.ts';
+import { tempFolder } from '../observe/probe-helpers.ts';
 
 const DAY_MS = 86_400_000;
 const PASSED: DrillResult = {

@@ -2,11 +2,12 @@
  * Tests doctor's predictions: a node is killed or isolated, or a service is broken in the lab, and the resulting decision
  * is compared with the prediction.
  */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { decide } from '../../../lib/decide/decide.ts';
 import type { FailureScenario } from '../../../lib/features/doctor/decide/predictions/consequence.ts';
 import { simulateNodeFailure } from '../../../lib/features/doctor/decide/predictions/simulate.ts';
-import { decide } from '../../../lib/decide/decide.ts';
 import type { Decision } from '../../../lib/model/decision.ts';
 import { healthyInventory, healthyWorld, visit, type Aftermath, type Patient } from './clinic.ts';
 import { unplugged, yaml } from './plants.ts';

@@ -1,4 +1,5 @@
 /** Two stand-alone nodes in one inventory. */
+
 import type { StorageSpec } from '../../../lib/lab/spec.ts';
 import { healthyInventory, healthyWorld, type Patient } from './clinic.ts';
 import { unplugged } from './plants.ts';

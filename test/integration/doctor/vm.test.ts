@@ -1,4 +1,5 @@
 /** Tests what doctor reports for a VM where it differs from a container. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { auditOf } from '../../../lib/features/doctor/tell/audit/model.ts';

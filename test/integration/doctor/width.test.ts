@@ -1,4 +1,5 @@
 /** The output of `doctor` fits a terminal of 80 columns. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { doctorReport } from '../../../lib/features/doctor/tell/doctor.ts';

@@ -1,7 +1,7 @@
 import type { StorageSpec } from '../../../lib/lab/spec.ts';
-import { onBackupServer, withFrequentJob } from './frequent.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { healthyInventory, healthyWorld } from './clinic.ts';
+import { onBackupServer, withFrequentJob } from './frequent.ts';
 import { GUESTS } from './guests.ts';
 import {
   dead,

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { createAgentFence } from '../../../lib/fence/agent.ts';
-import { FailedError } from '../../../lib/util/errors.ts';
-import { execFile } from '../../../lib/system/exec.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import type { ExecRequest, ExecResult } from '../../../lib/model/runtime.ts';
+import { execFile } from '../../../lib/system/exec.ts';
+import { FailedError } from '../../../lib/util/errors.ts';
 
 type AgentFence = Extract<FenceConfig, { driver: 'agent' }>;
 

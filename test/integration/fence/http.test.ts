@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
-import { createHttpFence } from '../../../lib/fence/http.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
-import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import { Agent } from 'undici';
-import { closedPort, listen } from '../observe/probe-helpers.ts';
+import { createHttpFence } from '../../../lib/fence/http.ts';
+import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { password } from '../../secrets.ts';
+import { closedPort, listen } from '../observe/probe-helpers.ts';
 
 type HttpFence = Extract<FenceConfig, { driver: 'http' }>;
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;

@@ -1,20 +1,21 @@
 /** Tests Shelly, Tasmota and a node with two power supplies, against HTTP servers that follow the devices' manuals. */
+
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import { Agent } from 'undici';
-import { readPowerOnBehavior } from '../../../lib/fence/power-on-state.ts';
 import { digestAuthorization } from '../../../lib/fence/digest-auth.ts';
 import { fenceDrivers, powerSwitches } from '../../../lib/fence/driver.ts';
+import { readPowerOnBehavior } from '../../../lib/fence/power-on-state.ts';
 import type { PowerSwitch } from '../../../lib/fence/switch.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
-import { execFile } from '../../../lib/system/exec.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
+import { execFile } from '../../../lib/system/exec.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
+import { password } from '../../secrets.ts';
 import { container, folder, HEAD } from '../../unit/inventory/folder.ts';
 import { closedPort, listen } from '../observe/probe-helpers.ts';
-import { password } from '../../secrets.ts';
 
 /** Loads an inventory with `fence: [ … ]` for pve1, and returns the resolved fences. */
 function configs(t: TestContext, yaml: string): readonly FenceConfig[] {

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import { test, type TestContext } from 'node:test';
-import { X509Certificate } from 'node:crypto';
 import { createAgentFence } from '../../../lib/fence/agent.ts';
 import { createRedfishFence } from '../../../lib/fence/redfish.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
-import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
-import { FailedError } from '../../../lib/util/errors.ts';
-import { execFile } from '../../../lib/system/exec.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
+import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
+import { execFile } from '../../../lib/system/exec.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
+import { FailedError } from '../../../lib/util/errors.ts';
 import { identity, listen } from '../observe/probe-helpers.ts';
 
 type RedfishFence = Extract<FenceConfig, { driver: 'redfish' }>;

@@ -1,10 +1,11 @@
 /** Tests the checks that are proposed for open ports. Operators accept proposals unread, so they have to be good. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import pLimit from 'p-limit';
+import { proposeChecks } from '../../../lib/features/setup/observe/ports.ts';
 import type { ProbeResult } from '../../../lib/model/cluster/observation.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
-import { proposeChecks } from '../../../lib/features/setup/observe/ports.ts';
 
 const HOST = '10.0.0.53';
 

@@ -1,4 +1,5 @@
 /** Loopback servers, certificates and throw-away scripts for the tests of probes and connections. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -15,11 +16,11 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { generate } from 'selfsigned';
-import { systemClock } from '../../../lib/util/clock.ts';
 import type { ProbeResult } from '../../../lib/model/cluster/observation.ts';
-import { execFile } from '../../../lib/system/exec.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 import { runProbe } from '../../../lib/observe/checks/probe.ts';
+import { execFile } from '../../../lib/system/exec.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 
 export const DAY_MS = 86_400_000;
 /** A limit that only ends a hung test, however busy the machine is. */

@@ -1,4 +1,5 @@
 /** Tests that a refresh replaces the evidence of an observation, and nothing else. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,9 +1,10 @@
 /** Tests what `init` finds out about a cluster that is not in an inventory yet. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { surveyCluster, type SurveyDeps } from '../../../lib/features/setup/observe/survey.ts';
-import { ActBench } from '../act/bench.ts';
 import { detailOf, guestOf, probeOf } from '../../unit/decide/parts.ts';
+import { ActBench } from '../act/bench.ts';
 
 test('does not propose a guest as a canary', async (t) => {
   const bench = new ActBench(t);

@@ -1,4 +1,5 @@
 /** `init` enables the buttons only after one has been pressed. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -8,10 +9,10 @@ import { offerAlertTarget } from '../../../lib/features/setup/cli/init/devices/a
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
+import { SimulatedNtfy } from '../../scenarios/harness/ntfy.ts';
 import { person } from '../cli/init-person.ts';
 import { rootStage } from '../cli/init-stage-root.ts';
 import { listen } from '../observe/probe-helpers.ts';
-import { SimulatedNtfy } from '../../scenarios/harness/ntfy.ts';
 
 /** Answers the offer for a topic whose name can be guessed. */
 async function offer(t: TestContext, isPressed: boolean, lastAnswers: (guest: string) => string[]) {

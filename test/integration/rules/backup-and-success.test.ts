@@ -1,12 +1,13 @@
 /** Tests rules 7 and 8 (docs/reference/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { beginOperation, executeOperation } from '../../../lib/act/failover/execute.ts';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
-import { ActBench } from '../act/bench.ts';
-import { refusal } from '../act/cluster.ts';
 import { archivedOf, backupOf, lineOf, MINUTE, NOW } from '../../unit/decide/parts.ts';
 import { dueWorld, world, type World } from '../../unit/decide/world.ts';
+import { ActBench } from '../act/bench.ts';
+import { refusal } from '../act/cluster.ts';
 
 const PLANNED = { mode: 'planned' } as const;
 

@@ -1,16 +1,17 @@
 /** Tests rules 3 to 5 (docs/reference/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { applyObservation } from '../../../lib/act/run/update-state.ts';
 import * as operate from '../../../lib/act/failover/execute.ts';
-import { DeferredError, StateError } from '../../../lib/util/errors.ts';
+import { applyObservation } from '../../../lib/act/run/update-state.ts';
 import { whyNotFence } from '../../../lib/decide/nodes/may-fence.ts';
-import { ActBench, SPEC } from '../act/bench.ts';
-import { Plug, PLUG_CONFIG } from '../act/plug.ts';
+import { DeferredError, StateError } from '../../../lib/util/errors.ts';
 import { MINUTE, NOW, probeOf } from '../../unit/decide/parts.ts';
 import { dueWorld, world, type World } from '../../unit/decide/world.ts';
+import { ActBench, SPEC } from '../act/bench.ts';
+import { Plug, PLUG_CONFIG } from '../act/plug.ts';
 import { PLANNED, restored, step, start, stoppedOriginal } from './stage.ts';
 
 /** Three runs that all see this world, a minute apart. */

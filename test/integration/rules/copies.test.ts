@@ -1,16 +1,17 @@
 /** Tests rules 1 and 2 (docs/reference/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { removePartialVm } from '../../../lib/act/copy/remove.ts';
 import { restoreCopy } from '../../../lib/act/copy/restore/restore.ts';
 import type { Step } from '../../../lib/act/operation/steps.ts';
 import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
-import { PveError } from '../../../lib/util/errors.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
+import { PveError } from '../../../lib/util/errors.ts';
+import { lineOf, MINUTE, probeOf } from '../../unit/decide/parts.ts';
 import { ActBench, SPEC } from '../act/bench.ts';
 import { BACKUP, refusal } from '../act/cluster.ts';
-import { lineOf, MINUTE, probeOf } from '../../unit/decide/parts.ts';
 import { COPY, PLANNED, actionOf, restored, step, start, destroy, stoppedOriginal } from './stage.ts';
 
 test('rule 1, no split-brain: the copy is started when every proof is present', async (t) => {

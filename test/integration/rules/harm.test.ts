@@ -1,10 +1,11 @@
 /** Tests rule 11 against the actual state of the simulated cluster, as the random stories do at their end. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { ActBench } from '../act/bench.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
+import { ActBench } from '../act/bench.ts';
 
 const WORLD = {
   containers: [{ vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] }],

@@ -1,13 +1,14 @@
 /** Tests rule 6 (docs/reference/how-it-works.md, “Invariants”). Each test fails when the rule is broken. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { beginOperation, executeOperation, takeOverOperation } from '../../../lib/act/failover/execute.ts';
-import { PveError } from '../../../lib/util/errors.ts';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
+import { PveError } from '../../../lib/util/errors.ts';
 import { ActBench } from '../act/bench.ts';
 
 const PLANNED = { mode: 'planned' } as const;

@@ -1,4 +1,5 @@
 /** Tests rule 12, and that its checker notices a guest that stays down. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { playOn } from '../../faults/staged.ts';

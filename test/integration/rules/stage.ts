@@ -1,16 +1,17 @@
 /** Operations that stand right before a step, for the tests of the rules. */
+
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import type { AttemptCopy } from '../../../lib/model/copies/attempt-copy.ts';
 import { removeUnstarted } from '../../../lib/act/copy/remove.ts';
 import { startCopy } from '../../../lib/act/copy/start/start.ts';
 import { runStep, type OperationContext, type Step } from '../../../lib/act/operation/steps.ts';
+import type { AttemptCopy } from '../../../lib/model/copies/attempt-copy.ts';
 import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
 import type { FailoverAction } from '../../../lib/model/decision.ts';
-import { ActBench } from '../act/bench.ts';
-import { BACKUP } from '../act/cluster.ts';
 import { lineOf } from '../../unit/decide/parts.ts';
 import { dueWorld } from '../../unit/decide/world.ts';
+import { ActBench } from '../act/bench.ts';
+import { BACKUP } from '../act/cluster.ts';
 
 export const COPY: AttemptCopy = { cluster: 'home', node: 'pve2', vmid: 1_000_101, epoch: 1 };
 export const PLANNED = { mode: 'planned' } as const;

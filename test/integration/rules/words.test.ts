@@ -1,4 +1,5 @@
 /** Tests rules 9 and 10 (docs/reference/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
+
 import assert from 'node:assert/strict';
 import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,21 +7,21 @@ import { test } from 'node:test';
 import { MockAgent } from 'undici';
 import { defineCommand } from '../../../lib/cli/command.ts';
 import { main } from '../../../lib/cli/main.ts';
-import { EXIT, FailedError } from '../../../lib/util/errors.ts';
-import { registerSecret } from '../../../lib/util/redact.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
-import type { Decision } from '../../../lib/model/decision.ts';
-import { explainDecision } from '../../../lib/tell/progress/format.ts';
-import { createAgentFence } from '../../../lib/fence/agent.ts';
 import { html } from '../../../lib/features/report/tell/html.ts';
 import { reportMetrics } from '../../../lib/features/report/tell/prometheus.ts';
+import { createAgentFence } from '../../../lib/fence/agent.ts';
+import type { Decision } from '../../../lib/model/decision.ts';
+import { explainDecision } from '../../../lib/tell/progress/format.ts';
 import { createReporter } from '../../../lib/tell/progress/reporter.ts';
+import { EXIT, FailedError } from '../../../lib/util/errors.ts';
+import { registerSecret } from '../../../lib/util/redact.ts';
+import { password } from '../../secrets.ts';
+import { at, HOUR, NOW } from '../../unit/decide/parts.ts';
+import { dueWorld, world, type World } from '../../unit/decide/world.ts';
 import { ActBench } from '../act/bench.ts';
 import { refusal } from '../act/cluster.ts';
 import { PLUG_CONFIG } from '../act/plug.ts';
-import { at, HOUR, NOW } from '../../unit/decide/parts.ts';
-import { dueWorld, world, type World } from '../../unit/decide/world.ts';
-import { password } from '../../secrets.ts';
 import { sampleReport } from '../tell/report/sample.ts';
 
 const PLANNED = { mode: 'planned' } as const;

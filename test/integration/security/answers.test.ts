@@ -1,4 +1,5 @@
 /** Tests Proxmox VE responses with hostile content from an API, a storage or a guest. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { path } from '../../../lib/pve/calls.ts';

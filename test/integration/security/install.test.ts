@@ -2,6 +2,7 @@
  * Tests `install` and `uninstall`: the files that they write and remove, and that systemd accepts the service and rates
  * it as hardened.
  */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import {
@@ -17,7 +18,6 @@ import {
 import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
-import { InputError } from '../../../lib/util/errors.ts';
 import { ensureReadAccess, ensureWriteAccess } from '../../../lib/features/setup/install/access.ts';
 import { withManagedHeader } from '../../../lib/features/setup/install/managed-files.ts';
 import {
@@ -25,6 +25,7 @@ import {
   serviceFiles,
   type ServiceConfig,
 } from '../../../lib/features/setup/install/service-files.ts';
+import { InputError } from '../../../lib/util/errors.ts';
 import { inProcess } from '../../e2e/in-process.ts';
 import { told, until } from '../../e2e/stage.ts';
 import { script, tempFolder } from '../observe/probe-helpers.ts';

@@ -1,4 +1,5 @@
 /** Tests hostile content that a pull request can introduce, beyond the cases in test/unit/inventory. */
+
 import assert from 'node:assert/strict';
 import { chmodSync, realpathSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

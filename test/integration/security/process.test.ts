@@ -1,11 +1,12 @@
 /** Tests the built command as a process: what it executes, contacts and prints. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, chmodSync, chownSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { COMMAND, proxwarden, told } from '../../e2e/stage.ts';
 import { inProcess } from '../../e2e/in-process.ts';
+import { COMMAND, proxwarden, told } from '../../e2e/stage.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 
 const VALIDATE = [COMMAND, 'validate', '--inventory', resolve('inventory/example')];

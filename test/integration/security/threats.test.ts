@@ -1,4 +1,5 @@
 /** Checks the threat model: every threat has a defense and an existing test. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

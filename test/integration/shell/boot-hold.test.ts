@@ -1,4 +1,5 @@
 /** Runs the boot hold's script in a real sh. A fake `sleep` counts the seconds and changes the node meanwhile. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Runs the real script that writes `onboot` into a failed node's config, in dash and in bash, and compares it with the lab. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -1,4 +1,5 @@
 /** Tests argument quoting for a root shell, on machines whose only shell is bash, dash or BusyBox ash. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** The last check before a standby is deleted: any change since the decision prevents the deletion. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { runStep } from '../../../lib/act/operation/steps.ts';

@@ -1,4 +1,5 @@
 /** Tests the responses of `/cluster/options` in recording 25 of 9.1, and whether a standby could take over with each. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tagObstacle } from '../../../lib/features/standby/decide/tags.ts';

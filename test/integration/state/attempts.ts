@@ -1,11 +1,12 @@
 /** Tries every read and write of the state directory once, in this process or in one of another user (worker.ts). */
-import { systemClock } from '../../../lib/util/clock.ts';
-import { messageOf, ProxwardenError } from '../../../lib/util/errors.ts';
+
 import { appendEvents, readEvents } from '../../../lib/state/events.ts';
 import { readObservation, writeObservation } from '../../../lib/state/observation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { loadPlan, savePlan } from '../../../lib/state/plans.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
+import { messageOf, ProxwardenError } from '../../../lib/util/errors.ts';
 import { draftOperation } from './fixtures.ts';
 
 export const ID = 'op-20260101T000000-000001';

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { StateError } from '../../../lib/util/errors.ts';
 import {
   RETENTION_DAYS,
   DETAILED_DAYS,
@@ -10,6 +9,7 @@ import {
   updateDay,
   type GuestDay,
 } from '../../../lib/state/availability.ts';
+import { StateError } from '../../../lib/util/errors.ts';
 import { scratchFolder } from '../../scratch.ts';
 
 const NOW = Date.UTC(2026, 10, 30, 23, 59);

@@ -1,4 +1,5 @@
 /** Simulates a failing disk: one system call of a state or journal write fails, or all calls from that one on. */
+
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 

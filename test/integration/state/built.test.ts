@@ -2,14 +2,15 @@
  * Tests how the built command reads its state directory: after an edit, after an earlier release, and during an
  * upgrade.
  */
+
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { haveTerminal, talk } from '../../e2e/pty.ts';
 import { assertRefused, COMMAND, proxwarden } from '../../e2e/stage.ts';
 import { tokenSecret } from '../../secrets.ts';
 import { scratch } from './children.ts';
-import { haveTerminal, talk } from '../../e2e/pty.ts';
 
 const root = scratch();
 

@@ -1,9 +1,10 @@
 /** Real child processes for the tests of locks and leases, and the directories that they share. */
-import { build } from 'esbuild';
+
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after } from 'node:test';
+import { build } from 'esbuild';
 import { scratchFolder } from '../../scratch.ts';
 
 /** Processes left by a failed test. They would keep the test file from exiting. */

@@ -1,4 +1,5 @@
 /** Tests the state on a simulated pmxcfs that behaves as measured (test/scenarios/harness/cluster-fs.ts). */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import {
@@ -15,13 +16,13 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { LockedError, ReadOnlyStateError } from '../../../lib/util/errors.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import { lockAt } from '../../../lib/state/lock/cluster-lock.ts';
-import { appendEvents, readEvents } from '../../../lib/state/events.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import { appendEvents, readEvents } from '../../../lib/state/events.ts';
+import { lockAt } from '../../../lib/state/lock/cluster-lock.ts';
 import { openOperations, type OperationStore } from '../../../lib/state/operations.ts';
 import { openState, type StateStore } from '../../../lib/state/store.ts';
+import { LockedError, ReadOnlyStateError } from '../../../lib/util/errors.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Membership } from '../../scenarios/harness/cluster-fs.ts';
 import { watchFiles } from '../../scenarios/harness/files.ts';
 import { Runner, runners } from '../../scenarios/harness/runner.ts';

@@ -2,13 +2,14 @@
  * Runs fifty processes at once on one state directory (SOAK=1: a hundred). They count, update the state, compete to
  * start one operation, compete to take over an operation from a dead owner, or are killed while they hold the lock.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../../lib/util/clock.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { count } from '../contract/count.ts';
 import { bundleWorker, killChild, scratch, startChild, type Child } from './children.ts';
 

@@ -13,9 +13,9 @@ import {
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
-import { ReadOnlyStateError } from '../../../lib/util/errors.ts';
 import { DurableJson, fileFailure, removeStaleTempFiles, writeDurable } from '../../../lib/state/durable.ts';
 import { describeBadJson } from '../../../lib/state/json-position.ts';
+import { ReadOnlyStateError } from '../../../lib/util/errors.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();

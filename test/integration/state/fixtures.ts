@@ -1,5 +1,5 @@
-import type { OperationDraft } from '../../../lib/state/operations.ts';
 import type { Owner } from '../../../lib/state/lock/owner.ts';
+import type { OperationDraft } from '../../../lib/state/operations.ts';
 
 /** A process on another host. This host cannot see whether it is running. */
 export const elsewhere: Owner = { host: 'other-host.example', pid: 77, started: null };

@@ -1,11 +1,12 @@
 /** Tests that facts about a virtual machine survive an earlier version that shares the state and knows no virtual machines. */
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../../lib/util/clock.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { copyOf } from '../../unit/decide/parts.ts';
 import { scratch } from './children.ts';
 

@@ -1,4 +1,5 @@
 /** Tests the data that state.json stores for the sake of other releases. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

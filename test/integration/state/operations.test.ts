@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
-import { systemClock } from '../../../lib/util/clock.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
-import { newOperationId, openOperations, type OperationStore } from '../../../lib/state/operations.ts';
 import { thisProcess, type Liveness, type Owner } from '../../../lib/state/lock/owner.ts';
+import { newOperationId, openOperations, type OperationStore } from '../../../lib/state/operations.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { bundleWorker, killChild, scratch, startChild } from './children.ts';
 import { draftOperation, elsewhere } from './fixtures.ts';
 

@@ -1,4 +1,5 @@
 /** The phases of an operation. The scenario harness checks every journal write against the table of transitions. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

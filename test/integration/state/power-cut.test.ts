@@ -2,18 +2,19 @@
  * Cuts the power between every two system calls of all state writes. All synced data must survive, a file that was
  * being written must be the old or the new version, and the next run must be able to continue.
  */
+
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { systemClock } from '../../../lib/util/clock.ts';
 import { appendEvents, EVENTS_MAX_BYTES, readEvents } from '../../../lib/state/events.ts';
 import { readObservation, writeObservation } from '../../../lib/state/observation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { loadPlan, savePlan } from '../../../lib/state/plans.ts';
 import { openState } from '../../../lib/state/store.ts';
-import { count } from '../contract/count.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { scratchFolder } from '../../scratch.ts';
+import { count } from '../contract/count.ts';
 import { draftOperation } from './fixtures.ts';
 import { PowerCut, REMAINS } from './power-cut.ts';
 

@@ -3,6 +3,7 @@
  * promised: the content of a file after its fsync, the names in a directory after the directory's, and nothing else. At any instant
  * it can write the directory as the disk might have it then. It patches node:fs, as the scenarios' runner does.
  */
+
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname, join } from 'node:path';

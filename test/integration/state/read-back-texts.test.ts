@@ -1,12 +1,14 @@
 /** Tests that stored sentences are still understood. Release 1eb28490 wrote the files; never edit or record them again. */
+
 import assert from 'node:assert/strict';
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { leftoverDisksNote } from '../../../lib/act/copy/remove.ts';
 import { toEventRecord } from '../../../lib/cli/event-log.ts';
-import { removeWrapper } from '../../../lib/features/setup/install/wrapper.ts';
+import { outagesOf } from '../../../lib/features/report/tell/outages.ts';
 import { managedFileStatus } from '../../../lib/features/setup/install/managed-files.ts';
+import { removeWrapper } from '../../../lib/features/setup/install/wrapper.ts';
 import { EventRecord, Operation } from '../../../lib/model/operation.ts';
 import { StoredState } from '../../../lib/model/state/state.ts';
 import { isWarning, verifiedOnlyRunning, warning } from '../../../lib/model/step-note.ts';
@@ -18,7 +20,6 @@ import {
 } from '../../../lib/tell/notify/broken-inventory.ts';
 import type { Alert } from '../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
-import { outagesOf } from '../../../lib/features/report/tell/outages.ts';
 import { scratch } from './children.ts';
 
 const RELEASE = join('test', 'integration', 'state', 'read-back', '1eb28490');

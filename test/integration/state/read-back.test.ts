@@ -2,6 +2,7 @@
  * Tests that every later version finds what users have stored: the keys of journals and of the state, and ProxWarden's marks in
  * a cluster. The scenarios compare names of steps and sentences with their list.
  */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,8 +10,9 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { parseDamageMark, withDamageMark } from '../../../lib/decide/backups/damaged.ts';
 import { formatBackupNotes, parseBackupNotes } from '../../../lib/decide/backups/notes.ts';
-import { RETIRED_CONFIG_DIRECTORY } from '../../../lib/decide/copies/same-vmid.ts';
 import { guardComment, guardGroup, guardRule, hasGuardComment } from '../../../lib/decide/copies/ha-guard.ts';
+import { RETIRED_CONFIG_DIRECTORY } from '../../../lib/decide/copies/same-vmid.ts';
+import { DRILL_POOL } from '../../../lib/model/cluster/roles.ts';
 import {
   DRILL_TAG,
   drillDescription,
@@ -19,7 +21,6 @@ import {
   readDrillNotes,
   testCopyText,
 } from '../../../lib/model/copies/drill.ts';
-import { Plan } from '../../../lib/model/decision.ts';
 import {
   formatLineage,
   isRetired,
@@ -28,10 +29,10 @@ import {
   PROXWARDEN_TAG,
 } from '../../../lib/model/copies/lineage.ts';
 import { formatOnbootNote, parseOnbootNote } from '../../../lib/model/copies/onboot-note.ts';
-import { EventRecord, Operation } from '../../../lib/model/operation.ts';
 import { formatStandby, parseStandby, STANDBY_TAG, standbyVmids } from '../../../lib/model/copies/standby.ts';
+import { Plan } from '../../../lib/model/decision.ts';
+import { EventRecord, Operation } from '../../../lib/model/operation.ts';
 import { StoredState } from '../../../lib/model/state/state.ts';
-import { DRILL_POOL } from '../../../lib/model/cluster/roles.ts';
 import { readList } from '../../scenarios/harness/written.ts';
 
 const KEYS = join('test', 'integration', 'state', 'read-back', 'keys.txt');

@@ -1,4 +1,5 @@
 /** Tests the state directory on disks that really fail: full, out of inodes, read-only, or owned by another user. */
+
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -14,11 +15,11 @@ import {
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
-import { count } from '../contract/count.ts';
+import { errnoOf } from '../../../lib/util/errors.ts';
 import { mountTmpfs } from '../../scratch.ts';
+import { count } from '../contract/count.ts';
 import { attemptAll, fillState } from './attempts.ts';
 import { bundleWorker, scratch, startChild } from './children.ts';
-import { errnoOf } from '../../../lib/util/errors.ts';
 
 const root = scratch();
 const Attempts = z.record(z.string(), z.string());

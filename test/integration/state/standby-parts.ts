@@ -1,4 +1,5 @@
 /** Standbys for tests. */
+
 import type { KnownStandby } from '../../../lib/state/standbys.ts';
 import { NOW } from '../../unit/decide/parts.ts';
 

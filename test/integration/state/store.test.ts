@@ -11,9 +11,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
-import { systemClock } from '../../../lib/util/clock.ts';
 import { emptyState } from '../../../lib/model/state/empty-state.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { bundleWorker, runTogether, scratch } from './children.ts';
 
 const root = scratch();

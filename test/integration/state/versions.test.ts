@@ -2,34 +2,35 @@
  * Tests state directories left by other versions, a power cut or an operator's mistake. Files of earlier versions are
  * read. Newer and corrupt files are refused with a message that names the file, and are never overwritten.
  */
+
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
-import { StateError } from '../../../lib/util/errors.ts';
-import type { Observation } from '../../../lib/model/cluster/observation.ts';
-import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
-import { appendEvents, readEvents } from '../../../lib/state/events.ts';
-import { readObservation, writeObservation } from '../../../lib/state/observation.ts';
-import { openOperations } from '../../../lib/state/operations.ts';
-import { loadPlan, savePlan } from '../../../lib/state/plans.ts';
-import { openState } from '../../../lib/state/store.ts';
 import { Questions } from '../../../lib/features/phone/model/questions.ts';
 import { earlierDelay } from '../../../lib/features/setup/install/onboot-delay.ts';
 import { readCreatedResources } from '../../../lib/features/setup/install/privileges/created-resources.ts';
+import type { Observation } from '../../../lib/model/cluster/observation.ts';
+import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
+import { StoredState } from '../../../lib/model/state/state.ts';
 import { readDays } from '../../../lib/state/availability.ts';
 import { readDrillResults, readUntested } from '../../../lib/state/drill-results.ts';
+import { appendEvents, readEvents } from '../../../lib/state/events.ts';
 import { readHeartbeatRecord } from '../../../lib/state/heartbeat.ts';
 import { virtualMachines } from '../../../lib/state/kinds.ts';
 import { readStoredInventory } from '../../../lib/state/last-valid.ts';
+import { readObservation, writeObservation } from '../../../lib/state/observation.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { loadPlan, savePlan } from '../../../lib/state/plans.ts';
 import { savedConfigTest } from '../../../lib/state/saved-configs.ts';
 import { readStandbys } from '../../../lib/state/standbys.ts';
+import { openState } from '../../../lib/state/store.ts';
 import { updateWitnessQuery } from '../../../lib/state/witness-queries.ts';
 import { openOutbox } from '../../../lib/tell/notify/outbox.ts';
+import { StateError } from '../../../lib/util/errors.ts';
 import { count } from '../contract/count.ts';
 import { scratch } from './children.ts';
-import { StoredState } from '../../../lib/model/state/state.ts';
 
 const VERSIONS = join('test', 'integration', 'state', 'versions');
 const folders = readdirSync(VERSIONS, { withFileTypes: true }).filter((entry) => entry.isDirectory());

@@ -1,15 +1,16 @@
 /** The program that tests run in real child processes: `node worker.mjs MODE DIR …`. Bundled by children.ts. */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeDurable } from '../../../lib/state/durable.ts';
+import { lockAt } from '../../../lib/state/lock/cluster-lock.ts';
+import { withLock } from '../../../lib/state/lock/lock.ts';
+import { thisProcess } from '../../../lib/state/lock/owner.ts';
+import { newOperationId, openOperations } from '../../../lib/state/operations.ts';
+import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { BlockedError, LockedError, messageOf, ProxwardenError } from '../../../lib/util/errors.ts';
-import { lockAt } from '../../../lib/state/lock/cluster-lock.ts';
-import { writeDurable } from '../../../lib/state/durable.ts';
-import { withLock } from '../../../lib/state/lock/lock.ts';
-import { newOperationId, openOperations } from '../../../lib/state/operations.ts';
-import { thisProcess } from '../../../lib/state/lock/owner.ts';
-import { openState } from '../../../lib/state/store.ts';
 import { attemptAll } from './attempts.ts';
 import { draftOperation } from './fixtures.ts';
 

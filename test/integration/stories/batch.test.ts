@@ -2,6 +2,7 @@
  * Plays a large batch (scenario 36): 40 containers on the node that fails, and two nodes with capacity for 25. It checks what is
  * carried out, in which order, how many at the same time, and how long it takes compared with the best possible time.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,6 +2,7 @@
  * Tests one inventory with two clusters and a stand-alone node, each with its own credentials. A fault in one of them does not
  * affect the others, and the shared limits apply to all of them together.
  */
+
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,10 +16,10 @@ import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { countingHex } from '../../unit/lab/world.ts';
-import { password, tokenSecret } from '../../secrets.ts';
 import { probeLab } from '../../scenarios/harness/prober.ts';
 import { worldOf, WorldFile } from '../../scenarios/harness/world.ts';
+import { password, tokenSecret } from '../../secrets.ts';
+import { countingHex } from '../../unit/lab/world.ts';
 
 /** A lab that records how its callers authenticated. */
 class HeardLab extends Lab {

@@ -1,4 +1,5 @@
 /** Tests that a quiet run's file reads do not grow with the fleet. A read of the state per guest makes it quadratic. */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

@@ -1,4 +1,5 @@
 /** Tests the messages after a recovery, and that an outage has the same length in every output. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The command for a backup job replaces its whole list, so an outdated one would remove a guest from the job. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

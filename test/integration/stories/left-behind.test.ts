@@ -1,4 +1,5 @@
 /** Tests the leftovers of a test restore on a node that never recovers. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Tests the parts of the state that an older version drops when it shares the state. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -2,16 +2,17 @@
  * Starts a run every minute while a restore takes half an hour. Meanwhile the other guests are checked and handled, no run waits
  * for the restoring run or takes over its operation, and the lock is held only briefly.
  */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test, type TestContext } from 'node:test';
 import { parse } from 'yaml';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { count } from '../contract/count.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
+import { count } from '../contract/count.ts';
 
 /** `npm run soak` continues to the end of the restore. */
 const RUNS = process.env['SOAK'] === undefined ? 10 : 30;

@@ -2,6 +2,7 @@
  * Measures the time that is spent waiting for failed machines, on the virtual clock: the network is as slow as a real one, and
  * computing takes no time.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,11 +1,12 @@
 /** Tests how the stories' logs are recorded: each sentence once, in the phrasebook, under a key that stays when its words change. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { scratchFolder } from '../../scratch.ts';
 import { Recordings } from '../../scenarios/harness/recording.ts';
 import { readerOf } from '../../scenarios/harness/sentences.ts';
+import { scratchFolder } from '../../scratch.ts';
 
 const BOOK = 'quite-well                     {container} is quite well\n';
 

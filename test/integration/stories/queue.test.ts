@@ -1,4 +1,5 @@
 /** A node with more guests than restore slots fails, and the service runs with `--detach`. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Operation } from '../../../lib/model/operation.ts';

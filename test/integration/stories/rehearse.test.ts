@@ -2,18 +2,19 @@
  * Kills the runner of a rehearsal between any two of its steps. Once the node has power, the next runs restart every guest that
  * was running before, and remove all leftovers of the rehearsal.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { count } from '../contract/count.ts';
 import { guards } from '../../faults/end.ts';
 import { readInventory } from '../../scenarios/harness/inventory.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
+import { count } from '../contract/count.ts';
 
 const FOLDER = 'test/scenarios/rehearse';
 /** Stories of a rehearsal, and the guests that run before and after it. */

@@ -2,6 +2,7 @@
  * Tests which copies ProxWarden deletes, and what stops a deletion at the last moment. In each test an operator uses the copy
  * after ProxWarden has decided to delete it, which one check has to notice.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

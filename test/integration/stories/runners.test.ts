@@ -3,18 +3,19 @@
  * over. Right after each durable write, and each writing call, something happens to the acting runner or its node. In every
  * case the others reach the same outcome, and nothing is requested twice.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { count } from '../contract/count.ts';
 import { readInventory } from '../../scenarios/harness/inventory.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
+import { count } from '../contract/count.ts';
 
 const FOLDER = join('test', 'scenarios', 'runner-node-dies');
 const ACTING = 'pve2';

@@ -3,6 +3,7 @@
  * response. A confirmed failover must succeed at the first request. Any other command may give up and be repeated, but
  * no invariant may break, and the guests must recover. `npm test` plays one seed of most, and `npm run soak` twenty of all.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

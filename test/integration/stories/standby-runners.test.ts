@@ -3,6 +3,7 @@
  * the backup while the other one starts the standby. Whichever is first, and by however little, one copy runs in the end, and
  * two never run at the same time.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parse } from 'yaml';

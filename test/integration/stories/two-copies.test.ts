@@ -2,6 +2,7 @@
  * Measures in the lab how long two copies of a container run together at most, for each setup, and compares that with doctor's
  * figure (lib/features/doctor/decide/guests/split-brain-exposure.ts). Events come at the worst moment: right after a poll.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reactionMs } from '../../../lib/features/doctor/decide/guests/split-brain-exposure.ts';

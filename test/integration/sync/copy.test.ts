@@ -1,4 +1,5 @@
 /** Tests how the nodes of a mutual pair exchange edits without git. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, utimesSync } from 'node:fs';

@@ -1,8 +1,9 @@
 /** Real repositories: a forge, an author's clone, and the clone of a ProxWarden host. */
-import { tmpdir } from 'node:os';
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';

@@ -1,21 +1,22 @@
 /** Tests what `sync` applies, refuses and reports. */
+
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { writeFileSync, chmodSync, existsSync, readFileSync, renameSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { syncClone } from '../../../lib/features/sync/act/sync.ts';
 import { readService } from '../../../lib/features/sync/observe/service.ts';
 import { openGit } from '../../../lib/features/sync/system/git.ts';
 import { loadInventoryDirectory } from '../../../lib/inventory/load.ts';
+import { withPinnedFiles } from '../../../lib/inventory/pin-files.ts';
 import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { password } from '../../secrets.ts';
 import { listen } from '../observe/probe-helpers.ts';
 import { cluster, git, guest, repository, write } from './repository.ts';
-import { withPinnedFiles } from '../../../lib/inventory/pin-files.ts';
-import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 
 const REFUSED = 'an inventory change was not applied';
 const APPLIED = 'inventory commit was applied';

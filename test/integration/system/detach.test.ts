@@ -1,4 +1,5 @@
 /** A detached operation keeps writing to the log of the run that started it, but never holds a pipe open. */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

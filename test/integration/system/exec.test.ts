@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { execFile } from '../../../lib/system/exec.ts';
 import type { ExecRequest } from '../../../lib/model/runtime.ts';
+import { execFile } from '../../../lib/system/exec.ts';
 import { HANG_MS, isWritten, eventually, lives, script, tempFolder } from '../observe/probe-helpers.ts';
 
 const PATH = '/usr/local/bin:/usr/bin:/bin';

@@ -1,4 +1,5 @@
 /** Tests local shell commands. shell/ssh tests that arguments arrive unchanged in bash, dash and BusyBox. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,11 +2,12 @@
  * Draws operations on a fake terminal. Each line on stdin (JSON) has the events of a story, and the messages go to stderr as
  * lines. A zero byte on both outputs ends a story.
  */
+
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Event } from '../../../lib/model/events.ts';
-import { createReporter } from '../../../lib/tell/progress/reporter.ts';
 import { INTERNAL } from '../../../lib/model/internal.ts';
+import { createReporter } from '../../../lib/tell/progress/reporter.ts';
 
 interface Story {
   readonly events: readonly Event[];

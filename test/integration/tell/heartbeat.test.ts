@@ -5,15 +5,15 @@ import { createServer } from 'node:http';
 import { createServer as createHttps } from 'node:https';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { EXIT, type ExitCode } from '../../../lib/util/errors.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import type { Tls } from '../../../lib/model/inventory/references.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
-import { registerSecret } from '../../../lib/util/redact.ts';
-import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { createHeartbeat } from '../../../lib/tell/heartbeat.ts';
-import { closedPort, identity, listen, rawServer } from '../observe/probe-helpers.ts';
+import { EXIT, type ExitCode } from '../../../lib/util/errors.ts';
+import { registerSecret } from '../../../lib/util/redact.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { tokenSecret } from '../../secrets.ts';
+import { closedPort, identity, listen, rawServer } from '../observe/probe-helpers.ts';
 
 type Request = { readonly method: string; readonly url: string; readonly body: string };
 

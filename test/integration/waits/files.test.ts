@@ -1,24 +1,25 @@
 /** Puts a pipe without a writer, or an endless device, where a file is expected. The read must be refused. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { rootShell } from '../../../lib/shell/ssh.ts';
 import { main } from '../../../lib/cli/main.ts';
-import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
-import { ProxwardenError } from '../../../lib/util/errors.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { managedFileStatus } from '../../../lib/features/setup/install/managed-files.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
 import { readRunFile } from '../../../lib/lab/control/runfile.ts';
+import { rootShell } from '../../../lib/shell/ssh.ts';
 import { readEvents } from '../../../lib/state/events.ts';
 import { lastObservation } from '../../../lib/state/observation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { loadPlan } from '../../../lib/state/plans.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { ProxwardenError } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 

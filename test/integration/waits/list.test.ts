@@ -3,6 +3,7 @@
  * file when it starts to wait, and remove it when it no longer does. The simulated cluster and the development scripts are
  * exempt.
  */
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -3,39 +3,40 @@
  * at its limit, and at once when the process has to stop. Sockets and processes are real; list.test.ts makes sure that nothing
  * is missing.
  */
+
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { Agent } from 'undici';
 import * as z from 'zod';
+import { runHooks } from '../../../lib/act/operation/hooks.ts';
 import { createAgentFence } from '../../../lib/fence/agent.ts';
 import { readPower } from '../../../lib/fence/driver.ts';
-import type { PowerSwitch } from '../../../lib/fence/switch.ts';
 import { createHttpFence } from '../../../lib/fence/http.ts';
 import { createRedfishFence } from '../../../lib/fence/redfish.ts';
-import { runHooks } from '../../../lib/act/operation/hooks.ts';
-import { rootShell } from '../../../lib/shell/ssh.ts';
-import { systemClock, type Clock } from '../../../lib/util/clock.ts';
-import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
-import { execFile } from '../../../lib/system/exec.ts';
-import type { HttpCall } from '../../../lib/model/inventory/fence.ts';
+import type { PowerSwitch } from '../../../lib/fence/switch.ts';
 import { connectLab } from '../../../lib/lab/control/client.ts';
 import { createLabDirectory } from '../../../lib/lab/control/runfile.ts';
+import type { HttpCall } from '../../../lib/model/inventory/fence.ts';
 import { readCertificate } from '../../../lib/observe/certificate.ts';
-import { pingNode } from '../../../lib/observe/nodes/node-ping.ts';
 import { runProbe } from '../../../lib/observe/checks/probe.ts';
+import { pingNode } from '../../../lib/observe/nodes/node-ping.ts';
+import { rootShell } from '../../../lib/shell/ssh.ts';
+import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
+import { execFile } from '../../../lib/system/exec.ts';
 import { createHeartbeat } from '../../../lib/tell/heartbeat.ts';
 import { deliver } from '../../../lib/tell/notify/deliver.ts';
 import { sendMail } from '../../../lib/tell/notify/mail.ts';
-import { ActBench } from '../act/bench.ts';
-import { temporaryFolder } from '../../unit/lab/sockets.ts';
-import { HANG_MS, eventually, probe, script, silentPort } from '../observe/probe-helpers.ts';
-import { client } from '../../unit/pve/harness.ts';
+import { systemClock, type Clock } from '../../../lib/util/clock.ts';
 import { password } from '../../secrets.ts';
+import { temporaryFolder } from '../../unit/lab/sockets.ts';
+import { client } from '../../unit/pve/harness.ts';
+import { ActBench } from '../act/bench.ts';
+import { HANG_MS, eventually, probe, script, silentPort } from '../observe/probe-helpers.ts';
 
 /** The limit for peers that never finish, so no test depends on anything happening within it. */
 const LIMIT_MS = 400;

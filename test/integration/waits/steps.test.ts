@@ -5,6 +5,7 @@
  *
  * SOAK=1 runs all stories, and also stops each step in a separate story; STEPS_STORY=word runs those with that word.
  */
+
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { describe, test } from 'node:test';
@@ -12,13 +13,13 @@ import { main } from '../../../lib/cli/main.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { count } from '../contract/count.ts';
 import { assertSameEnd, hooksUnderWay, onStage, tellWhole, type Told } from '../../faults/staged.ts';
 import { STORIES } from '../../faults/stories.ts';
 import type { Story } from '../../faults/story.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
 import { plain, type Program } from '../../scenarios/harness/programs.ts';
+import { runners } from '../../scenarios/harness/runner.ts';
 import { type Stage } from '../../scenarios/harness/stage.ts';
+import { count } from '../contract/count.ts';
 
 const ALL = process.env['SOAK'] !== undefined;
 const WORD = process.env['STEPS_STORY'];

@@ -1,4 +1,5 @@
 /** A real Gitea on loopback, with the user `owner` and an empty private repository. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { as, eventually } from './host.ts';

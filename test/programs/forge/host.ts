@@ -1,4 +1,5 @@
 /** Accounts and shell commands inside the namespaces of forge.test.ts. */
+
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

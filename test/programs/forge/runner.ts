@@ -2,6 +2,7 @@
  * Stands in for Gitea's runner, which is built on act. It registers with Gitea, fetches a job with its workflow, event
  * and token, runs it with act in host mode, and reports the result.
  */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
 /** Follows docs/workflows.md from an empty repository, with the inventory that `init` writes. SHOW=1 prints the jobs. */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

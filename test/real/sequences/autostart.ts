@@ -1,4 +1,5 @@
 /** With `autostart: proxwarden`, guests start after a reboot whenever `onboot=1` would have started them. */
+
 import assert from 'node:assert/strict';
 import { DEFAULT_SETUP, inbox, paste, PATIENT, setUp } from '../default-setup.ts';
 import type { Guest } from '../guest.ts';

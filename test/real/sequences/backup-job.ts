@@ -1,4 +1,5 @@
 /** `init` creates a backup job without endangering existing backups, and adds a later guest only to a job that suits it. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { Sequence } from '../sequence.ts';

@@ -1,4 +1,5 @@
 /** A backup in snapshot mode is interrupted, and leaves a lock or its snapshot behind. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import type { Guest } from '../guest.ts';

@@ -1,4 +1,5 @@
 /** Compares a standby with Proxmox's own HA: the time from the same node crash to the first response. All waits have their defaults. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import type { Guest } from '../guest.ts';

@@ -1,4 +1,5 @@
 /** The boot hold never keeps a node from starting its guests, or from shutting down. */
+
 import assert from 'node:assert/strict';
 import { HOLD_FILE, HOLD_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
 import { expectLog, installHold, untilHeld } from '../boot-hold.ts';

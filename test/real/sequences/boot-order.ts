@@ -1,7 +1,8 @@
 /** After a failover all nodes lose power, and the node that missed the failover boots first. */
+
 import assert from 'node:assert/strict';
-import type { Guest } from '../guest.ts';
 import { installHold, untilBooted, untilHeld } from '../boot-hold.ts';
+import type { Guest } from '../guest.ts';
 import { Sequence, type Context } from '../sequence.ts';
 
 /** Two nodes need the root shell for `lowerVotes`. */

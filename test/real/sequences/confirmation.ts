@@ -1,4 +1,5 @@
 /** Failovers for which nothing but an operator can prove that the node is off. */
+
 import assert from 'node:assert/strict';
 import { Sequence } from '../sequence.ts';
 

@@ -1,4 +1,5 @@
 /** The manual as root follows it, from `apt install` to `apt remove`. */
+
 import assert from 'node:assert/strict';
 import { pathOf } from '../cluster.ts';
 import { DEFAULT_SETUP, failOver, hostsOf, paste, setUp } from '../default-setup.ts';

@@ -1,4 +1,5 @@
 /** A node loses its network but keeps running its guest. */
+
 import assert from 'node:assert/strict';
 import { Sequence } from '../sequence.ts';
 

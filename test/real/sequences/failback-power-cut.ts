@@ -1,4 +1,5 @@
 /** The home node loses power while a failback overwrites the original. The service polls all the while. */
+
 import assert from 'node:assert/strict';
 import { commandIn, DEFAULT_SETUP, failOver, inbox, paste, PATIENT, setUp } from '../default-setup.ts';
 import { run } from '../on-nodes.ts';

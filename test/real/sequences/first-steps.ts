@@ -1,4 +1,5 @@
 /** The README's first command, answered at a terminal. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import * as z from 'zod';

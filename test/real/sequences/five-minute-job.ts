@@ -1,4 +1,5 @@
 /** With backups every five minutes, a node failure at the worst moment loses at most six minutes, and the failback completes. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { FREQUENT_NAMESPACE, frequentStorageOf } from '../../../lib/model/cluster/frequent-storage.ts';

@@ -1,4 +1,5 @@
 /** A node of a pair stops its guest for a reboot, hangs, and never returns. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXIT } from '../../../lib/util/errors.ts';

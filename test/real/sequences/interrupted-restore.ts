@@ -1,4 +1,5 @@
 /** A node or the quorum is lost during a restore. The guest must run again, and ProxWarden must recognize the remains as its own. */
+
 import assert from 'node:assert/strict';
 import type { Guest } from '../guest.ts';
 import { Sequence, type Context } from '../sequence.ts';

@@ -1,4 +1,5 @@
 /** The `tar` of a restore is killed, and Proxmox VE reports success. The copy must be restored again. */
+
 import assert from 'node:assert/strict';
 import { standbyVmids } from '../../../lib/model/copies/standby.ts';
 import { Sequence, type Context } from '../sequence.ts';

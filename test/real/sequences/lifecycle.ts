@@ -1,4 +1,5 @@
 /** Everything that a user does, from a fresh installation to `uninstall --cluster`. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXIT } from '../../../lib/util/errors.ts';

@@ -1,4 +1,5 @@
 /** The two machines of a mutual pair, as their owner uses them: the package, the inventory files and the printed commands. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import * as z from 'zod';

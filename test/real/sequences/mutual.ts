@@ -2,6 +2,7 @@
  * Two machines and nothing else: each node runs ProxWarden and a backup server for the other. Real nodes need Proxmox
  * Backup Server installed. The sequence installs the Debian package on them, and removes it again.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parseDocument } from 'yaml';

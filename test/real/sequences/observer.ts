@@ -1,4 +1,5 @@
 /** Tests the suite itself: the observer must notice a split-brain that root causes, without ProxWarden. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { pathOf } from '../cluster.ts';

@@ -1,4 +1,5 @@
 /** Two node failures, a failback and a cleanup leave the cluster as it was, and the original's last data in an archive. */
+
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
 /** With a QDevice, a node that missed a failover gets quorum alone and starts the original (PROXMOX.md, “Outdated config database”). */
+
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';

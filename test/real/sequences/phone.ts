@@ -1,4 +1,5 @@
 /** The default setup, without plugs: from the installation to a failover that is confirmed on the phone, and back. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import * as z from 'zod';

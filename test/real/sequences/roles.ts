@@ -1,4 +1,5 @@
 /** A copy's role follows from its lineage, not from its vmid or its node. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { DRILL_POOL, leavePoolCommand } from '../../../lib/model/cluster/roles.ts';

@@ -1,4 +1,5 @@
 /** Two stand-alone nodes with a plug each, from `init` to `uninstall --cluster`. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXIT } from '../../../lib/util/errors.ts';

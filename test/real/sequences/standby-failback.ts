@@ -1,4 +1,5 @@
 /** A standby takes over, and the guest returns to its node and its vmid with the data that the standby wrote. */
+
 import assert from 'node:assert/strict';
 import { EXIT } from '../../../lib/util/errors.ts';
 import { Sequence } from '../sequence.ts';

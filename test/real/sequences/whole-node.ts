@@ -1,4 +1,5 @@
 /** The installed service recovers twelve containers of one node. A script then makes the same restores and starts. */
+
 import assert from 'node:assert/strict';
 import { parseDocument } from 'yaml';
 import * as z from 'zod';

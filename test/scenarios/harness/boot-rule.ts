@@ -1,4 +1,5 @@
 /** Invariant 16: a guest that Proxmox VE would have started at a boot starts, unless that could be unsafe. */
+
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { Stage } from './stage.ts';
 

@@ -3,6 +3,7 @@
  * (docs/dev/proxmox.md, “State in /etc/pve”). All nodes with quorum share one tree. A node that has lost quorum still sees the
  * files of that moment, but all its writes fail until it regains quorum.
  */
+
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Lab } from '../../../lib/lab/lab.ts';

@@ -1,4 +1,5 @@
 /** The steps that change the clusters of a scenario, or the answers of their APIs. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { guestPath } from '../../../lib/pve/calls.ts';

@@ -1,9 +1,10 @@
 /** Invariant 2 for the writes on every volume: ProxWarden destroys none that is neither archived nor accepted. */
+
 import type { Disk, Write } from '../../../lib/lab/storage/storage.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
+import { parseLineage, type Lineage } from '../../../lib/model/copies/lineage.ts';
 import { RENAMED, type Labs } from './labs.ts';
 import { ADMIN_TOKEN } from './world.ts';
-import { parseLineage, type Lineage } from '../../../lib/model/copies/lineage.ts';
 
 export class DataRule {
   readonly #commands = new Set<string>();

@@ -1,4 +1,5 @@
 /** Expectations about what the owner sees: notifications, `status` and the status page. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,12 +1,13 @@
 /** Checks the expectations of a scenario against the lab's true state, the state files and the last command. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
+import { bridgeOf } from '../../../lib/model/cluster/nets.ts';
 import { archiveOf } from '../../../lib/model/cluster/volid.ts';
 import { guestPath } from '../../../lib/pve/calls.ts';
 import { parseDuration } from '../../../lib/util/units.ts';
-import type { Stage } from './stage.ts';
-import { bridgeOf } from '../../../lib/model/cluster/nets.ts';
 import { SHOWN_CHECKS, type Check } from './expect-shown.ts';
+import type { Stage } from './stage.ts';
 
 const Audit = z.object({
   nodes: z.array(z.object({ containers: z.array(z.object({ container: z.string(), outcome: z.string() })) })),

@@ -2,6 +2,7 @@
  * The file system as runners see it: a dead runner can't write any more, durable writes are counted, and on a node of a lab
  * there is /etc/pve. `watchFiles` switches this on for all code in this thread; code outside of runners is not affected.
  */
+
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname } from 'node:path';

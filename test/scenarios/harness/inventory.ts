@@ -2,6 +2,7 @@
  * Reads a scenario's inventory. A line such as `nodes: $plugs` names a standard block, so that the file shows only what
  * is particular to its scenario. Blocks are replaced as text, because messages contain line numbers.
  */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

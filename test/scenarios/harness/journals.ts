@@ -1,4 +1,5 @@
 /** Reads what a runner has journaled before it acts, for invariant 6. */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { taskType, type TaskVerb } from '../../../lib/model/cluster/guest-kind.ts';

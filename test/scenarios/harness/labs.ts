@@ -1,4 +1,7 @@
 /** The labs of a scenario: one, or several clusters and stand-alone nodes that know nothing of each other. */
+
+import type { Lan } from '../../../lib/lab/cluster/node-state.ts';
+import { followOtherLabs } from '../../../lib/lab/hosted.ts';
 import type { SharedArchives } from '../../../lib/lab/storage/shared-archives.ts';
 import type { LabRequest, LabResponse, LabStatus, RunningCopy } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
@@ -6,8 +9,6 @@ import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
 import { PLUGS, StagedLab, type Shared, type Trap } from './staged-lab.ts';
 import { worldOf, type ClusterFile, type WorldFile } from './world.ts';
-import type { Lan } from '../../../lib/lab/cluster/node-state.ts';
-import { followOtherLabs } from '../../../lib/lab/hosted.ts';
 
 export class Labs implements Shared {
   /** The lab that most steps are about. */

@@ -1,4 +1,5 @@
 /** The steps that cause and end one-way and partial network faults of stand-alone nodes. */
+
 import assert from 'node:assert/strict';
 import { OF_NODE, OUTSIDE, type Destination } from './links.ts';
 import type { Stage } from './stage.ts';

@@ -2,6 +2,7 @@
  * The network as a ProxWarden instance on a stand-alone node sees it. A fault affects one direction and one kind of
  * traffic, as a firewall rule or a wrong VLAN does. A node always reaches itself and its own guests.
  */
+
 import type { LabControl } from '../../../lib/lab/types.ts';
 
 /** What a node can lose of another node. `api` includes SSH. */

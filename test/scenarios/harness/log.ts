@@ -1,4 +1,5 @@
 /** The log of a scenario: the time, source and text of each line, without values that differ between machines. */
+
 import type { LabEvent } from '../../../lib/lab/types.ts';
 
 const START = Date.UTC(2026, 10, 22, 12, 0, 0);

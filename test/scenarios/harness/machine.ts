@@ -1,18 +1,19 @@
 /** The parts of a runner's machine that commands use: its clock, its network to the lab, hooks, mail, a root shell. */
-import { withDeadline } from '../../../lib/util/clock.ts';
-import { FailedError } from '../../../lib/util/errors.ts';
+
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import { LabUnreachable, type LabRequest } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
+import { withDeadline } from '../../../lib/util/clock.ts';
+import { FailedError } from '../../../lib/util/errors.ts';
 import type { Labs } from './labs.ts';
+import { NTFY_HOST, NTFY_TOPIC, type SimulatedNtfy } from './ntfy.ts';
 import { probeLab, type Network } from './prober.ts';
 import { resolve, responds, routeTo } from './routes.ts';
 import type { Runner } from './runner.ts';
 import { shellOnLab } from './shell.ts';
 import { PLUGS } from './staged-lab.ts';
 import { TOKEN } from './world.ts';
-import { NTFY_HOST, NTFY_TOPIC, type SimulatedNtfy } from './ntfy.ts';
 
 const SHELL_LIMIT_MS = 60_000;
 

@@ -1,4 +1,5 @@
 /** The steps in which an operator migrates a guest through Proxmox VE. */
+
 import type { Stage } from './stage.ts';
 
 const PATIENCE_SECONDS = 600;

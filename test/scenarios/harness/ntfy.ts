@@ -1,4 +1,5 @@
 /** An ntfy server and a phone. test/programs/ntfy.test.ts runs the same protocol against the real ones. */
+
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import type { LabResponse } from '../../../lib/lab/types.ts';

@@ -1,4 +1,5 @@
 /** Invariant 14, as far as single calls can show it, and what the owner has done in Proxmox VE that bears on the others. */
+
 import type { Violation } from '../../../lib/lab/types.ts';
 import type { Labs } from './labs.ts';
 

@@ -2,6 +2,7 @@
  * The owner, who keeps using Proxmox VE's own interface: `the owner clones copy 1 of web`. The number picks one of the
  * guest's copies, in the order of their vmids. An action that Proxmox VE refuses does nothing.
  */
+
 import * as z from 'zod';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';

@@ -2,6 +2,7 @@
  * Careful operators, for random stories. They do not start an original after its failover, and confirm only what is true.
  * Scenarios cover the consequences of such mistakes.
  */
+
 import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import { FailedError } from '../../../lib/util/errors.ts';
 import type { Stage } from './stage.ts';

@@ -1,4 +1,5 @@
 /** The steps of an operator with a phone. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,6 +2,7 @@
  * The phrasebook has each sentence of ProxWarden in the stories once, under a key. Recorded logs contain the keys with the
  * present values. So a new wording changes one line of the phrasebook and no log.
  */
+
 import { fill, type Reader, type Sentence } from './sentences.ts';
 
 /** `[backup-restored nas:backup/… | pve2]` */

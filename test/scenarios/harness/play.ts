@@ -1,9 +1,10 @@
 /** Plays a scenario from the first step to the last. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import * as z from 'zod';
 import { parse } from 'yaml';
+import * as z from 'zod';
 import { readInventory } from './inventory.ts';
 import { Stage } from './stage.ts';
 import { carryOut } from './steps.ts';

@@ -1,9 +1,10 @@
 /** Probes without sockets: returns the result that a runner's probe would get in the lab's world, on virtual time. */
-import type { Clock } from '../../../lib/util/clock.ts';
+
+import { NO_ROUTE_MS } from '../../../lib/lab/cluster/power.ts';
+import type { LabControl } from '../../../lib/lab/types.ts';
 import type { ProbeResult } from '../../../lib/model/cluster/observation.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
-import type { LabControl } from '../../../lib/lab/types.ts';
-import { NO_ROUTE_MS } from '../../../lib/lab/cluster/power.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
 import { formatDuration } from '../../../lib/util/units.ts';
 import type { Destination } from './links.ts';
 import { passes, resolve, type Topology } from './routes.ts';

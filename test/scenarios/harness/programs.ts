@@ -1,7 +1,8 @@
 /** Runs the command lines of a scenario: the commands themselves in this process, or a test's replacement. */
+
 import type { Invocation } from '../../../lib/cli/command.ts';
-import type { Io } from '../../../lib/cli/terminal/io.ts';
 import { main } from '../../../lib/cli/main.ts';
+import type { Io } from '../../../lib/cli/terminal/io.ts';
 import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';

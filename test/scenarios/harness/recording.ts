@@ -1,4 +1,5 @@
 /** The stories' recorded logs and their phrasebook, as files. */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { keysIn, Phrasebook, sentencesIn } from './phrasebook.ts';

@@ -1,4 +1,5 @@
 /** Invariant 12: once the faults have ended, every guest runs again, automatically or by the commands that its alert names. */
+
 import assert from 'node:assert/strict';
 import { guestPath } from '../../../lib/pve/calls.ts';
 import type { Stage } from './stage.ts';

@@ -1,4 +1,5 @@
 /** The runner's route to a host, and whether the guests on that route work: name server, router, and the host itself. */
+
 import { isIP } from 'node:net';
 import { macOf } from '../../../lib/lab/build.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';

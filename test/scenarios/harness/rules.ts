@@ -1,12 +1,15 @@
 /** Checks the invariants (docs/reference/how-it-works.md, “Invariants”), as far as the lab's true state can show them. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../../../lib/util/clock.ts';
+import { readQuestions } from '../../../lib/features/phone/state/questions.ts';
 import type { QuickOrder } from '../../../lib/lab/guests/shell.ts';
 import type { LabRequest, RunningCopy } from '../../../lib/lab/types.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
+import { DataRule } from './data-rule.ts';
 import { hasAsked, isJournalled, taskOf, underWay, unlistedTransition } from './journals.ts';
 import type { Labs } from './labs.ts';
 import { OutdatedBoots } from './outdated-boot.ts';
@@ -15,8 +18,6 @@ import type { Network } from './prober.ts';
 import { passes } from './routes.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
-import { readQuestions } from '../../../lib/features/phone/state/questions.ts';
-import { DataRule } from './data-rule.ts';
 
 /** Stops of a copy that neither a node failure nor an operator has caused. */
 const HARM = / by (proxwarden@\S+|itself|lxc-stop -k)$| (to be destroyed|for its backup)$/;

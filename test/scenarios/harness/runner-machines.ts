@@ -1,4 +1,5 @@
 /** The machines of a scenario's runners: which runs are alive on them, and the state directories on their disks. */
+
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';

@@ -3,6 +3,7 @@
  * ever, and can't write; so a scenario can kill it between any two of its actions. A runner that a system call has blocked sees
  * everything that happened meanwhile afterwards.
  */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../../../lib/util/clock.ts';
 import type { Machine } from './cluster-fs.ts';

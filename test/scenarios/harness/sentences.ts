@@ -2,6 +2,7 @@
  * Splits ProxWarden's output into sentences and the values in them. A value is recognized by its form, or because the world of
  * the story has that name. `db: restore: nas:backup/… restored on pve2` contains the sentence `{backup} restored on {node}`.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';

@@ -1,7 +1,8 @@
 /** A root shell on the nodes of the lab, in place of lib/shell/ssh.ts. */
-import type { ShellCommand, ShellResult } from '../../../lib/model/runtime.ts';
+
 import { LabUnreachable } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
+import type { ShellCommand, ShellResult } from '../../../lib/model/runtime.ts';
 import type { Runner } from './runner.ts';
 import type { StagedLab } from './staged-lab.ts';
 

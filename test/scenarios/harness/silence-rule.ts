@@ -1,4 +1,5 @@
 /** Invariant 17: compares the notifications with the lab's true state. It reads nothing that ProxWarden has stored. */
+
 import type { RunningCopy } from '../../../lib/lab/types.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { Stage } from './stage.ts';

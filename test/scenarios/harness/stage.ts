@@ -1,27 +1,28 @@
 /** The stage of a scenario: a lab with one or two runners, on virtual time. */
+
 import { setMaxListeners } from 'node:events';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { macOf } from '../../../lib/lab/build.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { State } from '../../../lib/model/state/state.ts';
+import { scratchFolder } from '../../scratch.ts';
 import { watchFiles } from './files.ts';
 import { countingHex } from './hex.ts';
-import { scratchFolder } from '../../scratch.ts';
 import { Labs } from './labs.ts';
 import { Links } from './links.ts';
 import { Log } from './log.ts';
 import { runtimeOf, type Surroundings } from './machine.ts';
+import { SimulatedNtfy } from './ntfy.ts';
 import { personAt } from './people.ts';
-import { here, type Program } from './programs.ts';
 import type { Network } from './prober.ts';
+import { here, type Program } from './programs.ts';
 import { topologyOf } from './routes.ts';
 import { Rules } from './rules.ts';
-import type { Runner } from './runner.ts';
 import { ON_CLUSTER, RunnerMachines } from './runner-machines.ts';
+import type { Runner } from './runner.ts';
 import { PLUGS, type StagedLab } from './staged-lab.ts';
 import type { WorldFile } from './world.ts';
-import { SimulatedNtfy } from './ntfy.ts';
 
 const MINUTE_MS = 60_000;
 

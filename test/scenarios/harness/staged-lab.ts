@@ -1,6 +1,7 @@
 /** A lab whose API calls all pass triggers, faults and invariant checks before and after they are carried out. */
-import { Lab } from '../../../lib/lab/lab.ts';
+
 import type { QuickOrder, QuickResult } from '../../../lib/lab/guests/shell.ts';
+import { Lab } from '../../../lib/lab/lab.ts';
 import {
   LabUnreachable,
   type LabOptions,

@@ -1,8 +1,8 @@
 /** The steps of a scenario: short sentences, one per line of steps.yaml, and their actions. */
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDuration } from '../../../lib/util/units.ts';
-import { readInventory } from './inventory.ts';
 import {
   admin,
   attached,
@@ -25,14 +25,15 @@ import {
   verify,
 } from './cluster-steps.ts';
 import { expectation } from './expect.ts';
+import { readInventory } from './inventory.ts';
 import { LINK_SENTENCES } from './link-steps.ts';
 import { migrate, migrationOf } from './migration.ts';
 import { ownerActs } from './owner.ts';
 import { crashOf, deathOfSave, hangOf, saveOf, startOf, stopOf, wordOf } from './people.ts';
+import { PHONE_SENTENCES } from './phone-steps.ts';
 import type { Answer } from './prober.ts';
 import { runners } from './runner.ts';
 import type { Stage } from './stage.ts';
-import { PHONE_SENTENCES } from './phone-steps.ts';
 
 type Act = (stage: Stage, ...groups: string[]) => void | Promise<void>;
 interface Sentence {

@@ -2,6 +2,7 @@
  * Plays scenarios in worker threads, by default two at a time, and outside of node:test, which tracks every promise and would
  * take more time than the scenarios do. A test file that is loaded as a worker serves tasks.
  */
+
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 import * as z from 'zod';
 

@@ -1,4 +1,5 @@
 /** world.yaml: the lab's WorldSpec without the values that are the same in most scenarios. */
+
 import * as z from 'zod';
 import { macOf } from '../../../lib/lab/build.ts';
 import type { ContainerSpec, StorageSpec, TokenSpec, WorldSpec } from '../../../lib/lab/spec.ts';

@@ -1,12 +1,13 @@
 /** The texts of a story that later runs look for: names of steps, and sentences in the cluster. A list has all of them. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import type { LabStatus } from '../../../lib/lab/types.ts';
 import { guestPath } from '../../../lib/pve/calls.ts';
-import type { StagedLab } from './staged-lab.ts';
 import type { Stage } from './stage.ts';
+import type { StagedLab } from './staged-lab.ts';
 
 export const LIST = join('test', 'integration', 'state', 'read-back', 'written.yaml');
 const Listed = z.record(z.string(), z.string());

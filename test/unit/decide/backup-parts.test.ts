@@ -1,12 +1,13 @@
 /** Tests the smaller decisions about backups: notes, mode, encryption, owner, free space for a fresh one. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encryptionKeyProblem } from '../../../lib/decide/backups/encryption.ts';
-import { backupMode, type BackupModeInput } from '../../../lib/decide/backups/vzdump-mode.ts';
-import { formatBackupNotes, parseBackupNotes, type BackupNotes } from '../../../lib/decide/backups/notes.ts';
 import { freshBackupGate } from '../../../lib/decide/backups/fresh-backup.ts';
-import { isPbsSnapshot } from '../../../lib/model/cluster/volid.ts';
 import { identifyBackup } from '../../../lib/decide/backups/identity.ts';
+import { formatBackupNotes, parseBackupNotes, type BackupNotes } from '../../../lib/decide/backups/notes.ts';
+import { backupMode, type BackupModeInput } from '../../../lib/decide/backups/vzdump-mode.ts';
+import { isPbsSnapshot } from '../../../lib/model/cluster/volid.ts';
 import { archivedOf, at, backupOf, containerOf, GIB, guestOf, copyOf, lineOf, MAC } from './parts.ts';
 import { world } from './world.ts';
 

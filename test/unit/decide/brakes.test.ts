@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../../lib/decide/begin-suspension.ts';
 import { endExpiredSuspensions, endPause, fenceMaintenanceGate } from '../../../lib/decide/suspensions.ts';
-import type { Suspension } from '../../../lib/model/state/state.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { isPastSafeRollback } from '../../../lib/model/phase.ts';
+import type { Suspension } from '../../../lib/model/state/state.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';
 import { dueWorld, failedGates, world, type World } from './world.ts';
 

@@ -1,10 +1,11 @@
 /** Which canaries count (lib/decide/canaries.ts). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isPublic } from '../../../lib/util/address.ts';
-import { assess } from '../../../lib/decide/decide.ts';
 import { canaryShortfall, internetCanaryNames } from '../../../lib/decide/canaries.ts';
+import { assess } from '../../../lib/decide/decide.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
+import { isPublic } from '../../../lib/util/address.ts';
 import { HOUR, identityOf, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 

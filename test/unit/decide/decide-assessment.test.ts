@@ -1,4 +1,5 @@
 /** The stages of a run share an assessment, but never across observations or states. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assess, sharedAssess } from '../../../lib/decide/decide.ts';

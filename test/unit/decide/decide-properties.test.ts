@@ -1,14 +1,15 @@
 /** Tests rules that hold for every world: less evidence never leads to a bolder decision, and decisions have no hidden input. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decide } from '../../../lib/decide/decide.ts';
 import { updateCounts } from '../../../lib/decide/health/counts.ts';
-import type { Decision } from '../../../lib/model/decision.ts';
 import { proofOf } from '../../../lib/decide/proof/proof.ts';
+import type { Decision } from '../../../lib/model/decision.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import { fc } from '../../seeded.ts';
 import { deepFreeze, GIB, HOUR, MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
-import { fc } from '../../seeded.ts';
 
 interface Facts {
   readonly dead: boolean;

@@ -1,4 +1,5 @@
 /** Tests which guest is at fault when one depends, or may depend, on another (lib/decide/dependencies.ts). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dependsOn } from '../../../lib/decide/dependencies.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { toIsolatedCheck } from '../../../lib/features/drill/decide/isolated-checks.ts';
+import { restoreTarget, UNKNOWN_PRIVILEGES } from '../../../lib/decide/target/guest-issues.ts';
 import { dueForDrill, type DrillDueInput } from '../../../lib/features/drill/decide/due.ts';
-import type { DrillHistory } from '../../../lib/model/copies/drill.ts';
+import { toIsolatedCheck } from '../../../lib/features/drill/decide/isolated-checks.ts';
 import { testCopyOf } from '../../../lib/features/drill/decide/test-copy.ts';
 import { firstConnectedNet, withLinksDown } from '../../../lib/model/cluster/nets.ts';
 import { drillResultText } from '../../../lib/model/copies/drill-text.ts';
-import { restoreTarget, UNKNOWN_PRIVILEGES } from '../../../lib/decide/target/guest-issues.ts';
+import type { DrillHistory } from '../../../lib/model/copies/drill.ts';
 import {
   DRILL_TAG,
   drillDescription,

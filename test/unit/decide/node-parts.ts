@@ -1,8 +1,9 @@
 /** Nodes with harmless defaults, their storages and a plug, for the tests of decisions. */
-import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
+
 import type { ClusterView, NodeView } from '../../../lib/model/cluster/observation.ts';
-import { GIB } from './parts.ts';
+import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import type { Draft } from '../../draft.ts';
+import { GIB } from './parts.ts';
 
 export function nodeOf(name: string, patch: Partial<Draft<NodeView>> = {}): Draft<NodeView> {
   return {

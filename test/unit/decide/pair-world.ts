@@ -1,4 +1,5 @@
 /** A pair for tests: pve1 of `home` and its witness pve2 of `cellar`. */
+
 import assert from 'node:assert/strict';
 import { plugFingerprints, type PairedCluster } from '../../../lib/decide/nodes/pair.ts';
 import type { PairCheck } from '../../../lib/model/cluster/pair.ts';

@@ -1,11 +1,12 @@
 /** Plain objects of the model with harmless defaults, for the tests of decisions. */
-import type { DrillResult } from '../../../lib/model/copies/drill.ts';
+
+import { parseCopyKey } from '../../../lib/decide/copies/names.ts';
 import type { ArchivedConfig } from '../../../lib/model/cluster/guest-config.ts';
 import type { GuestDetail, GuestView, ProbeResult } from '../../../lib/model/cluster/observation.ts';
 import type { BackupView } from '../../../lib/model/cluster/storage.ts';
-import type { Copy } from '../../../lib/model/decision.ts';
+import type { DrillResult } from '../../../lib/model/copies/drill.ts';
 import type { Lineage } from '../../../lib/model/copies/lineage.ts';
-import { parseCopyKey } from '../../../lib/decide/copies/names.ts';
+import type { Copy } from '../../../lib/model/decision.ts';
 import type { ProtectedGuest } from '../../../lib/model/inventory/inventory.ts';
 import type { GuestState } from '../../../lib/model/state/state.ts';
 import type { Draft } from '../../draft.ts';

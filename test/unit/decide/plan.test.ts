@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Decision, FailoverAction } from '../../../lib/model/decision.ts';
 import { makePlan, planHasActions, isSameAction } from '../../../lib/decide/plan.ts';
+import type { Decision, FailoverAction } from '../../../lib/model/decision.ts';
+import { fc } from '../../seeded.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';
 import { dueWorld, world } from './world.ts';
-import { fc } from '../../seeded.ts';
 
 const inventory = dueWorld().inventory;
 const due = dueWorld().decides();

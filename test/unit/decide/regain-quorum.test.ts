@@ -2,8 +2,10 @@
  * Tests when ProxWarden restores quorum on the last of two nodes after its reboot: each condition separately, and the
  * sequences that would lead to split-brain.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fenceFingerprint } from '../../../lib/decide/nodes/verified-fences.ts';
 import {
   observedPeerPower,
   trackPeerOff,
@@ -11,12 +13,11 @@ import {
   type PeerPoll,
   type RegainQuorumInput,
 } from '../../../lib/decide/regain-quorum.ts';
-import { fenceFingerprint } from '../../../lib/decide/nodes/verified-fences.ts';
 import type { BootedAlone, OffSince } from '../../../lib/model/cluster/two-node.ts';
+import type { Draft } from '../../draft.ts';
 import { HTTP_FENCE } from './node-parts.ts';
 import { HOUR, identityOf, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { World } from './world.ts';
-import type { Draft } from '../../draft.ts';
 
 const ALONE: Draft<BootedAlone> = {
   node: 'pve2',

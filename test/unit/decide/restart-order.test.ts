@@ -1,4 +1,5 @@
 /** Tests that only one restart in place runs at a time, and the order of restarts (lib/decide/restart-order.ts). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MINUTE, NOW, probeOf } from './parts.ts';

@@ -1,4 +1,5 @@
 /** A standby as its node describes it. */
+
 import type { ObservedStandby } from '../../../lib/model/copies/standby.ts';
 import { HOUR, MAC, MINUTE, NOW } from './parts.ts';
 

@@ -1,9 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
-import { composeDescription, parseLineage, withoutLineage } from '../../../lib/model/copies/lineage.ts';
-import { standbyCopyOf } from '../../../lib/features/standby/decide/copy.ts';
-import { dueForRefresh, hasUnwantedStandbys } from '../../../lib/features/standby/decide/due.ts';
 import { standbyModification } from '../../../lib/decide/standby/modified.ts';
 import {
   blockerFromObservation,
@@ -11,7 +7,11 @@ import {
   standbyText,
 } from '../../../lib/decide/standby/overview.ts';
 import { UNKNOWN_PRIVILEGES } from '../../../lib/decide/target/guest-issues.ts';
-import type { KnownStandby } from '../../../lib/state/standbys.ts';
+import { standbyCopyOf } from '../../../lib/features/standby/decide/copy.ts';
+import { dueForRefresh, hasUnwantedStandbys } from '../../../lib/features/standby/decide/due.ts';
+import type { GuestView } from '../../../lib/model/cluster/observation.ts';
+import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
+import { composeDescription, parseLineage, withoutLineage } from '../../../lib/model/copies/lineage.ts';
 import {
   formatStandby,
   parseStandby,
@@ -21,11 +21,11 @@ import {
   type ObservedStandby,
 } from '../../../lib/model/copies/standby.ts';
 import { derivedIndex } from '../../../lib/model/inventory/vmid-pool.ts';
+import type { KnownStandby } from '../../../lib/state/standbys.ts';
+import type { Draft } from '../../draft.ts';
 import { standbyOf } from '../../integration/state/standby-parts.ts';
-import type { GuestView } from '../../../lib/model/cluster/observation.ts';
 import { configOf, guestOf, lineOf, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
-import type { Draft } from '../../draft.ts';
 
 const LINE: Standby = {
   container: 'dns',

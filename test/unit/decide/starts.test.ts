@@ -1,4 +1,5 @@
 /** Tests that a guest gets its usual startup time after a start. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

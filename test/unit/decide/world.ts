@@ -1,6 +1,6 @@
 /** Worlds for the tests of decisions: a healthy cluster of three nodes, and short methods that add faults. */
+
 import { decide } from '../../../lib/decide/decide.ts';
-import { PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
 import type {
   ClusterView,
   GuestDetail,
@@ -8,12 +8,14 @@ import type {
   NodeView,
   Observation,
 } from '../../../lib/model/cluster/observation.ts';
-import type { Decision, FailoverRequest } from '../../../lib/model/decision.ts';
+import { PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
 import type { PendingCopy } from '../../../lib/model/copies/pending-copy.ts';
-import type { ProtectedGuest, Inventory, Limits } from '../../../lib/model/inventory/inventory.ts';
+import type { Decision, FailoverRequest } from '../../../lib/model/decision.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
+import type { ProtectedGuest, Inventory, Limits } from '../../../lib/model/inventory/inventory.ts';
 import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
 import type { GuestState, State } from '../../../lib/model/state/state.ts';
+import type { Draft } from '../../draft.ts';
 import { HTTP_FENCE, nodeOf, storagesOf } from './node-parts.ts';
 import {
   backupOf,
@@ -30,7 +32,6 @@ import {
   probeOf,
   type ContainerPatch,
 } from './parts.ts';
-import type { Draft } from '../../draft.ts';
 
 /** A world. Every method changes it and returns it, so that a test reads as a sentence. */
 export class World {

@@ -1,5 +1,7 @@
 /** Tests the inventory cache: it equals a freshly loaded inventory, or is not used. */
+
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import {
   chmodSync,
   chownSync,
@@ -10,11 +12,10 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
 import { openCachedInventory, type InventoryCacheOptions } from '../../../lib/inventory/cache.ts';
+import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { folder } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';

@@ -1,8 +1,9 @@
 /** Tests what `init` drafts at each stage of a failover. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { exclusionReason } from '../../../lib/features/setup/inventory/draft/build.ts';
 import { withMovedGuests } from '../../../lib/features/setup/decide/moved-guests.ts';
+import { exclusionReason } from '../../../lib/features/setup/inventory/draft/build.ts';
 import type { SurveyedGuest } from '../../../lib/features/setup/inventory/draft/draft.ts';
 import { PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
 import { lineOf, MAC } from '../decide/parts.ts';

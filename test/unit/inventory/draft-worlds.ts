@@ -1,4 +1,5 @@
 /** Random clusters of every kind for fast-check, with hostile words in every place. */
+
 import fc from 'fast-check';
 import type { SurveyedCluster, SurveyedGuest } from '../../../lib/features/setup/inventory/draft/draft.ts';
 

@@ -1,24 +1,25 @@
 /** Tests the file that `init` writes: names, storages, and above all that any cluster leads to a file that loads without a problem. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { chooseStorage } from '../../../lib/features/setup/inventory/draft/storages.ts';
-import { buildDraft, clusterNameOf } from '../../../lib/features/setup/inventory/draft/build.ts';
-import { chooseGuestNames, explicitVmidPools } from '../../../lib/features/setup/inventory/draft/names.ts';
-import { draftText } from '../../../lib/features/setup/inventory/draft/text.ts';
 import { withMovedGuests } from '../../../lib/features/setup/decide/moved-guests.ts';
+import { buildDraft, clusterNameOf } from '../../../lib/features/setup/inventory/draft/build.ts';
 import type {
   Draft,
   SurveyedCluster,
   SurveyedGuest,
 } from '../../../lib/features/setup/inventory/draft/draft.ts';
+import { chooseGuestNames, explicitVmidPools } from '../../../lib/features/setup/inventory/draft/names.ts';
+import { chooseStorage } from '../../../lib/features/setup/inventory/draft/storages.ts';
+import { draftText } from '../../../lib/features/setup/inventory/draft/text.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
-import { word, worlds } from './draft-worlds.ts';
+import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { fc } from '../../seeded.ts';
+import { word, worlds } from './draft-worlds.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'proxwarden-draft-'));
 after(() => rmSync(dir, { recursive: true, force: true }));

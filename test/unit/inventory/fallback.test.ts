@@ -2,15 +2,16 @@
  * Tests the substitute inventory that applies while files are invalid: a guest stays protected only if its settings equal
  * those of the last valid inventory.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
-import { loadInventory } from '../../../lib/inventory/load.ts';
 import { lastValidSnapshot, buildFallbackInventory } from '../../../lib/inventory/fallback.ts';
-import { storeInventory, readStoredInventory } from '../../../lib/state/last-valid.ts';
+import { loadInventory } from '../../../lib/inventory/load.ts';
+import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
+import { storeInventory, readStoredInventory } from '../../../lib/state/last-valid.ts';
 import { container, folder, HEAD } from './folder.ts';
 
 const FENCE = (node: string, port: number): string =>

@@ -1,4 +1,5 @@
 /** Writes inventory directories for tests, and reads them back. */
+
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,14 +1,15 @@
 /** Loads random texts: an inventory either loads, or is refused with locations and fixes. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
 import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
-import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
 import type { ProtectedGuest } from '../../../lib/model/inventory/inventory.ts';
-import { folder } from './folder.ts';
+import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
 import { fc } from '../../seeded.ts';
+import { folder } from './folder.ts';
 
 const PROGRAM = '#!/bin/sh\n';
 const VALID = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nodeTypoWarnings } from '../../../lib/inventory/resolve/node-typos.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import { nodeTypoWarnings } from '../../../lib/inventory/resolve/node-typos.ts';
 import { container, folder, HEAD, linesIn, linesOf } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';
 

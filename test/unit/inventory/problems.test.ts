@@ -1,4 +1,5 @@
 /** Tests the messages about problems: all at once, each with its location and its fix, and without secrets. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';

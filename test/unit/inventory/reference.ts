@@ -1,4 +1,5 @@
 /** Writes the reference of every key as Markdown, from the JSON Schema of the inventory. */
+
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 

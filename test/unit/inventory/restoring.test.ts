@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadInventory } from '../../../lib/inventory/load.ts';
 import { guestForTarget } from '../../../lib/decide/copies/clusters-and-vmids.ts';
+import { loadInventory } from '../../../lib/inventory/load.ts';
 import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
 import { container, folder, HEAD, linesOf } from './folder.ts';
 

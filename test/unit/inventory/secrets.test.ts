@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { InputError } from '../../../lib/util/errors.ts';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
+import { InputError } from '../../../lib/util/errors.ts';
 import { redact } from '../../../lib/util/redact.ts';
 import { folder } from './folder.ts';
 

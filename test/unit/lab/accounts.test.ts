@@ -1,4 +1,5 @@
 /** Tests users, roles and tokens that root creates by API: the responses as measured on 9.2, and the new token's privileges. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import * as z from 'zod';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FailedError, InputError } from '../../../lib/util/errors.ts';
 import { connectLab } from '../../../lib/lab/control/client.ts';
 import { startControl, type Control } from '../../../lib/lab/control/endpoint.ts';
 import { LAB_VERBS } from '../../../lib/lab/control/protocol.ts';
 import { claimRunFile, createLabDirectory, releaseRunFile } from '../../../lib/lab/control/runfile.ts';
+import { FailedError, InputError } from '../../../lib/util/errors.ts';
 import { FakeLab } from './fake-lab.ts';
 import { tcp, temporaryFolder } from './sockets.ts';
 

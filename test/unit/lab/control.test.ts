@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { FailedError, InputError, LockedError } from '../../../lib/util/errors.ts';
 import { connectLab } from '../../../lib/lab/control/client.ts';
 import { labUp, type RunningLab } from '../../../lib/lab/control/control.ts';
-import { examplePorts } from '../../../lib/lab/control/example.ts';
 import { exampleInventory } from '../../../lib/lab/control/example-inventory.ts';
+import { examplePorts } from '../../../lib/lab/control/example.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';
+import { FailedError, InputError, LockedError } from '../../../lib/util/errors.ts';
 import { callHttps, freeBase, occupy, tcp, temporaryFolder, type Answer } from './sockets.ts';
 
 const SPEED = 100;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Agent, request } from 'undici';
 import type { Dispatcher } from 'undici';
-import { DeadlineError, withDeadline } from '../../../lib/util/clock.ts';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
+import { DeadlineError, withDeadline } from '../../../lib/util/clock.ts';
 import { Bench, TOKEN, record } from './world.ts';
 
 const ORIGIN = 'https://10.88.0.1:8006';

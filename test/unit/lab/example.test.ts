@@ -3,9 +3,9 @@ import { access, constants, readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { InputError } from '../../../lib/util/errors.ts';
-import { examplePorts, exampleWorld } from '../../../lib/lab/control/example.ts';
 import { exampleInventory } from '../../../lib/lab/control/example-inventory.ts';
+import { examplePorts, exampleWorld } from '../../../lib/lab/control/example.ts';
+import { InputError } from '../../../lib/util/errors.ts';
 
 const world = exampleWorld({ portBase: 18_000, secret: '0' });
 

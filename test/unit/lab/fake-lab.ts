@@ -1,4 +1,5 @@
 /** A lab without a world. Tests set its responses. */
+
 import {
   LabUnreachable,
   type LabControl,

@@ -1,4 +1,5 @@
 /** Tests a node whose API hangs, and lists that are as old as pvestatd's last round. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LabUnreachable } from '../../../lib/lab/types.ts';

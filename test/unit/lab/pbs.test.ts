@@ -1,4 +1,5 @@
 /** Tests a Proxmox Backup Server in the lab, and rules for all backup storages. test/integration/contract compares it with recordings. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';

@@ -1,4 +1,5 @@
 /** Tests differences between Proxmox VE 9 and 8 in the lab that no recorded call shows. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bench, list, record, WORLD } from './world.ts';

@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock, type Clock } from '../../../lib/util/clock.ts';
 import { Lab } from '../../../lib/lab/lab.ts';
+import { systemClock, type Clock } from '../../../lib/util/clock.ts';
 import { Bench, WORLD, countingHex, list, record } from './world.ts';
 
 async function errors(

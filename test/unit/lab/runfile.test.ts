@@ -3,8 +3,6 @@ import { X509Certificate } from 'node:crypto';
 import { chmod, readFile, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { InputError, LockedError } from '../../../lib/util/errors.ts';
-import { labCertificate } from '../../../lib/lab/sockets/certificate.ts';
 import {
   claimRunFile,
   labToken,
@@ -14,6 +12,8 @@ import {
   releaseRunFile,
   type RunFile,
 } from '../../../lib/lab/control/runfile.ts';
+import { labCertificate } from '../../../lib/lab/sockets/certificate.ts';
+import { InputError, LockedError } from '../../../lib/util/errors.ts';
 import { freePort, occupy, temporaryFolder } from './sockets.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,4 +1,5 @@
 /** Tests scheduled backup jobs in the lab, with their retention, the locks on snapshots and the shared chunks. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BackupJobSpec, WorldSpec } from '../../../lib/lab/spec.ts';

@@ -1,12 +1,11 @@
 /** Tests the cluster topologies that a lab can simulate, and their inventories. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { InputError } from '../../../lib/util/errors.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import { guestsOf } from '../../../lib/lab/spec.ts';
 import { exampleWorlds } from '../../../lib/lab/control/example.ts';
 import { labSettingsFor, writeExample } from '../../../lib/lab/control/inventory.ts';
 import {
@@ -18,7 +17,9 @@ import {
   type Topology,
 } from '../../../lib/lab/control/topology.ts';
 import { openLabs } from '../../../lib/lab/multi-lab.ts';
+import { guestsOf } from '../../../lib/lab/spec.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
+import { InputError } from '../../../lib/util/errors.ts';
 import { temporaryFolder } from './sockets.ts';
 import { countingHex } from './world.ts';
 

@@ -1,4 +1,5 @@
 /** Clients and ports for the tests of the lab's sockets. */
+
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -1,4 +1,5 @@
 /** Tests the lab's ssh: ProxWarden's root shell commands arrive, run, and produce the same output as on a node. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Tests tags that only administrators may set, by the datacenter's options: recording 25 of 9.1. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Caller } from '../../../lib/lab/api/access/auth.ts';

@@ -1,4 +1,5 @@
 /** Users who log in to the lab: POST /access/ticket, the cookie, and the token against forged requests. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import * as z from 'zod';

@@ -4,8 +4,8 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { DeadlineError, withDeadline } from '../../../lib/util/clock.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
+import { DeadlineError, withDeadline } from '../../../lib/util/clock.ts';
 
 test('time passes only when nothing else can happen, and then at once', async () => {
   const clock = new VirtualClock(0);

@@ -1,4 +1,5 @@
 /** Tests the guest agent: whether a system is up, and programs inside it, also without a carrier. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TokenSpec } from '../../../lib/lab/spec.ts';

@@ -1,4 +1,5 @@
 /** Tests the backup of a stopped VM. QEMU runs for it without a guest, so the VM looks as if it ran. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backupOf, VM, vmWorld } from './vm-world.ts';

@@ -1,4 +1,5 @@
 /** Tests that a VM is restored on any node, but starts only on one that has what its config needs. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { VmSpec, WorldSpec } from '../../../lib/lab/spec.ts';

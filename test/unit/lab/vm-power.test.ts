@@ -1,4 +1,5 @@
 /** Tests surprising reasons why a VM doesn't start or stop, as measured on real nodes (docs/dev/proxmox.md “Virtual machines”). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VM, vmWorld } from './vm-world.ts';

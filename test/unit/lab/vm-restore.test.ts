@@ -1,4 +1,5 @@
 /** Tests the restore of a VM: what it brings back, what it destroys, and what it leaves when it fails. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TokenSpec, VmSpec } from '../../../lib/lab/spec.ts';

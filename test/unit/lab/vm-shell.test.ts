@@ -1,4 +1,5 @@
 /** Tests the effect of ProxWarden's scripts on virtual machines, for root at a node's shell. */
+
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';

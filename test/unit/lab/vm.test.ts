@@ -1,4 +1,5 @@
 /** Tests virtual machines as a real cluster has them: where they are like containers, and where not. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backupOf, VM, vmWorld } from './vm-world.ts';

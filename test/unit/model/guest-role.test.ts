@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DRILL_TAG, drillDescription } from '../../../lib/model/copies/drill.ts';
-import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
-import { REHEARSAL_GUEST_NAME } from '../../../lib/model/rehearsal.ts';
 import { parseGuestNotes, roleOf, type GuestRole } from '../../../lib/model/copies/guest-role.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
 import { formatStandby, STANDBY_TAG } from '../../../lib/model/copies/standby.ts';
+import { REHEARSAL_GUEST_NAME } from '../../../lib/model/rehearsal.ts';
 import { lineOf } from '../decide/parts.ts';
 import { seenStandby } from '../decide/standby-parts.ts';
 

@@ -10,8 +10,8 @@ import {
   type Lineage,
 } from '../../../lib/model/copies/lineage.ts';
 import { hasUnprintable, isReserved } from '../../../lib/util/text.ts';
-import { lineOf } from '../decide/parts.ts';
 import { fc } from '../../seeded.ts';
+import { lineOf } from '../decide/parts.ts';
 
 const printableText = (minLength: number): fc.Arbitrary<string> =>
   fc

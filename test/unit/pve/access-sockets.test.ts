@@ -1,4 +1,5 @@
 /** Tests how an API is reached, on real sockets: how many requests at a time, over which connections, under which names. */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -7,12 +8,12 @@ import { createServer, type Server } from 'node:https';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { systemClock } from '../../../lib/util/clock.ts';
-import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
 import type { Tls } from '../../../lib/model/inventory/inventory.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
+import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
 import { identity, tempFolder, type Identity } from '../../integration/observe/probe-helpers.ts';
 import { password } from '../../secrets.ts';
 import { UPID } from './harness.ts';

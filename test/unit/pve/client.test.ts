@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Dispatcher } from 'undici';
-import { systemClock } from '../../../lib/util/clock.ts';
-import { InputError, PveError, type Outcome } from '../../../lib/util/errors.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { isAlreadyExists } from '../../../lib/pve/http/failure.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
+import { InputError, PveError, type Outcome } from '../../../lib/util/errors.ts';
 import {
   client,
   closedEndpoint,

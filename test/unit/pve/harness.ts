@@ -1,4 +1,6 @@
 /** A client with a real server on loopback, and a clock that never waits. */
+
+import { once } from 'node:events';
 import {
   createServer,
   type IncomingMessage,
@@ -8,14 +10,13 @@ import {
 } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { once } from 'node:events';
 import { generate } from 'selfsigned';
 import { Agent, type Dispatcher } from 'undici';
-import { abortReason, systemClock, type Clock } from '../../../lib/util/clock.ts';
 import type { Tls } from '../../../lib/model/inventory/inventory.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import type { PveCredentials } from '../../../lib/pve/http/login.ts';
+import { abortReason, systemClock, type Clock } from '../../../lib/util/clock.ts';
 import { tokenSecret } from '../../secrets.ts';
 
 export const SECRET = tokenSecret();

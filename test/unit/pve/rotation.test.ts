@@ -1,4 +1,5 @@
 /** Tests unresponsive endpoints: the client detects them once, does not wait for them again, and notices their recovery. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Dispatcher } from 'undici';

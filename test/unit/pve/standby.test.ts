@@ -1,14 +1,15 @@
 /** Tests how the client reads a container whose notes have the line of a standby. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type TaskListEntry, standbyFrom } from '../../../lib/pve/replies/guest.ts';
-import { configFacts, configFromReply } from '../../../lib/pve/replies/parse.ts';
 import {
   formatStandby,
   withTestStart,
   type Standby,
   type ObservedStandby,
 } from '../../../lib/model/copies/standby.ts';
+import { type TaskListEntry, standbyFrom } from '../../../lib/pve/replies/guest.ts';
+import { configFacts, configFromReply } from '../../../lib/pve/replies/parse.ts';
 
 const LINE: Standby = {
   container: 'dns',

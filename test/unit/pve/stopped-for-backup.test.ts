@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TaskListEntry } from '../../../lib/pve/replies/guest.ts';
 import { isStoppedForBackup } from '../../../lib/pve/qemu.ts';
+import type { TaskListEntry } from '../../../lib/pve/replies/guest.ts';
 
 const MINUTE = 60_000;
 const NOW = 1_800_000_000_000;

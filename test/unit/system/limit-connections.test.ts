@@ -1,4 +1,5 @@
 /** Tests that fast responses share few connections, and that a slow response delays no other. */
+
 import assert from 'node:assert/strict';
 import { createServer, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';

@@ -1,4 +1,5 @@
 /** Connects a copy to the bridges of its node, and reads that back. */
+
 import type { BridgePlan } from '../../../decide/target/bridges.ts';
 import { guestLabel, type GuestRef } from '../../../model/cluster/guest-kind.ts';
 import { bridgeOf, withBridges, type Nets } from '../../../model/cluster/nets.ts';

@@ -1,4 +1,5 @@
 /** Removes the devices and CD-ROM images that tie a restored VM to its old node and would prevent its start. */
+
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import { isDeletedFromCopy } from '../../../model/cluster/resource-mappings.ts';

@@ -2,6 +2,8 @@
  * Handles a container's restore that ends with OK although its `tar` was killed. The copy is complete in its config,
  * and lacks files. Only the task's log shows that (docs/dev/proxmox.md, “Incomplete restores”).
  */
+
+import { whyUnstartedIsKept } from '../../../decide/leftovers/unique-data.ts';
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import type { TaskRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
@@ -10,7 +12,6 @@ import { isExtractionCutShort } from '../../../pve/replies/task-log.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { setConfig } from '../../operation/read-back.ts';
 import type { OperationContext } from '../../operation/steps.ts';
-import { whyUnstartedIsKept } from '../../../decide/leftovers/unique-data.ts';
 
 /** A cause that persists, such as too little memory on the node, would kill every `tar`. */
 const RESTORES_MAX = 3;

@@ -3,10 +3,11 @@
  * create`) and has no lineage line, which a restore writes last, so it looks like another host's restore in progress. A
  * VM leaves a partial copy after any failed restore, and without a lock, so someone could start it.
  */
+
 import { isHalfRestored } from '../../../decide/copies/half-restored.ts';
 import { isTask } from '../../../model/cluster/guest-kind.ts';
-import type { Copy } from '../../../model/decision.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { Copy } from '../../../model/decision.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { TaskListEntry } from '../../../pve/replies/guest.ts';

@@ -3,30 +3,31 @@
  * `start`, it is the next copy, which starts only if rule 1 is already satisfied: nothing is stopped, fenced or retired
  * here.
  */
+
 import { guestLabel, storedKind, type GuestKind } from '../../../model/cluster/guest-kind.ts';
-import { composeDescription } from '../../../model/copies/lineage.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { composeDescription } from '../../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../../model/decision.ts';
-import { FailedError, messageOf, rethrowIfResumable } from '../../../util/errors.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { hasTakenOver } from '../../../model/phase.ts';
+import { FailedError, messageOf, rethrowIfResumable } from '../../../util/errors.ts';
 import { restoreWithRetry } from '../../backup/restore-with-retry.ts';
-import { verifyCopy } from '../start/verify.ts';
+import { claimSteps, releaseClaim } from '../../operation/claim.ts';
+import type { ActContext } from '../../operation/context.ts';
 import {
   beginManualOperation,
   endManualOperation,
   leaveToNextRun,
 } from '../../operation/manual-operation.ts';
-import type { ActContext } from '../../operation/context.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../../operation/steps.ts';
+import { runTask } from '../../operation/task.ts';
 import { setOnboot } from '../final-steps.ts';
-import { restoreCopy } from './restore.ts';
 import { removeUnstarted } from '../remove.ts';
 import { startCopy } from '../start/start.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../../operation/steps.ts';
+import { verifyCopy } from '../start/verify.ts';
 import { buildRestoreCall } from './restore-call.ts';
-import { runTask } from '../../operation/task.ts';
-import { hasTakenOver } from '../../../model/phase.ts';
-import { claimSteps, releaseClaim } from '../../operation/claim.ts';
+import { restoreCopy } from './restore.ts';
 
 export interface ManualRestoreRequest {
   readonly guest: ProtectedGuest;

@@ -3,15 +3,16 @@
  * root@pam, which is found in the node's task list and awaited through the API like any other. PVE's refusal of a vmid
  * that is in use still serves as the mutex.
  */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
-import { PveError } from '../../../util/errors.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { RestoreRequest } from '../../../pve/requests.ts';
-import { plainText } from '../../../util/text.ts';
-import type { OperationContext } from '../../operation/steps.ts';
-import { resolveNodeAddress, shellOf } from '../../operation/shell.ts';
+import { PveError } from '../../../util/errors.ts';
 import { pollUntil } from '../../../util/poll.ts';
+import { plainText } from '../../../util/text.ts';
+import { resolveNodeAddress, shellOf } from '../../operation/shell.ts';
+import type { OperationContext } from '../../operation/steps.ts';
 
 /** The user to whom a root shell's tasks belong. */
 export const ROOT_USER = 'root@pam';

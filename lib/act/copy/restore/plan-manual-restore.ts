@@ -1,22 +1,23 @@
 /** Plans a manual restore from a fresh observation. */
+
 import { dataLossMs } from '../../../decide/backups/choose.ts';
-import { refusalBeforeRestore } from '../../../decide/proof/before-restore.ts';
-import { apiResponds } from '../../../model/cluster/node-online.ts';
-import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
+import { newestOnboot } from '../../../decide/backups/onboot.ts';
 import { parseTarget } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { Copies } from '../../../decide/copies/find-copies.ts';
 import { nextEpoch, vmidInOtherCluster, vmidsOutside } from '../../../decide/copies/next-copy.ts';
+import { refusalBeforeRestore } from '../../../decide/proof/before-restore.ts';
 import { placeManualRestore, type ManualPlacement } from '../../../decide/target/manual-restore.ts';
-import { BlockedError, FailedError, InputError } from '../../../util/errors.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { vmidOfEpoch } from '../../../model/inventory/vmid-pool.ts';
+import { BlockedError, FailedError, InputError } from '../../../util/errors.ts';
+import { shellWord } from '../../../util/text.ts';
+import { HOUR_MS } from '../../../util/units.ts';
 import type { ActContext } from '../../operation/context.ts';
-import { reservationsOfOthers } from '../../operation/running.ts';
-import type { ManualRestoreRequest } from './manual-restore.ts';
-import { withOnbootOff } from '../onboot-by-shell.ts';
 import {
   refuseOtherInstance,
   findCurrentCopy,
@@ -24,9 +25,9 @@ import {
   usableBackup,
 } from '../../operation/current-copy.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
-import { newestOnboot } from '../../../decide/backups/onboot.ts';
-import { shellWord } from '../../../util/text.ts';
-import { HOUR_MS } from '../../../util/units.ts';
+import { reservationsOfOthers } from '../../operation/running.ts';
+import { withOnbootOff } from '../onboot-by-shell.ts';
+import type { ManualRestoreRequest } from './manual-restore.ts';
 
 /** The options as given on the command line. */
 export interface RestoreOptions {

@@ -1,22 +1,23 @@
 /** Builds the restore call, after a final check of what would be lost. */
-import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
+
 import { diskLayout, wantedStorages } from '../../../decide/target/disk-layout.ts';
 import { restoredVolumes } from '../../../decide/target/disk-space.ts';
-import { pathsWith } from '../../../model/cluster/roles.ts';
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { explicitMounts, storageForDisk } from '../../../decide/target/mounts.ts';
-import { BlockedError } from '../../../util/errors.ts';
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { replacementOf } from '../../../model/cluster/resource-mappings.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import type { RestoreRequest } from '../../../pve/requests.ts';
-import { isTagRefused } from '../../../pve/http/failure.ts';
-import { quorateApi, type OperationContext } from '../../operation/steps.ts';
-import { restoreByPct, ROOT_USER } from './pct.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import type { TaskRequest } from '../../operation/task.ts';
+import { pathsWith } from '../../../model/cluster/roles.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { isTagRefused } from '../../../pve/http/failure.ts';
+import type { RestoreRequest } from '../../../pve/requests.ts';
+import { BlockedError } from '../../../util/errors.ts';
+import { quorateApi, type OperationContext } from '../../operation/steps.ts';
+import type { TaskRequest } from '../../operation/task.ts';
 import { mustRestoreAgain, replacesIncompleteCopy } from './incomplete-restore.ts';
+import { restoreByPct, ROOT_USER } from './pct.ts';
 
 /**
  * Builds a restore request for `runTask` with the same record. The archive may be new, with a config that has not been

@@ -1,31 +1,32 @@
 /** Restores a copy, and checks that it is ours. For its start see start.ts, for its removal remove.ts. */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { lineageMatchesGuest, isRetired, parseLineage } from '../../../model/copies/lineage.ts';
-import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
-import type { GuestDetail } from '../../../model/cluster/observation.ts';
-import type { FailoverAction } from '../../../model/decision.ts';
-import { isHalfRestored } from '../../../decide/copies/half-restored.ts';
+
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { isHalfRestored } from '../../../decide/copies/half-restored.ts';
+import { originOf, planBridges } from '../../../decide/target/bridges.ts';
+import { dataNotInBackup, excludedFromBackup } from '../../../decide/target/omissions.ts';
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import { vmidOfVolid, archiveOf, storageOf } from '../../../model/cluster/volid.ts';
-import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { isUnknownNode } from '../../../pve/http/failure.ts';
-import type { PveApi } from '../../../pve/api.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { lineageMatchesGuest, isRetired, parseLineage } from '../../../model/copies/lineage.ts';
+import type { FailoverAction } from '../../../model/decision.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { markRestored } from '../../../model/phase.ts';
-import { quorateApi, type OperationContext } from '../../operation/steps.ts';
-import { CancelledError } from '../../operation/outcome.ts';
-import { replacesRetiredCopy } from '../own-vmid.ts';
-import { ownRestoreStatus } from './interrupted-restore.ts';
-import { copyNotes, copyTags } from '../notes.ts';
-import { detachFromSource } from './detach.ts';
-import { buildRestoreCall } from './restore-call.ts';
-import { runTask } from '../../operation/task.ts';
-import { originOf, planBridges } from '../../../decide/target/bridges.ts';
-import { assertBridges, replacedNets } from './bridges.ts';
-import { dataNotInBackup, excludedFromBackup } from '../../../decide/target/omissions.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { isUnknownNode } from '../../../pve/http/failure.ts';
+import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { prepareNewerRestore } from '../../backup/search-back.ts';
+import { CancelledError } from '../../operation/outcome.ts';
+import { quorateApi, type OperationContext } from '../../operation/steps.ts';
+import { runTask } from '../../operation/task.ts';
+import { copyNotes, copyTags } from '../notes.ts';
+import { replacesRetiredCopy } from '../own-vmid.ts';
+import { assertBridges, replacedNets } from './bridges.ts';
+import { detachFromSource } from './detach.ts';
 import { isIncomplete } from './incomplete-restore.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { ownRestoreStatus } from './interrupted-restore.ts';
+import { buildRestoreCall } from './restore-call.ts';
 
 /** Attempts one restore. Throws like `restoreCopy`, and throws PveError if the restore fails partway. */
 export async function restoreOnce(

@@ -1,14 +1,15 @@
 /** Restores a copy, falling back to other backups if one is unreadable. */
+
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
-import { PveError } from '../../../util/errors.ts';
 import type { StepRecord } from '../../../model/operation.ts';
+import { PveError } from '../../../util/errors.ts';
 import { prepareRestoreRetry } from '../../backup/damaged.ts';
 import { quorateApi, runStep, type OperationContext } from '../../operation/steps.ts';
-import { readCopy, restoreOnce } from './restore-once.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import { isInterruptedRestore } from './interrupted-restore.ts';
 import { keepPartialAsPlaceholder } from '../placeholder.ts';
 import { hasOwnVmid, removePartialVm } from '../remove.ts';
+import { isInterruptedRestore } from './interrupted-restore.ts';
+import { readCopy, restoreOnce } from './restore-once.ts';
 
 /**
  * Restores the chosen backup as `copy`, or the next usable one if it is damaged. The same call sets onboot=0 and the

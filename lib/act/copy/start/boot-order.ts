@@ -1,6 +1,8 @@
 /** Starts guests, after a boot or a failover, in the order in which their node would have started them (`startup`). */
+
 import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../decide/target/boot-order.ts';
 import { isTask } from '../../../model/cluster/guest-kind.ts';
+import { plannedSource } from '../../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { phaseOf } from '../../../model/phase.ts';
@@ -10,7 +12,6 @@ import { waitingFor } from '../../../util/waits.ts';
 import { priorityOf } from '../../operation/restore-slot.ts';
 import { runStep, type OperationContext, type Step } from '../../operation/steps.ts';
 import { mayWaitFor } from './dependencies.ts';
-import { plannedSource } from '../../../model/copies/copy-source.ts';
 
 const STEP = 'wait for boot order';
 const POLL_INTERVAL_MS = 1_000;

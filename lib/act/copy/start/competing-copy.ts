@@ -1,4 +1,5 @@
 /** Finds copies restored by other ProxWarden hosts. Their vmids differ from a standby's, so the two do not conflict. */
+
 import { isCopyVmid } from '../../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../../decide/copies/find-copies.ts';
 import type { FailoverAction } from '../../../model/decision.ts';

@@ -2,17 +2,18 @@
  * Starts a guest after its dependencies (`needs:` in the inventory). A waiting guest blocks no other: unless its
  * dependencies are being recovered, the run ends after a minute and later runs check again.
  */
-import { DeferredError } from '../../../util/errors.ts';
+
 import { dependenciesOf, dependsOn } from '../../../decide/dependencies.ts';
+import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
 import { probesPass } from '../../../decide/health/verdict.ts';
 import type { Operation, StepRecord } from '../../../model/operation.ts';
+import { DeferredError } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
-import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
-import { probeOnce, readStatus } from './verify.ts';
 import { holdsQueuePosition } from '../../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../../operation/steps.ts';
+import { probeOnce, readStatus } from './verify.ts';
 
 /** The name of the step, which is in the journal only if the guest has to wait. */
 const DEPENDENCY_WAIT_STEP = 'wait for needs';

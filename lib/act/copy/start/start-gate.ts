@@ -2,11 +2,8 @@
  * Enforces rule 1 at the moment of a start. Reads less than ten seconds old must prove that no other copy is running,
  * that none of the guest's addresses responds, and that no original can start automatically later.
  */
+
 import { copiesOf } from '../../../decide/copies/find-copies.ts';
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
-import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
-import { backupLockWaiter } from '../../operation/guest-lock.ts';
 import { MAX_READ_AGE_MS } from '../../../decide/proof/evidence.ts';
 import {
   respondingProbes,
@@ -19,16 +16,20 @@ import {
   type PlannedStart,
   type StartInput,
 } from '../../../decide/proof/start.ts';
+import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
-import { BlockedError, FailedError } from '../../../util/errors.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../pve/api.ts';
+import { BlockedError, FailedError } from '../../../util/errors.ts';
 import type { ActContext } from '../../operation/context.ts';
+import { backupLockWaiter } from '../../operation/guest-lock.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
-import { withOnbootOff } from '../onboot-by-shell.ts';
-import type { OperationContext } from '../../operation/steps.ts';
 import { repeatFailedReads } from '../../operation/repeat-reads.ts';
+import type { OperationContext } from '../../operation/steps.ts';
+import { withOnbootOff } from '../onboot-by-shell.ts';
 
 /** How often to check whether another host's copy is running or has been removed. */
 const POLL_INTERVAL_MS = 2_000;

@@ -2,16 +2,17 @@
  * Orders starts by `priority`, mainly after a power failure, so that guests that others depend on are up first. As with
  * restore slots, the journals enforce the order across processes.
  */
+
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
 import { BOOT_SPREAD_S } from '../../../decide/nodes/silent-peer.ts';
-import { BlockedError } from '../../../util/errors.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { Operation } from '../../../model/operation.ts';
+import { BlockedError } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration } from '../../../util/units.ts';
-import { mayWaitFor } from './dependencies.ts';
 import { waitForSlotChange, priorityOf, SLOT_WAIT_STEP } from '../../operation/restore-slot.ts';
 import { quorateApi, runStep, type OperationContext } from '../../operation/steps.ts';
+import { mayWaitFor } from './dependencies.ts';
 
 /** Leaves each earlier guest its verify time. After this, the guest starts anyway: a late start is better than none. */
 const WAIT_MAX_MS = 600_000;

@@ -1,8 +1,14 @@
 /** Makes the copy take over. It is started, unless the original was stopped. From then on it takes precedence. */
+
 import { copyKey, copyName } from '../../../decide/copies/names.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { plannedSource } from '../../../model/copies/copy-source.ts';
 import { parseLineage, withLineage } from '../../../model/copies/lineage.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { markVerified, requestStart, withdrawStart, hasTakenOver } from '../../../model/phase.ts';
+import type { PveApi } from '../../../pve/api.ts';
 import {
   BlockedError,
   FailedError,
@@ -11,21 +17,16 @@ import {
   rethrowUnlessStepFailed,
   isResumable,
 } from '../../../util/errors.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import { markVerified, requestStart, withdrawStart, hasTakenOver } from '../../../model/phase.ts';
-import { isCopyOfOperation, readCopy } from '../restore/restore-once.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import { copyNotes } from '../notes.ts';
-import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import { setConfig } from '../../operation/read-back.ts';
-import { waitForDependencies } from './dependencies.ts';
-import { runTask } from '../../operation/task.ts';
-import { retryUntilEvidence } from './wait-for-evidence.ts';
-import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 import { repeatFailedReads } from '../../operation/repeat-reads.ts';
+import { quorateApi, type OperationContext } from '../../operation/steps.ts';
+import { runTask } from '../../operation/task.ts';
+import { copyNotes } from '../notes.ts';
+import { isCopyOfOperation, readCopy } from '../restore/restore-once.ts';
 import { waitForBootOrder } from './boot-order.ts';
-import { plannedSource } from '../../../model/copies/copy-source.ts';
+import { waitForDependencies } from './dependencies.ts';
+import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
+import { retryUntilEvidence } from './wait-for-evidence.ts';
 
 const SOURCE_TIMEOUT_MS = 3_000;
 

@@ -1,21 +1,22 @@
 /** Verifies that the copy serves clients, by checking it from outside as they would reach it. */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+
 import { anyServiceResponse } from '../../../decide/health/responses.ts';
 import { usualStartMs } from '../../../decide/health/start-times.ts';
 import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
 import { probesFail, probesPass } from '../../../decide/health/verdict.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { GuestDetail, ProbeResult } from '../../../model/cluster/observation.ts';
-import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
-import { FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { probeAll } from '../../../observe/checks/probe-pool.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import { progressOf } from '../../operation/progress.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import { estimatorFromJournals } from '../../operation/journals.ts';
-import type { OperationContext } from '../../operation/steps.ts';
-import { UnexpectedResponseError } from '../../operation/outcome.ts';
-import { warning, type StepNote } from '../../../model/step-note.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
+import type { StepRecord } from '../../../model/operation.ts';
 import { markVerified } from '../../../model/phase.ts';
+import { warning, type StepNote } from '../../../model/step-note.ts';
+import { probeAll } from '../../../observe/checks/probe-pool.ts';
+import { FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { estimatorFromJournals } from '../../operation/journals.ts';
+import { UnexpectedResponseError } from '../../operation/outcome.ts';
+import { progressOf } from '../../operation/progress.ts';
+import type { OperationContext } from '../../operation/steps.ts';
 
 const VERIFY_EVERY_MS = 1_000;
 /** A copy that has stayed up for this long has recovered, not merely started. */

@@ -2,8 +2,9 @@
  * Lets a restored copy wait for the evidence that its start requires, so that a missing response does not get it
  * deleted. A waiting copy blocks no other restore. After five minutes the run ends, and later runs retry.
  */
-import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../../util/errors.ts';
+
 import type { StepRecord } from '../../../model/operation.ts';
+import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import { NoQuorumError, type OperationContext } from '../../operation/steps.ts';

@@ -1,18 +1,19 @@
 /** `proxwarden audit`: reports for every node which guests would recover if it failed now. */
+
 import type { Invocation } from '../../../cli/command.ts';
-import { runDiagnosis } from './diagnose.ts';
-import { diagnoseProposed } from './diagnose-proposed.ts';
-import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { selectGuests, openInventory } from '../../../cli/session.ts';
-import { EXIT, FailedError, type ExitCode } from '../../../util/errors.ts';
+import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { loadInventory } from '../../../inventory/load.ts';
 import { readInventoryVersion } from '../../../inventory/read/git-version.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { EXIT, FailedError, type ExitCode } from '../../../util/errors.ts';
 import { auditChanges, auditChangesMarkdown, auditChangesText } from '../tell/audit/changes.ts';
 import { auditOf, bootRisks, staysDown, rpoAdvice } from '../tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../tell/audit/text.ts';
 import { notVerifiedMarkdown, notVerifiedText } from '../tell/not-verified.ts';
-import { toJson } from '../../../tell/formats/json.ts';
+import { diagnoseProposed } from './diagnose-proposed.ts';
+import { runDiagnosis } from './diagnose.ts';
 
 interface AuditArgs extends CommonArgs {
   readonly names: readonly string[];

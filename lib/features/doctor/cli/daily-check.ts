@@ -1,17 +1,18 @@
 /** Runs the `doctor` checks once a day during check-and-failover, to report lost protection before it is needed. */
+
 import type { RunResult } from '../../../act/check-and-failover.ts';
+import type { Session } from '../../../cli/session.ts';
+import { ownUptimeMs } from '../../../decide/instances.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import { frequentJobIntervals } from '../decide/backups/backup-gaps.ts';
-import { hasLateBackups, watchedStorages } from '../observe/late-backups.ts';
 import { earlyWarnings } from '../decide/early-warnings.ts';
 import { withoutSuspensions } from '../decide/predictions/consequences.ts';
-import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { hasLateBackups, watchedStorages } from '../observe/late-backups.ts';
 import { runDiagnosis } from './diagnose.ts';
-import type { Session } from '../../../cli/session.ts';
 import { reportTrialWeek } from './trial-week.ts';
-import { ownUptimeMs } from '../../../decide/instances.ts';
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
-import { nodeKey } from '../../../model/cluster/node-key.ts';
 
 /** The delay before a daily check is repeated if it could not run, or has found a problem. */
 const RETRY_MS = HOUR_MS;

@@ -2,12 +2,13 @@
  * Shows the effect of a proposed inventory, such as a pull request's. The proposal is treated as data: nothing in it is
  * executed, and requests go only to hosts that the current inventory names, with the current token.
  */
-import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
-import type { DoctorFacts } from '../decide/facts.ts';
+
+import type { Invocation } from '../../../cli/command.ts';
+import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
-import type { ProbeResult } from '../../../model/cluster/observation.ts';
-import type { Invocation } from '../../../cli/command.ts';
+import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
+import type { DoctorFacts } from '../decide/facts.ts';
 import { runDiagnosis, type DiagnosisInput } from './diagnose.ts';
 
 /** `inventory` is the current inventory. Guests of clusters that it does not define are omitted. */

@@ -1,19 +1,20 @@
 /** Inspects everything that a failover needs, for `doctor` and `report`. Read-only. */
-import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
-import type { DoctorFacts } from '../decide/facts.ts';
-import { messageOf, ProxwardenError } from '../../../util/errors.ts';
-import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
-import { collectFacts, type ClusterAccess } from '../observe/collect-facts.ts';
-import { runnerFacts } from '../observe/runner-facts.ts';
-import { emptyState } from '../../../model/state/empty-state.ts';
-import { openOperations } from '../../../state/operations.ts';
-import { readDrillResults } from '../../../state/drill-results.ts';
-import { readStandbys } from '../../../state/standbys.ts';
-import { openState } from '../../../state/store.ts';
+
 import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster } from '../../../cli/connect.ts';
 import { clustersOf } from '../../../decide/copies/clusters-and-vmids.ts';
+import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import { dataOf } from '../../../model/operation.ts';
+import { emptyState } from '../../../model/state/empty-state.ts';
+import { readDrillResults } from '../../../state/drill-results.ts';
+import { openOperations } from '../../../state/operations.ts';
+import { readStandbys } from '../../../state/standbys.ts';
+import { openState } from '../../../state/store.ts';
+import { messageOf, ProxwardenError } from '../../../util/errors.ts';
+import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
+import type { DoctorFacts } from '../decide/facts.ts';
+import { collectFacts, type ClusterAccess } from '../observe/collect-facts.ts';
+import { runnerFacts } from '../observe/runner-facts.ts';
 
 export interface DiagnosisInput {
   readonly inventory: Inventory;

@@ -1,12 +1,13 @@
 /** `proxwarden doctor`: checks that a failover would work, and prints the findings. */
+
 import type { Invocation } from '../../../cli/command.ts';
-import { runDiagnosis } from './diagnose.ts';
-import { printWarnings } from '../../../cli/terminal/print.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { selectGuests, openInventory } from '../../../cli/session.ts';
+import { printWarnings } from '../../../cli/terminal/print.ts';
+import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, type ExitCode } from '../../../util/errors.ts';
 import { doctorJson, doctorReport } from '../tell/doctor.ts';
-import { toJson } from '../../../tell/formats/json.ts';
+import { runDiagnosis } from './diagnose.ts';
 
 interface DoctorArgs extends CommonArgs {
   readonly names: readonly string[];

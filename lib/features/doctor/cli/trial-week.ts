@@ -1,14 +1,15 @@
 /** Reports once, after a week of monitoring only, what ProxWarden would have done. */
-import { readRegularText } from '../../../util/read-file.ts';
-import { withAutoEnabled } from '../../../inventory/edit-auto.ts';
-import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
-import type { State } from '../../../model/state/state.ts';
-import { readDrillResults } from '../../../state/drill-results.ts';
-import { trialText } from '../tell/trial-week.ts';
+
 import { recordedEvents } from '../../../cli/event-log.ts';
 import type { Session } from '../../../cli/session.ts';
+import { withAutoEnabled } from '../../../inventory/edit-auto.ts';
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import { ownNode } from '../../../model/inventory/mutual.ts';
+import type { State } from '../../../model/state/state.ts';
+import { readDrillResults } from '../../../state/drill-results.ts';
+import { readRegularText } from '../../../util/read-file.ts';
 import { WEEK_MS } from '../../../util/units.ts';
+import { trialText } from '../tell/trial-week.ts';
 
 /** The key in the state. Its value is the time when monitoring started, and `REPORTED` once the report is sent. */
 const TRIAL_KEY = 'trial';

@@ -1,14 +1,17 @@
 /** The common input of `doctor`'s checks: the facts, the guests to check, and their locations. Pure. */
-import { knownMacs } from '../../../decide/backups/identity.ts';
-import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
-import type { Cluster, Inventory, Target } from '../../../model/inventory/inventory.ts';
-import { homeOf } from '../../../decide/copies/home.ts';
+
 import { chooseBackup, type BackupChoice } from '../../../decide/backups/choose.ts';
+import { knownMacs } from '../../../decide/backups/identity.ts';
+import { homeOf } from '../../../decide/copies/home.ts';
 import { assess } from '../../../decide/decide.ts';
 import type { Assessment } from '../../../decide/decision-input.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail } from '../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { Copy } from '../../../model/decision.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import type { Cluster, Inventory, Target } from '../../../model/inventory/inventory.ts';
+import { addTo } from '../../../util/lists.ts';
 import {
   FINDINGS,
   type ClusterFacts,
@@ -17,8 +20,6 @@ import {
   type FindingId,
   type Subject,
 } from './facts.ts';
-import { addTo } from '../../../util/lists.ts';
-import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 
 export interface DoctorContext {
   readonly inventory: Inventory;

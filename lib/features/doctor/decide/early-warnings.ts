@@ -2,18 +2,19 @@
  * Finds problems that would prevent currently healthy guests from failing over if their node failed now. These are the
  * only `doctor` findings that trigger a notification. Pure.
  */
-import type { Inventory } from '../../../model/inventory/inventory.ts';
-import type { State } from '../../../model/state/state.ts';
-import type { Consequence } from './predictions/consequence.ts';
-import type { Diagnosis } from './diagnose.ts';
-import { listed } from '../../../util/text.ts';
-import type { DoctorFinding, FindingId } from './facts.ts';
-import { addTo, groupBy } from '../../../util/lists.ts';
-import { ruleOf, type GateName } from '../../../model/gate-rules.ts';
-import type { Gate, Verdict } from '../../../model/decision.ts';
+
 import { blockingGate, fail, plainEvidence } from '../../../decide/gate.ts';
-import { ownNode } from '../../../model/inventory/mutual.ts';
+import type { Gate, Verdict } from '../../../model/decision.ts';
+import { ruleOf, type GateName } from '../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../model/internal.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { ownNode } from '../../../model/inventory/mutual.ts';
+import type { State } from '../../../model/state/state.ts';
+import { addTo, groupBy } from '../../../util/lists.ts';
+import { listed } from '../../../util/text.ts';
+import type { Diagnosis } from './diagnose.ts';
+import type { DoctorFinding, FindingId } from './facts.ts';
+import type { Consequence } from './predictions/consequence.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 

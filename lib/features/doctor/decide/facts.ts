@@ -1,19 +1,20 @@
 /** The input and output of `doctor`, as plain read-only data. Times are epoch milliseconds. */
-import type { Replica } from '../../../model/cluster/replication.ts';
+
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
-import type { BackupDirectory } from './backups/shared-backup-directory.ts';
-import type { TagAccess } from '../../../model/cluster/tag-access.ts';
-import type { FileSystemSupport } from '../../../state/directory/file-system.ts';
-import type { DrillHistory } from '../../../model/copies/drill.ts';
-import type { Operation } from '../../../model/operation.ts';
-import type { StandbyRecord } from '../../../state/standbys.ts';
-import type { State } from '../../../model/state/state.ts';
-import type { Observation } from '../../../model/cluster/observation.ts';
-import type { BackupJob, LastBackupResult, StorageDefinition } from '../../../model/cluster/storage.ts';
-import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
-import type { NodeNetwork } from '../../../model/cluster/node-hardware.ts';
 import type { GuestRef } from '../../../model/cluster/guest-kind.ts';
+import type { NodeNetwork } from '../../../model/cluster/node-hardware.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { Replica } from '../../../model/cluster/replication.ts';
+import type { BackupJob, LastBackupResult, StorageDefinition } from '../../../model/cluster/storage.ts';
+import type { TagAccess } from '../../../model/cluster/tag-access.ts';
+import type { DrillHistory } from '../../../model/copies/drill.ts';
+import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
+import type { Operation } from '../../../model/operation.ts';
 import type { HostRoute } from '../../../model/runtime.ts';
+import type { State } from '../../../model/state/state.ts';
+import type { FileSystemSupport } from '../../../state/directory/file-system.ts';
+import type { StandbyRecord } from '../../../state/standbys.ts';
+import type { BackupDirectory } from './backups/shared-backup-directory.ts';
 
 /** The certificate that an endpoint presents. */
 export interface CertificateFacts {

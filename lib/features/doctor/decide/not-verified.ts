@@ -1,4 +1,5 @@
 /** Lists what a prediction relies on and could not be checked. These entries never change an exit code. Pure. */
+
 import { unverifiedKeys } from '../../../decide/target/unverified-keys.ts';
 import type { DoctorContext } from './context.ts';
 import { configsOf } from './guests/restores.ts';

@@ -1,10 +1,11 @@
 /** Reads where a cluster's guests are backed up, to compare that with other clusters. */
-import type { BackupDirectory } from '../decide/backups/shared-backup-directory.ts';
-import type { Inventory } from '../../../model/inventory/inventory.ts';
+
 import { roleOf } from '../../../model/copies/guest-role.ts';
+import { hasSeveralStorages } from '../../../model/inventory/backup-storages.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
-import { hasSeveralStorages } from '../../../model/inventory/backup-storages.ts';
+import type { BackupDirectory } from '../decide/backups/shared-backup-directory.ts';
 
 /**
  * The active storages to which the inventory or an enabled job sends backups of the cluster's guests. Throws PveError.

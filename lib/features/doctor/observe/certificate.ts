@@ -1,7 +1,8 @@
 /** Reads the certificate that an endpoint presents, whoever signed it. Nothing is sent over that connection. */
-import type { CertificateFacts } from '../decide/facts.ts';
-import { FailedError } from '../../../util/errors.ts';
+
 import type { Runtime } from '../../../model/runtime.ts';
+import { FailedError } from '../../../util/errors.ts';
+import type { CertificateFacts } from '../decide/facts.ts';
 
 /** Returns null if no certificate can be read. Rejects only when `signal` aborts. */
 export async function tryReadCertificate(

@@ -1,31 +1,32 @@
 /** Everything that `doctor` reads: one full observation, and how the clusters are set up. Never writes. */
-import { readReplication } from './replication.ts';
-import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
-import type { PveReads } from '../../../pve/api.ts';
-import type { CallOptions } from '../../../pve/http/transport.ts';
-import type { Runtime } from '../../../model/runtime.ts';
-import type { State } from '../../../model/state/state.ts';
+
 import { readPlugSettings } from '../../../fence/power-on-state.ts';
-import { withGuestProbes, type GuestProbeApi } from '../../../observe/checks/guest-probes.ts';
-import { observe } from '../../../observe/observe.ts';
-import { readFences } from '../../../observe/nodes/fences.ts';
-import { backupDirectories } from './backup-directories.ts';
-import { clusterView } from '../../../observe/cluster/view.ts';
-import { readStorageAccess } from './storage-access.ts';
-import { lastBackupResults } from '../../../observe/backups/backup-results.ts';
-import { readSecretHosts } from './notify-hosts.ts';
-import { readRoutes, readRunningGuests } from './network.ts';
-import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
-import { checkRootShells } from './shells.ts';
-import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
-import { tryReadCertificate } from './certificate.ts';
-import { hostIn } from '../../../util/url.ts';
-import { withFreshPairChecks } from './pair-checks.ts';
+import { withReadings, withViews } from '../../../model/cluster/reading.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
-import { withReadings, withViews } from '../../../model/cluster/reading.ts';
+import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import type { State } from '../../../model/state/state.ts';
+import { lastBackupResults } from '../../../observe/backups/backup-results.ts';
+import { withGuestProbes, type GuestProbeApi } from '../../../observe/checks/guest-probes.ts';
+import { clusterView } from '../../../observe/cluster/view.ts';
+import { readFences } from '../../../observe/nodes/fences.ts';
+import { observe } from '../../../observe/observe.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import type { CallOptions } from '../../../pve/http/transport.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { hostIn } from '../../../util/url.ts';
+import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
+import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
+import { backupDirectories } from './backup-directories.ts';
+import { tryReadCertificate } from './certificate.ts';
+import { readRoutes, readRunningGuests } from './network.ts';
+import { readSecretHosts } from './notify-hosts.ts';
+import { withFreshPairChecks } from './pair-checks.ts';
+import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
+import { readReplication } from './replication.ts';
+import { checkRootShells } from './shells.ts';
+import { readStorageAccess } from './storage-access.ts';
 
 /** A cluster's API, or the reason why there is no token for it. */
 export type ClusterAccess =

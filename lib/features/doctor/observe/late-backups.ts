@@ -1,12 +1,13 @@
 /** Notices between two daily checks that a frequent job has left out a guest, with one listing per storage. Read-only. */
-import { nodesWithStorage } from '../../../observe/backups/backups.ts';
-import type { ObserveInput } from '../../../observe/input.ts';
+
 import { isFrequentStorage } from '../../../model/cluster/frequent-storage.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import { nodesWithStorage } from '../../../observe/backups/backups.ts';
+import type { ObserveInput } from '../../../observe/input.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { hasJustFallenBehind } from '../decide/backups/backup-gaps.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
+import { hasJustFallenBehind } from '../decide/backups/backup-gaps.ts';
 
 const FIVE_MINUTES_MS = 5 * MINUTE_MS;
 

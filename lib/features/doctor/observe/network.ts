@@ -1,4 +1,5 @@
 /** Reads the data that locates a failover's dependencies: the routes to them, and all running guests' addresses. */
+
 import pLimit from 'p-limit';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { ClusterView, GuestDetail, GuestView } from '../../../model/cluster/observation.ts';

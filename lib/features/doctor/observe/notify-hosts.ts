@@ -1,4 +1,5 @@
 /** Reads the hosts of the notification targets whose URL is a secret. Only the host leaves this file. */
+
 import { readSecret } from '../../../inventory/secrets.ts';
 import type { NotifyConfig } from '../../../model/inventory/notify.ts';
 import type { Runtime } from '../../../model/runtime.ts';

@@ -1,4 +1,5 @@
 /** Repeats the daily check of each pair, so that predictions use current data. Read-only. */
+
 import { isPaired, memberKey } from '../../../decide/nodes/pair.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';

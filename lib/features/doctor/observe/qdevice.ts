@@ -2,11 +2,12 @@
  * Reads the QDevice status from each node. A node whose corosync-qdevice has exited reports no QDevice, and does not
  * get its vote.
  */
-import type { ClusterFacts } from '../decide/facts.ts';
-import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+
 import type { EndpointView } from '../../../model/cluster/observation.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
+import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import type { ClusterFacts } from '../decide/facts.ts';
 
 type QdeviceStatus = ClusterFacts['qdevice'];
 

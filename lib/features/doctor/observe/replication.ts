@@ -1,4 +1,5 @@
 /** Reads the replication jobs of a cluster, and asks their source nodes for the last runs. */
+
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';

@@ -1,10 +1,11 @@
 /** Collects facts about the ProxWarden host. */
+
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { HostFacts } from '../decide/facts.ts';
-import { messageOf } from '../../../util/errors.ts';
-import { fileSystemSupportAt } from '../../../state/directory/location.ts';
 import type { Runtime } from '../../../model/runtime.ts';
+import { fileSystemSupportAt } from '../../../state/directory/location.ts';
+import { messageOf } from '../../../util/errors.ts';
+import type { HostFacts } from '../decide/facts.ts';
 
 /** Includes whether the state directory is writable, which is checked without writing. */
 export async function runnerFacts(stateDir: string, runtime: Pick<Runtime, 'machine'>): Promise<HostFacts> {

@@ -1,9 +1,10 @@
 /** Tests whether ProxWarden can open a root shell on the nodes. Only the shell's greeting is exchanged. */
-import type { ClusterFacts } from '../decide/facts.ts';
+
 import { HOLD_INSTALLED } from '../../../model/cluster/boot-hold.ts';
-import type { Cluster } from '../../../model/inventory/inventory.ts';
 import { QDEVICE_STOPPED_MARKER } from '../../../model/cluster/two-node.ts';
+import type { Cluster } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
+import type { ClusterFacts } from '../decide/facts.ts';
 
 interface ShellCheckInput {
   readonly cluster: Cluster;

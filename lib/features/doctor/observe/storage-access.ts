@@ -2,12 +2,13 @@
  * Tests whether nodes can reach the backup storages. The cluster keeps reporting `available` for minutes after a node
  * has lost a storage, whereas a listing through that node fails as a restore there would.
  */
-import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+
 import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { Reading, StorageReading } from '../../../model/cluster/reading.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
+import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
-import type { Reading, StorageReading } from '../../../model/cluster/reading.ts';
 
 /**
  * Reports storages as inactive where they can't be listed, or where a node sees a directory of its own, such as

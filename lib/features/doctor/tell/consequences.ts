@@ -1,17 +1,18 @@
 /** Renders `doctor`'s predictions as a table. Pure. */
-import type { Consequence } from '../decide/predictions/consequence.ts';
-import type { FailoverAction } from '../../../model/decision.ts';
-import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
+
 import { targetLabel } from '../../../decide/copies/clusters-and-vmids.ts';
+import { stoppingGate } from '../../../decide/gate.ts';
+import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
 import { recoveryEstimateText } from '../../../decide/times/estimates.ts';
-import { groupBy } from '../../../util/lists.ts';
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import type { FailoverAction } from '../../../model/decision.ts';
+import { INTERNAL } from '../../../model/internal.ts';
+import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
+import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { formatAgo, formatDuration, formatSpan } from '../../../util/units.ts';
-import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
-import { parseNodeKey } from '../../../model/cluster/node-key.ts';
-import { INTERNAL } from '../../../model/internal.ts';
-import { stoppingGate } from '../../../decide/gate.ts';
+import type { Consequence } from '../decide/predictions/consequence.ts';
 
 export interface PredictionRow {
   readonly event: string;

@@ -1,12 +1,13 @@
 /** Writes the output of `doctor`: findings first, then a line for every checked subject, then the predictions. Pure. */
-import { notVerifiedText } from './not-verified.ts';
+
+import { guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { listed } from '../../../util/text.ts';
 import type { Diagnosis, SubjectLine } from '../decide/diagnose.ts';
 import type { DoctorFinding, FindingLevel, Subject, SubjectKind } from '../decide/facts.ts';
 import { predictionRows, predictionTable, unmeasured } from './consequences.ts';
-import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
-import { groupBy } from '../../../util/lists.ts';
-import { guestNoun } from '../../../model/cluster/guest-kind.ts';
-import { listed } from '../../../util/text.ts';
+import { notVerifiedText } from './not-verified.ts';
 
 const LABEL: Readonly<Record<SubjectLine['level'], string>> = {
   fail: 'FAIL',

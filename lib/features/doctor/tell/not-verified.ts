@@ -1,9 +1,10 @@
 /** Prints what `doctor` and `audit` could not check. Both functions return no block when everything was checked. */
-import type { NotVerified } from '../decide/not-verified.ts';
+
 import { escapeMarkdown, list } from '../../../tell/formats/markdown.ts';
 import { wrapHanging } from '../../../tell/formats/wrap.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
+import type { NotVerified } from '../decide/not-verified.ts';
 
 export function notVerifiedText(entries: readonly NotVerified[], columns: number): string[] {
   if (entries.length === 0) return [];

@@ -1,4 +1,5 @@
 /** Reports how the outages of the first week without `auto: true` would have been handled. Pure. */
+
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { EventRecord } from '../../../model/operation.ts';
 import { counted, listed } from '../../../util/text.ts';

@@ -1,16 +1,17 @@
 /** Runs a check inside a VM's test copy through the guest agent, using programs in the guest. */
+
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import type { ProbeSpec } from '../../../model/inventory/probe.ts';
+import { isAgentUnresponsive, type AgentExecResult, type GuestAgent } from '../../../pve/resources/agent.ts';
 import type { Clock } from '../../../util/clock.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { pollUntil } from '../../../util/poll.ts';
 import {
   lacksOption,
   checkProgramsFor,
   type CheckOutcome,
   type CheckProgram,
 } from '../decide/agent-programs.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import type { ProbeSpec } from '../../../model/inventory/probe.ts';
-import { isAgentUnresponsive, type AgentExecResult, type GuestAgent } from '../../../pve/resources/agent.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import { pollUntil } from '../../../util/poll.ts';
 
 /** The message when the copy's system is not up, or has no running agent. */
 export const AGENT_NOT_RESPONDING = 'its guest agent does not respond';

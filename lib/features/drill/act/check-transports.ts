@@ -3,19 +3,20 @@
  * copy's network namespace. For a VM, the guest agent runs them; failing that, a root shell probes the copy's real
  * address in a network that has no other machine.
  */
+
 import { isIP } from 'node:net';
-import { isolatedCheckFailure, type IsolatedCheck } from '../decide/isolated-checks.ts';
-import { checkProgramsFor, type CheckOutcome } from '../decide/agent-programs.ts';
-import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import type { ShellCommand } from '../../../model/runtime.ts';
-import { plainText } from '../../../util/text.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { resolveNodeAddress } from '../../../act/operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { ownDataOf } from '../../../model/operation.ts';
+import type { ShellCommand } from '../../../model/runtime.ts';
+import { warning, type StepNote } from '../../../model/step-note.ts';
+import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { plainText } from '../../../util/text.ts';
+import { checkProgramsFor, type CheckOutcome } from '../decide/agent-programs.ts';
+import { isolatedCheckFailure, type IsolatedCheck } from '../decide/isolated-checks.ts';
 import { checkViaAgent } from './agent-check.ts';
 import type { DrillPlan } from './plan.ts';
-import { warning, type StepNote } from '../../../model/step-note.ts';
-import { ownDataOf } from '../../../model/operation.ts';
 
 export interface CheckTransport {
   readonly supports: (question: IsolatedCheck) => boolean;

@@ -1,29 +1,30 @@
 /**
  * Removes test copies: at the end of the test, or in a later run if the test was interrupted or its node unreachable.
  */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
-import { isDrillOf } from '../../../model/copies/drill.ts';
-import type { GuestDetail } from '../../../model/cluster/observation.ts';
-import { type StepRecord, ownDataOf } from '../../../model/operation.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import { recordDrillResult } from '../../../state/drill-results.ts';
-import { readCopy } from '../../../act/copy/restore/restore-once.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
-import { removeBackupLock } from '../../../act/original/backup-lock.ts';
-import { cleanUpInterrupted, type CleanupScope } from './interrupted-operations.ts';
+
 import { cleanUpOrDefer } from '../../../act/copy/partial-copy.ts';
 import { removeTestCopy } from '../../../act/copy/remove-test-copy.ts';
+import { readCopy } from '../../../act/copy/restore/restore-once.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
+import { drillJournals } from '../../../act/operation/journals.ts';
 import { endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
-import { drillJournals } from '../../../act/operation/journals.ts';
+import { removeBackupLock } from '../../../act/original/backup-lock.ts';
+import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
+import { isDrillOf } from '../../../model/copies/drill.ts';
+import { type StepRecord, ownDataOf } from '../../../model/operation.ts';
+import type { StepNote } from '../../../model/step-note.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { recordDrillResult } from '../../../state/drill-results.ts';
+import { removeTestNetworkSteps } from './check-transports.ts';
+import { cleanUpInterrupted, type CleanupScope } from './interrupted-operations.ts';
 import { adoptLostDrills } from './lost-journals.ts';
 import { stopTestedStandby } from './standby.ts';
-import { removeTestNetworkSteps } from './check-transports.ts';
-import type { StepNote } from '../../../model/step-note.ts';
 
 /** Stops and deletes a test copy; a standby is only stopped. Returns and throws like `cleanUpOrDefer`. */
 export async function cleanUpDrill(context: OperationContext): Promise<string | null> {

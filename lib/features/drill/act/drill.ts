@@ -3,7 +3,21 @@
  * network access; then starts the copy and deletes it. If a failover would start a standby, the drill starts and stops
  * that instead. The original is not touched, and a test copy never counts as one that may serve.
  */
+
+import { DamagedBackupError, restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
+import { MIN_UPTIME_MS } from '../../../act/copy/start/verify.ts';
+import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { drillJournals } from '../../../act/operation/journals.ts';
+import { beginManualOperation } from '../../../act/operation/manual-operation.ts';
+import { CancelledError } from '../../../act/operation/outcome.ts';
+import { progressOf } from '../../../act/operation/progress.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import { yieldingToFailover } from '../../../act/operation/yield-to-failover.ts';
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
+import { testCopyText, type DrillResult } from '../../../model/copies/drill.ts';
+import { type Operation, type StepRecord, ownDataOf } from '../../../model/operation.ts';
 import {
   BlockedError,
   FailedError,
@@ -12,25 +26,12 @@ import {
   PveError,
   rethrowIfResumable,
 } from '../../../util/errors.ts';
-import { testCopyText, type DrillResult } from '../../../model/copies/drill.ts';
-import { type Operation, type StepRecord, ownDataOf } from '../../../model/operation.ts';
 import { formatAgo } from '../../../util/units.ts';
-import { DamagedBackupError, restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
-import { beginManualOperation } from '../../../act/operation/manual-operation.ts';
-import { CancelledError } from '../../../act/operation/outcome.ts';
-import { progressOf } from '../../../act/operation/progress.ts';
-import { failoverUnderWay } from '../../../act/operation/running.ts';
-import { runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
-import { waitForDrillChecks, DrillFailedError, type DrillCheckResult } from './wait-for-checks.ts';
-import { MIN_UPTIME_MS } from '../../../act/copy/start/verify.ts';
-import { yieldingToFailover } from '../../../act/operation/yield-to-failover.ts';
 import { cleanUpDrill, endDrill } from './cleanup.ts';
-import { restoreTestCopy, startTestCopy } from './test-copy.ts';
-import { drillJournals } from '../../../act/operation/journals.ts';
 import { keepForInspection, INSPECTION_STEP } from './keep-for-inspection.ts';
 import type { DrillPlan } from './plan.ts';
+import { restoreTestCopy, startTestCopy } from './test-copy.ts';
+import { waitForDrillChecks, DrillFailedError, type DrillCheckResult } from './wait-for-checks.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 

@@ -1,12 +1,13 @@
 /** Cleans up after interrupted operations that run alongside the originals (tests, standbys). */
-import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
-import type { Target } from '../../../model/inventory/inventory.ts';
+
+import type { ActContext } from '../../../act/operation/context.ts';
+import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
+import type { OperationContext } from '../../../act/operation/steps.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
+import type { Target } from '../../../model/inventory/inventory.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { OperationStore } from '../../../state/operations.ts';
-import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import type { OperationContext } from '../../../act/operation/steps.ts';
+import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 
 /** The latest observation, and which guests are paused or in maintenance. */
 export interface CleanupScope {

@@ -1,7 +1,8 @@
 /** Keeps a test copy for a while, so that an operator can inspect it. */
-import { formatDuration } from '../../../util/units.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+
 import { runStep, type OperationContext } from '../../../act/operation/steps.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { formatDuration } from '../../../util/units.ts';
 
 export const INSPECTION_STEP = { name: 'kept' };
 const REPORT_INTERVAL_MS = 1_000;

@@ -1,14 +1,15 @@
 /** Finds test copies whose journal was lost with the state directory. */
-import { storedKind, taskType } from '../../../model/cluster/guest-kind.ts';
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
-import { readDrillNotes } from '../../../model/copies/drill.ts';
-import { firstConnectedNet } from '../../../model/cluster/nets.ts';
-import type { GuestView, Observation } from '../../../model/cluster/observation.ts';
-import { roleInView } from '../../../model/copies/guest-role.ts';
+
 import type { ActContext } from '../../../act/operation/context.ts';
 import { createOperation } from '../../../act/operation/create.ts';
 import { drillJournals } from '../../../act/operation/journals.ts';
+import { storedKind, taskType } from '../../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { firstConnectedNet } from '../../../model/cluster/nets.ts';
+import type { GuestView, Observation } from '../../../model/cluster/observation.ts';
+import { readDrillNotes } from '../../../model/copies/drill.ts';
+import { roleInView } from '../../../model/copies/guest-role.ts';
+import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { DAY_MS } from '../../../util/units.ts';
 
 /** No test takes this long. Until then, another host with a separate state may still be using the copy. */

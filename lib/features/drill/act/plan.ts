@@ -1,23 +1,24 @@
 /** Plans a test from a fresh poll: the backup that a failover would use now, on the node that it would choose. */
-import { storedKind } from '../../../model/cluster/guest-kind.ts';
+
+import type { ActContext } from '../../../act/operation/context.ts';
 import { knownMacs } from '../../../decide/backups/identity.ts';
 import { parseTarget, volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
-import { capacityProblem, testCopyOf } from '../decide/test-copy.ts';
 import { usableStandbys } from '../../../decide/standby/choose.ts';
 import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
-import { drillVmid } from '../../../model/copies/drill.ts';
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import { isHostUsbDevice, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
+import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { withLinksDown } from '../../../model/cluster/nets.ts';
-import type { ObservedStandby } from '../../../model/copies/standby.ts';
+import { isHostUsbDevice, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
+import { drillVmid } from '../../../model/copies/drill.ts';
+import type { ObservedStandby } from '../../../model/copies/standby.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { capacityProblem, testCopyOf } from '../decide/test-copy.ts';
 import {
   observeSideCopySource,
   placeSideCopy,
   type SideCopySource,
   type SideCopyPlacement,
 } from './side-copy.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
 
 export interface DrillOptions {
   /** `NODE` or `CLUSTER/NODE`; undefined: where a failover would go. */

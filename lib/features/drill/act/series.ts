@@ -1,18 +1,19 @@
 /** Runs tests one at a time, to leave capacity for real restores. */
+
+import type { ActContext } from '../../../act/operation/context.ts';
+import { drillJournals } from '../../../act/operation/journals.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { archiveOf } from '../../../model/cluster/volid.ts';
+import type { DrillResult } from '../../../model/copies/drill.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { recordUntested } from '../../../state/drill-results.ts';
 import {
   BlockedError,
   FailedError,
   rethrowUnlessExpected,
   type ProxwardenError,
 } from '../../../util/errors.ts';
-import type { DrillResult } from '../../../model/copies/drill.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { archiveOf } from '../../../model/cluster/volid.ts';
-import { recordUntested } from '../../../state/drill-results.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import { failoverUnderWay } from '../../../act/operation/running.ts';
 import { runDrill } from './drill.ts';
-import { drillJournals } from '../../../act/operation/journals.ts';
 import { planDrill, type DrillPlan, type DrillOptions } from './plan.ts';
 
 export interface DrillSeriesOptions extends DrillOptions {

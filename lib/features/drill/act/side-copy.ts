@@ -2,22 +2,8 @@
  * Prepares a copy alongside a running guest: a test copy or a standby. A fresh poll finds the backup that a failover
  * would use now, and a node with capacity for it.
  */
-import { storedKind } from '../../../model/cluster/guest-kind.ts';
-import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
-import type { RestoreIssue } from '../../../decide/target/issue.ts';
-import { choosePlacement } from '../../../decide/target/placement.ts';
-import type { PlacementInput } from '../../../decide/target/placement-input.ts';
-import { whyRestoreWaits } from '../../../decide/target/restore-slots.ts';
-import { BlockedError, FailedError, LockedError, withSubject } from '../../../util/errors.ts';
-import type { Copy } from '../../../model/decision.ts';
-import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import { withBridges, type Nets } from '../../../model/cluster/nets.ts';
-import type { Observation } from '../../../model/cluster/observation.ts';
-import type { BackupView } from '../../../model/cluster/storage.ts';
+
 import type { ActContext } from '../../../act/operation/context.ts';
-import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/operation/running.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import {
   isUnmanaged,
   refuseOtherInstance,
@@ -26,7 +12,22 @@ import {
   usableBackup,
 } from '../../../act/operation/current-copy.ts';
 import { observeGuestFresh } from '../../../act/operation/observe-fresh.ts';
+import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/operation/running.ts';
+import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { originOf, planBridges } from '../../../decide/target/bridges.ts';
+import type { RestoreIssue } from '../../../decide/target/issue.ts';
+import type { PlacementInput } from '../../../decide/target/placement-input.ts';
+import { choosePlacement } from '../../../decide/target/placement.ts';
+import { whyRestoreWaits } from '../../../decide/target/restore-slots.ts';
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import { storedKind } from '../../../model/cluster/guest-kind.ts';
+import { withBridges, type Nets } from '../../../model/cluster/nets.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import type { Copy } from '../../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { BlockedError, FailedError, LockedError, withSubject } from '../../../util/errors.ts';
 
 export interface SideCopySource {
   readonly observation: Observation;

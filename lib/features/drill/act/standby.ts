@@ -2,16 +2,17 @@
  * Tests a standby in place: starts it with its network disconnected, then stops it again. Its notes record which start
  * was a test; any other start means that somebody may have modified it.
  */
-import type { StepNote } from '../../../model/step-note.ts';
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { type StepRecord, ownDataOf } from '../../../model/operation.ts';
-import { withTestStart } from '../../../model/copies/standby.ts';
-import { startedSinceRestore } from '../../../pve/replies/guest.ts';
+
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { adoptTask, runTask } from '../../../act/operation/task.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { withTestStart } from '../../../model/copies/standby.ts';
+import { type StepRecord, ownDataOf } from '../../../model/operation.ts';
+import type { StepNote } from '../../../model/step-note.ts';
+import { startedSinceRestore } from '../../../pve/replies/guest.ts';
 
 /** Databases need time to close their files. After this time the standby is stopped hard; it has no unique data. */
 const SHUTDOWN_SECONDS = 30;

@@ -1,24 +1,25 @@
 /** Provides the copy that a test starts: a restored one, or an existing standby. */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { standbyModification } from '../../../decide/standby/modified.ts';
-import { rootHookSetting } from '../decide/hazards.ts';
-import { BlockedError, FailedError } from '../../../util/errors.ts';
-import { DRILL_TAG, drillDescription, isDrillOf } from '../../../model/copies/drill.ts';
-import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
-import { firstConnectedNet } from '../../../model/cluster/nets.ts';
-import type { GuestDetail } from '../../../model/cluster/observation.ts';
-import type { Operation, StepRecord } from '../../../model/operation.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import { DRILL_POOL } from '../../../model/cluster/roles.ts';
-import { readCopy } from '../../../act/copy/restore/restore-once.ts';
+
 import { detachFromSource } from '../../../act/copy/restore/detach.ts';
 import { usbOverrides, buildRestoreCall } from '../../../act/copy/restore/restore-call.ts';
+import { readCopy } from '../../../act/copy/restore/restore-once.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import type { OperationContext } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
+import { isFresh } from '../../../decide/proof/evidence.ts';
+import { standbyModification } from '../../../decide/standby/modified.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { firstConnectedNet } from '../../../model/cluster/nets.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
+import { DRILL_POOL } from '../../../model/cluster/roles.ts';
+import { DRILL_TAG, drillDescription, isDrillOf } from '../../../model/copies/drill.ts';
+import type { Operation, StepRecord } from '../../../model/operation.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { BlockedError, FailedError } from '../../../util/errors.ts';
+import { rootHookSetting } from '../decide/hazards.ts';
 import type { DrillPlan } from './plan.ts';
 import { recordTestStart } from './standby.ts';
-import { isFresh } from '../../../decide/proof/evidence.ts';
 
 type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby'>;
 

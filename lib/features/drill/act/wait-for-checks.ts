@@ -1,13 +1,14 @@
 /** Waits until a network-isolated test copy passes its guest's checks (check-transports.ts). */
-import { addressesOfVm, toIsolatedCheck, type IsolatedCheck } from '../decide/isolated-checks.ts';
-import { FailedError } from '../../../util/errors.ts';
-import { STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
-import type { StepRecord } from '../../../model/operation.ts';
+
 import { progressOf } from '../../../act/operation/progress.ts';
 import type { OperationContext } from '../../../act/operation/steps.ts';
+import { STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { FailedError } from '../../../util/errors.ts';
+import { addressesOfVm, toIsolatedCheck, type IsolatedCheck } from '../decide/isolated-checks.ts';
 import { AGENT_NOT_RESPONDING } from './agent-check.ts';
-import type { DrillPlan } from './plan.ts';
 import { originalAgentResponds, lxcTransport, vmTransport } from './check-transports.ts';
+import type { DrillPlan } from './plan.ts';
 
 /** Debian waits a minute for a DHCP lease that never comes (recorded on 9.1). */
 const MIN_WAIT_MS = 120_000;

@@ -1,21 +1,22 @@
 /** `proxwarden drill`: runs test restores, and prints their results. */
-import { cleanUpInterruptedDrills } from '../act/cleanup.ts';
-import { planDrill, type DrillOptions } from '../act/plan.ts';
-import { drillSeries } from '../act/series.ts';
-import type { Invocation } from '../../../cli/command.ts';
-import { printOut, printOutcome, printWarnings } from '../../../cli/terminal/print.ts';
-import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
+
 import { parseDurationFlag, parseEndTime } from '../../../cli/arguments/end-time.ts';
-import { leastRecentlyTestedFirst } from '../decide/due.ts';
-import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
-import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import type { Invocation } from '../../../cli/command.ts';
+import type { CommonArgs } from '../../../cli/directories.ts';
+import { guestsOfThisInstance } from '../../../cli/instances.ts';
+import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
+import { printOut, printOutcome, printWarnings } from '../../../cli/terminal/print.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { readDrillResults } from '../../../state/drill-results.ts';
 import { toJson } from '../../../tell/formats/json.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { formatAgo } from '../../../util/units.ts';
-import type { CommonArgs } from '../../../cli/directories.ts';
-import { guestsOfThisInstance } from '../../../cli/instances.ts';
+import { cleanUpInterruptedDrills } from '../act/cleanup.ts';
+import { planDrill, type DrillOptions } from '../act/plan.ts';
+import { drillSeries } from '../act/series.ts';
+import { leastRecentlyTestedFirst } from '../decide/due.ts';
 
 interface DrillArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -1,11 +1,12 @@
 /** Starts the scheduled tests of check-and-failover, each in a separate process so that no check is delayed. */
+
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
-import { dueForDrill } from '../decide/due.ts';
-import { messageOf } from '../../../util/errors.ts';
-import { recordUntested, readDrillResults, readUntested } from '../../../state/drill-results.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
+import { recordUntested, readDrillResults, readUntested } from '../../../state/drill-results.ts';
+import { messageOf } from '../../../util/errors.ts';
+import { dueForDrill } from '../decide/due.ts';
 
 /** Starts the due test, unless other work takes priority. Returns any errors. */
 export async function startDueDrill(session: Session, result: RunResult): Promise<string[]> {

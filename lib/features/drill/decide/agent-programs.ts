@@ -2,6 +2,7 @@
  * Chooses the programs with which a VM's guest agent runs the checks, because a test copy is unreachable from outside.
  * The installed programs are unknown, so each check has several candidates. Pure.
  */
+
 import { isIP } from 'node:net';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { plainText } from '../../../util/text.ts';

@@ -1,13 +1,14 @@
 /** Decides whether a test, standby refresh or rehearsal may start automatically. Other work takes priority. Pure. */
-import type { Decision } from '../../../model/decision.ts';
-import { operationLabel } from '../../../model/step-names.ts';
-import type { Observation } from '../../../model/cluster/observation.ts';
-import type { Operation } from '../../../model/operation.ts';
-import type { State } from '../../../model/state/state.ts';
-import { maintenanceGate, nodeInMaintenance } from '../../../decide/suspensions.ts';
-import { missedFailoversIn } from '../../../model/cluster/outdated-view.ts';
+
 import { outdatedText } from '../../../decide/copies/outdated-view.ts';
 import { isLeftToPeer } from '../../../decide/instances.ts';
+import { maintenanceGate, nodeInMaintenance } from '../../../decide/suspensions.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import { missedFailoversIn } from '../../../model/cluster/outdated-view.ts';
+import type { Decision } from '../../../model/decision.ts';
+import type { Operation } from '../../../model/operation.ts';
+import type { State } from '../../../model/state/state.ts';
+import { operationLabel } from '../../../model/step-names.ts';
 
 export interface BackgroundWorkInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;

@@ -1,12 +1,13 @@
 /** Chooses the next guest to test. Pure. */
-import type { Decision } from '../../../model/decision.ts';
-import type { DrillHistory } from '../../../model/copies/drill.ts';
-import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+
 import type { Observation } from '../../../model/cluster/observation.ts';
+import type { DrillHistory } from '../../../model/copies/drill.ts';
+import type { Decision } from '../../../model/decision.ts';
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
-import { isHealthyAndIdle, whyBackgroundWorkWaits } from './background-work.ts';
 import { DAY_MS, MINUTE_MS } from '../../../util/units.ts';
+import { isHealthyAndIdle, whyBackgroundWorkWaits } from './background-work.ts';
 
 /** A test that has just started may have no journal yet. */
 const JOURNAL_DELAY_MS = 5 * MINUTE_MS;

@@ -1,9 +1,10 @@
 /**
  * Finds settings that a second copy of a running guest must not have, because they reach real data or hardware. Pure.
  */
+
+import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
-import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 
 /** Devices that several guests may use at once, and that store nothing: tunnels, FUSE, random numbers, graphics. */
 const SHAREABLE_DEVICES = /^\/dev\/(net\/tun|fuse|hwrng|kfd|dri\/\w+|nvidia[\w-]*)$/;

@@ -1,12 +1,13 @@
 /**
  * Translates a guest's checks into probes that run inside its test copy's network, and evaluates the responses. Pure.
  */
+
 import { isIP } from 'node:net';
+import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { probeHost } from '../../../model/inventory/probe.ts';
 import type { InGuestProbe } from '../../../model/runtime.ts';
-import type { BackupView } from '../../../model/cluster/storage.ts';
 import { plainText } from '../../../util/text.ts';
 import { hostIn } from '../../../util/url.ts';
 

@@ -2,21 +2,22 @@
  * Decides how far a guest can be tested while its original runs: which settings rule a test out because they reach real
  * data or hardware, and which the copy omits. Pure.
  */
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+
+import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/disk-space.ts';
+import { guestIssues } from '../../../decide/target/guest-issues.ts';
+import type { RestoreIssue, RestorePrivileges } from '../../../decide/target/issue.ts';
+import { storageForDisk } from '../../../decide/target/mounts.ts';
+import { backupOmissions } from '../../../decide/target/omissions.ts';
+import type { PlacementInput } from '../../../decide/target/placement-input.ts';
+import { diskKey } from '../../../decide/target/reservations.ts';
+import { layoutOn, restoreContentOf, resourceDemandOf } from '../../../decide/target/resource-demand.ts';
 import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
-import { backupOmissions } from '../../../decide/target/omissions.ts';
-import { guestIssues } from '../../../decide/target/guest-issues.ts';
-import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/disk-space.ts';
 import { hazardsOf } from './hazards.ts';
-import type { RestoreIssue, RestorePrivileges } from '../../../decide/target/issue.ts';
-import { storageForDisk } from '../../../decide/target/mounts.ts';
-import type { PlacementInput } from '../../../decide/target/placement-input.ts';
-import { layoutOn, restoreContentOf, resourceDemandOf } from '../../../decide/target/resource-demand.ts';
-import { diskKey } from '../../../decide/target/reservations.ts';
 
 export interface TestCopy {
   /** The guest's entry for the copy: always restored through the API, and without node-specific resources. */

@@ -1,4 +1,5 @@
 /** Checks a failover that was approved on the phone against fresh reads. */
+
 import type { ActContext } from '../../../act/operation/context.ts';
 import { blockingGate, plainEvidence } from '../../../decide/gate.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';

@@ -1,4 +1,5 @@
 /** Supplies the proof that starts this node's guests, for a button that fails no guest over. */
+
 import { fenceNode } from '../../../act/fence/fence.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';

@@ -2,10 +2,12 @@
  * Powers a hung node off and on again, on an operator's request. The request is its journal: once the node may be off,
  * whichever process resumes the request powers it on.
  */
+
 import { fenceNode } from '../../../act/fence/fence.ts';
 import { powerOnManually } from '../../../act/fence/manual-power.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { hasRequestedStart } from '../../../model/phase.ts';
 import {
   BlockedError,
   FailedError,
@@ -17,7 +19,6 @@ import { mayPowerCycle, reviewNode } from '../decide/choices.ts';
 import type { PhoneRequest } from '../model/questions.ts';
 import { updateQuestions } from '../state/questions.ts';
 import { decideFresh, guestsOn } from './situation.ts';
-import { hasRequestedStart } from '../../../model/phase.ts';
 
 /** A power supply must discharge, or the machine does not notice the cut. */
 const OFF_MS = 10_000;

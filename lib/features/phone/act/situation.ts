@@ -1,4 +1,5 @@
 /** Reads the situation of a failed node for a request from the phone. */
+
 import type { ActContext } from '../../../act/operation/context.ts';
 import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import { ReadWatch } from '../../../act/operation/read-watch.ts';

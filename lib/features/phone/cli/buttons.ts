@@ -1,5 +1,7 @@
 /** Creates buttons at the moment when their message is sent. Only the hashes of their codes are stored. */
+
 import type { Session } from '../../../cli/session.ts';
+import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Button } from '../../../tell/notify/message.ts';
 import { registerSecret } from '../../../util/redact.ts';
@@ -16,7 +18,6 @@ import type { Choice } from '../model/questions.ts';
 import { updateQuestions } from '../state/questions.ts';
 import { labelOf } from '../tell/messages.ts';
 import { topicUrlOf } from '../tell/ntfy.ts';
-import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 
 /** Each failed delivery leaves a code behind. */
 const MAX_CODES = 60;

@@ -1,4 +1,5 @@
 /** The phone's part of a run: voids outdated buttons, reads replies, starts accepted requests, and asks again. */
+
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { operationsRelyingOnFence } from '../../../act/fence/dependent-operations.ts';
 import { directoryFlags } from '../../../cli/directories.ts';

@@ -1,4 +1,5 @@
 /** `proxwarden notify` with the phone's additions: `resume`, and the round trip of `test`. */
+
 import type { Invocation } from '../../../cli/command.ts';
 import { runNotify, type NotifyArgs } from '../../../cli/commands/notify.ts';
 import { withSession } from '../../../cli/session.ts';

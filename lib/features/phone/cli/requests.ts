@@ -1,8 +1,11 @@
 /** Carries out the requests that a run has accepted from the phone. */
+
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
 import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
 import { moveSeveral } from '../../../cli/move/move-several.ts';
 import type { Session } from '../../../cli/session.ts';
+import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
+import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
@@ -19,8 +22,6 @@ import type { Offer, PhoneRequest } from '../model/questions.ts';
 import { updateQuestions } from '../state/questions.ts';
 import { announcement, questionOf } from '../tell/messages.ts';
 import { createButtons } from './buttons.ts';
-import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
-import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 
 /**
  * After this time a process on another host counts as dead. If it is not, no harm is done: a guest has one operation at

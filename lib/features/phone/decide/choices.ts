@@ -1,14 +1,16 @@
 /** Decides which buttons a failed node gets. Each stands for an existing command, under that command's rules. Pure. */
+
 import { decideBatch, guestsDownOn } from '../../../decide/batch-request.ts';
 import { allCopies } from '../../../decide/copies/find-copies.ts';
 import { copyKey } from '../../../decide/copies/names.ts';
 import { nodesThatMissedFailover } from '../../../decide/copies/outdated-view.ts';
 import { trackedGuests } from '../../../decide/copies/removed-guests.ts';
 import { assess, decide } from '../../../decide/decide.ts';
+import { stoppingGate, tooOldBackup } from '../../../decide/gate.ts';
 import { wouldAcceptConfirmation } from '../../../decide/node-down.ts';
 import { whyNotFence } from '../../../decide/nodes/may-fence.ts';
-import { withConfirmation } from '../../../decide/nodes/simulate-confirmation.ts';
 import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
+import { withConfirmation } from '../../../decide/nodes/simulate-confirmation.ts';
 import { inventoryGate, nodeInMaintenance } from '../../../decide/suspensions.ts';
 import { fencesOf, nodeKey } from '../../../model/cluster/node-key.ts';
 import { isNodeOnline } from '../../../model/cluster/node-online.ts';
@@ -19,10 +21,9 @@ import type { Decision, FailoverRequest } from '../../../model/decision.ts';
 import { canPowerOn } from '../../../model/inventory/fence.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
 import type { Situation } from '../../../model/situation.ts';
+import { MAX_BUTTONS } from '../model/channel.ts';
 import type { ApprovedMove, Choice, FailoverBasis } from '../model/questions.ts';
 import { whySuspended } from './codes.ts';
-import { stoppingGate, tooOldBackup } from '../../../decide/gate.ts';
-import { MAX_BUTTONS } from '../model/channel.ts';
 
 export interface NodeSituation extends Situation {
   readonly busy: ReadonlyMap<string, string>;

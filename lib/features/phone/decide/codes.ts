@@ -1,11 +1,12 @@
 /** Decides for how long a code is valid, which reply counts, and when replies are polled. Pure. */
+
 import { createHash } from 'node:crypto';
+import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import type { State } from '../../../model/state/state.ts';
-import type { Choice, Code, Offer, PhoneRequest, Questions, ReplyTopic } from '../model/questions.ts';
-import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { DAY_MS, MINUTE_MS } from '../../../util/units.ts';
+import type { Choice, Code, Offer, PhoneRequest, Questions, ReplyTopic } from '../model/questions.ts';
 
 /** A deciding button rests on the evidence in its message. */
 export const DECISION_VALID_MS = 10 * MINUTE_MS;

@@ -1,4 +1,5 @@
 /** The notification targets whose messages have buttons, and the addresses that those use. Pure. */
+
 import type { NotifyChannel, NotifyConfig, NotifyTarget } from '../../../model/inventory/notify.ts';
 
 export type PhoneTarget = NotifyTarget & { readonly via: Extract<NotifyChannel, { readonly kind: 'ntfy' }> };

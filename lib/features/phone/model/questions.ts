@@ -1,4 +1,5 @@
 /** The open buttons and the accepted requests, as they are stored. */
+
 import * as z from 'zod';
 import { Lease } from '../../../model/operation.ts';
 

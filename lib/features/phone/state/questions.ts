@@ -1,4 +1,5 @@
 /** phone.json: the open buttons and the accepted requests. Hosts that share the state share it, under the same lock. */
+
 import { join } from 'node:path';
 import { DurableJson } from '../../../state/durable.ts';
 import { withLockSync } from '../../../state/lock/lock.ts';

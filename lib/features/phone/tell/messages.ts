@@ -1,6 +1,8 @@
 /** The labels of the buttons, the question that they answer, and the announcements. Pure. */
+
 import { blockingGate, plainEvidence } from '../../../decide/gate.ts';
 import { mayHaveWrittenUntil } from '../../../decide/nodes/unreachable-since.ts';
+import { nodeInMaintenance } from '../../../decide/suspensions.ts';
 import type { DurationEstimator } from '../../../decide/times/estimates.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
@@ -15,7 +17,6 @@ import { formatMoment, formatSpan } from '../../../util/units.ts';
 import type { Review } from '../decide/choices.ts';
 import { DECISION_VALID_MS } from '../decide/codes.ts';
 import type { Choice, Offer } from '../model/questions.ts';
-import { nodeInMaintenance } from '../../../decide/suspensions.ts';
 
 /** ntfy takes 4,096 bytes, and the warnings must not be cut off. */
 const MAX_GUEST_LINES = 12;

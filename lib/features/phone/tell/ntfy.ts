@@ -1,4 +1,5 @@
 /** Reads the replies to buttons from an ntfy server. Anybody may write to a reply topic, so nothing in it is trusted. */
+
 import { request } from 'undici';
 import * as z from 'zod';
 import { readSecret } from '../../../inventory/secrets.ts';

@@ -1,5 +1,8 @@
 /** Tests that the reply of a button gets back to this host. */
+
 import type { Runtime } from '../../../model/runtime.ts';
+import { deliver } from '../../../tell/notify/deliver.ts';
+import { testMessage } from '../../../tell/notify/message.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import {
@@ -9,8 +12,6 @@ import {
   siblingUrl,
   type PhoneTarget,
 } from '../model/channel.ts';
-import { deliver } from '../../../tell/notify/deliver.ts';
-import { testMessage } from '../../../tell/notify/message.ts';
 import { callNtfy, pollReplies, topicUrlOf } from './ntfy.ts';
 
 /** An operator is waiting, and ntfy's rate limit refills at this pace. */

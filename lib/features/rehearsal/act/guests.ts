@@ -1,5 +1,13 @@
 /** Shuts down the node's other guests for the rehearsal, and starts them again after it. */
+
+import { gatedStart } from '../../../act/copy/start/start-gate.ts';
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import { runTask } from '../../../act/operation/task.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
+import type { PveApi } from '../../../pve/api.ts';
 import {
   BlockedError,
   messageOf,
@@ -7,13 +15,6 @@ import {
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../../util/errors.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import { gatedStart } from '../../../act/copy/start/start-gate.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
-import { runTask } from '../../../act/operation/task.ts';
-import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 
 /** Windows is slow to shut down. A shutdown is never escalated to a hard stop. */
 const SHUTDOWN_SECONDS = 180;

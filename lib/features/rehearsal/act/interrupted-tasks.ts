@@ -1,10 +1,11 @@
 /** Ends the Proxmox VE tasks of a rehearsal whose process is gone. They must end before teardown starts. */
-import { isTask } from '../../../model/cluster/guest-kind.ts';
-import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { adoptTask, awaitTask } from '../../../act/operation/task.ts';
-import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { isTask } from '../../../model/cluster/guest-kind.ts';
+import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 
 /** A task takes some seconds to stop. */

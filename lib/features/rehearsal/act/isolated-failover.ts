@@ -2,26 +2,27 @@
  * Fails the rehearsal guest over with the regular failover code, but in isolation: with an inventory that contains only
  * that guest, and a private state.
  */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+
+import { beginOperation, executeOperation } from '../../../act/failover/execute.ts';
+import { checkPairs } from '../../../act/fence/check-pairs.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { rehearsalJournals } from '../../../act/operation/journals.ts';
+import { SlotSignal } from '../../../act/operation/slot-signal.ts';
+import { reconcileFindings, reconcile } from '../../../act/run/reconcile.ts';
+import { applyObservation } from '../../../act/run/update-state.ts';
 import { decide } from '../../../decide/decide.ts';
 import { withoutSurvivorGuests } from '../../../decide/nodes/two-node.ts';
-import { RUNNING_CHECK } from '../decide/guest.ts';
-import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import { emptyState } from '../../../model/state/empty-state.ts';
 import type { State } from '../../../model/state/state.ts';
 import { observe } from '../../../observe/observe.ts';
 import type { StateStore } from '../../../state/store.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
-import { beginOperation, executeOperation } from '../../../act/failover/execute.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import { SlotSignal } from '../../../act/operation/slot-signal.ts';
-import { reconcileFindings, reconcile } from '../../../act/run/reconcile.ts';
-import { applyObservation } from '../../../act/run/update-state.ts';
-import { rehearsalJournals } from '../../../act/operation/journals.ts';
-import { checkPairs } from '../../../act/fence/check-pairs.ts';
+import { RUNNING_CHECK } from '../decide/guest.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 /** An obstacle that lasts this long is not transient. */

@@ -1,24 +1,25 @@
 /** Plans a rehearsal from a fresh poll. */
+
+import type { NodeRef } from '../../../act/fence/confirm.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { allRunningOperations } from '../../../act/operation/journals.ts';
 import { assess, decide } from '../../../decide/decide.ts';
-import { rehearsalObstacle } from '../decide/obstacle.ts';
 import { unverifiedFences } from '../../../decide/nodes/verified-fences.ts';
-import { BlockedError, FailedError } from '../../../util/errors.ts';
+import { fencesOf, nodeKey } from '../../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { drillVmid } from '../../../model/copies/drill.ts';
 import { canPowerOn, switchesPower } from '../../../model/inventory/fence.ts';
 import type { FenceConfig } from '../../../model/inventory/fence.ts';
-import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import { observe } from '../../../observe/observe.ts';
 import type { PveApi } from '../../../pve/api.ts';
+import { BlockedError, FailedError } from '../../../util/errors.ts';
 import type { DrillPlan } from '../../drill/act/plan.ts';
-import type { NodeRef } from '../../../act/fence/confirm.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
+import { rehearsalObstacle } from '../decide/obstacle.ts';
 import { runningAmong } from './guests.ts';
-import { allRunningOperations } from '../../../act/operation/journals.ts';
-import type { RehearsalVmPlan } from './vm.ts';
 import { guestsOn } from './teardown.ts';
 import { planRehearsalGuest, smallestGuests } from './template.ts';
-import { fencesOf, nodeKey } from '../../../model/cluster/node-key.ts';
+import type { RehearsalVmPlan } from './vm.ts';
 
 /** The vmids for the rehearsal guest and its copies: the original, one per node that is tried, and a spare. */
 const VMID_COUNT = 4;

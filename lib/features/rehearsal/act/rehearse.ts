@@ -3,34 +3,35 @@
  * purpose-built guest to recover on another node. Whatever the result, all guests that were running are started again
  * (teardown.ts).
  */
-import { BlockedError, FailedError, messageOf, ProxwardenError } from '../../../util/errors.ts';
-import { fenceName } from '../../../model/inventory/fence.ts';
+
+import { createBackup } from '../../../act/backup/vzdump.ts';
+import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { withHeartbeat } from '../../../act/operation/heartbeat.ts';
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { rehearsalJournals } from '../../../act/operation/journals.ts';
+import { beginManualOperation, endManualOperation } from '../../../act/operation/manual-operation.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
+import { fenceName } from '../../../model/inventory/fence.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
+import { BlockedError, FailedError, messageOf, ProxwardenError } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
-import { createBackup } from '../../../act/backup/vzdump.ts';
 import { restoreTestCopy } from '../../drill/act/test-copy.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
-import { withHeartbeat } from '../../../act/operation/heartbeat.ts';
-import { beginManualOperation, endManualOperation } from '../../../act/operation/manual-operation.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { shutDownGuests } from './guests.ts';
-import { rehearsalDataOf } from '../../../act/operation/journals.ts';
-import { rehearsalJournals } from '../../../act/operation/journals.ts';
 import {
   pollRehearsalGuest,
   isolatedContext,
   syncVerifiedFences,
   pollUntilFailedOver,
 } from './isolated-failover.ts';
-import { createRehearsalVm } from './vm.ts';
 import type { RehearsalPlan } from './plan.ts';
-import { guestsOn, slowShutdownText, tearDownRehearsal } from './teardown.ts';
 import * as steps from './steps.ts';
+import { guestsOn, slowShutdownText, tearDownRehearsal } from './teardown.ts';
+import { createRehearsalVm } from './vm.ts';
 
 /** After an operator aborts, how long to wait for guests that are shutting down. Later runs handle the rest. */
 const SLOW_SHUTDOWN_MS = 60_000;

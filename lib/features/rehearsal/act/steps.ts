@@ -1,4 +1,16 @@
 /** The steps that only rehearsals have. */
+
+import { armedNodes, disarmWatchdog } from '../../../act/fence/disarm-watchdog.ts';
+import { powerOffManually, powerOnManually } from '../../../act/fence/manual-power.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { setConfig } from '../../../act/operation/read-back.ts';
+import { quorateApi, runStep, type OperationContext } from '../../../act/operation/steps.ts';
+import { powerSwitches, readPower } from '../../../fence/driver.ts';
+import { fenceName } from '../../../model/inventory/fence.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { labelWithName } from '../../../model/rehearsal.ts';
 import {
   BlockedError,
   FailedError,
@@ -6,24 +18,13 @@ import {
   ProxwardenError,
   rethrowUnlessExpected,
 } from '../../../util/errors.ts';
-import { powerSwitches, readPower } from '../../../fence/driver.ts';
-import { fenceName } from '../../../model/inventory/fence.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import { labelWithName } from '../../../model/rehearsal.ts';
+import { pollUntil } from '../../../util/poll.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration, formatUntil, MINUTE_MS } from '../../../util/units.ts';
 import { startTestCopy } from '../../drill/act/test-copy.ts';
-import { powerOffManually, powerOnManually } from '../../../act/fence/manual-power.ts';
-import { armedNodes, disarmWatchdog } from '../../../act/fence/disarm-watchdog.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import { setConfig } from '../../../act/operation/read-back.ts';
-import { quorateApi, runStep, type OperationContext } from '../../../act/operation/steps.ts';
-import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { pollRehearsalGuest } from './isolated-failover.ts';
 import type { RehearsalPlan } from './plan.ts';
 import { endRehearsalMaintenance, whyTeardownWaits } from './teardown.ts';
-import { pollUntil } from '../../../util/poll.ts';
 
 /** How long the node may be without power. After that its guests are failed over as for any failed node. */
 export const MAX_POWER_OFF_MS = 30 * MINUTE_MS;

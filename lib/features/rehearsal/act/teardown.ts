@@ -2,28 +2,16 @@
  * Tears a rehearsal down, whatever its result: restarts all guests that were running, and deletes the rehearsal guest.
  * Each part reads the current state first, so that the next run can finish what this one could not.
  */
-import { guestLabel, storedKind, guestCommand } from '../../../model/cluster/guest-kind.ts';
-import { endMaintenance } from '../../../decide/suspensions.ts';
-import { isBareVm } from '../../../decide/copies/half-restored.ts';
-import { isDrillOf } from '../../../model/copies/drill.ts';
-import { messageOf, PveError, rethrowUnlessExpected } from '../../../util/errors.ts';
-import type { GuestDetail } from '../../../model/cluster/observation.ts';
-import type { Operation } from '../../../model/operation.ts';
-import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import { waitForTask } from '../../../pve/task.ts';
-import { listed } from '../../../util/text.ts';
-import { formatUntil, MINUTE_MS } from '../../../util/units.ts';
-import { readCopy } from '../../../act/copy/restore/restore-once.ts';
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import { isInterruptedRestore } from '../../../act/copy/restore/interrupted-restore.ts';
+
 import { discardPartialCopy } from '../../../act/copy/partial-copy.ts';
-import { removePartialVm } from '../../../act/copy/remove.ts';
 import { removeTestCopy } from '../../../act/copy/remove-test-copy.ts';
-import { stopTestCopy } from '../../drill/act/cleanup.ts';
-import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
+import { removePartialVm } from '../../../act/copy/remove.ts';
+import { isInterruptedRestore } from '../../../act/copy/restore/interrupted-restore.ts';
+import { readCopy } from '../../../act/copy/restore/restore-once.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { withHeartbeat } from '../../../act/operation/heartbeat.ts';
+import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
+import { rehearsalDataOf, rehearsalJournals } from '../../../act/operation/journals.ts';
 import { endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { setProtection } from '../../../act/operation/read-back.ts';
 import {
@@ -34,12 +22,25 @@ import {
   type Step,
 } from '../../../act/operation/steps.ts';
 import { removeGuard } from '../../../act/original/ha-guard.ts';
-import { endInterruptedTasks } from './interrupted-tasks.ts';
-import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
-import { rehearsalDataOf, rehearsalJournals } from '../../../act/operation/journals.ts';
-import type { StepNote } from '../../../model/step-note.ts';
+import { isBareVm } from '../../../decide/copies/half-restored.ts';
+import { endMaintenance } from '../../../decide/suspensions.ts';
+import { guestLabel, storedKind, guestCommand } from '../../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import { isDrillOf } from '../../../model/copies/drill.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
+import type { StepNote } from '../../../model/step-note.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { waitForTask } from '../../../pve/task.ts';
+import { messageOf, PveError, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { pollUntil } from '../../../util/poll.ts';
+import { listed } from '../../../util/text.ts';
+import { formatUntil, MINUTE_MS } from '../../../util/units.ts';
+import { stopTestCopy } from '../../drill/act/cleanup.ts';
+import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
+import { endInterruptedTasks } from './interrupted-tasks.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */
 const AUTOSTART_WINDOW_S = 90;

@@ -2,20 +2,21 @@
  * Chooses how the rehearsal guest is created: from the smallest container backup that can be restored alongside the
  * running guests. If there is none but there is a VM, a new VM is created.
  */
-import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
-import { copiesOf } from '../../../decide/copies/find-copies.ts';
-import { testCopyOf } from '../../drill/decide/test-copy.ts';
-import { rehearsalGuest, rehearsalNets } from '../decide/guest.ts';
-import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
-import { FailedError, messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import type { Observation } from '../../../model/cluster/observation.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import { planRehearsalVm, type RehearsalVmPlan } from './vm.ts';
-import { usableBackup } from '../../../act/operation/current-copy.ts';
-import type { DrillPlan } from '../../drill/act/plan.ts';
+
 import type { NodeRef } from '../../../act/fence/confirm.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
+import { usableBackup } from '../../../act/operation/current-copy.ts';
+import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../../decide/copies/find-copies.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { FailedError, messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
+import type { DrillPlan } from '../../drill/act/plan.ts';
+import { testCopyOf } from '../../drill/decide/test-copy.ts';
+import { rehearsalGuest, rehearsalNets } from '../decide/guest.ts';
+import { planRehearsalVm, type RehearsalVmPlan } from './vm.ts';
 
 /** How many containers are examined in detail. */
 const MAX_CANDIDATES = 5;

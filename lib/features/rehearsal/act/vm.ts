@@ -2,24 +2,25 @@
  * Creates the rehearsal VM, with an empty disk. A copy of a real VM would cost its full restore time and space, and no
  * check needs its contents.
  */
-import { rehearsalGuest, rehearsalVmNets } from '../decide/guest.ts';
-import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
-import { FailedError } from '../../../util/errors.ts';
-import type { Copy } from '../../../model/decision.ts';
-import { DRILL_TAG, drillDescription } from '../../../model/copies/drill.ts';
-import { guestLabel, diskContent } from '../../../model/cluster/guest-kind.ts';
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import type { ClusterView } from '../../../model/cluster/observation.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import { DRILL_POOL } from '../../../model/cluster/roles.ts';
-import type { DrillPlan } from '../../drill/act/plan.ts';
+
 import type { ActContext } from '../../../act/operation/context.ts';
 import { setTags } from '../../../act/operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
+import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
+import { guestLabel, diskContent } from '../../../model/cluster/guest-kind.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import { DRILL_POOL } from '../../../model/cluster/roles.ts';
+import { DRILL_TAG, drillDescription } from '../../../model/copies/drill.ts';
+import type { Copy } from '../../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import type { PveApi } from '../../../pve/api.ts';
 import { netLines } from '../../../pve/replies/parse.ts';
 import { isOn } from '../../../pve/replies/scalars.ts';
+import { FailedError } from '../../../util/errors.ts';
+import type { DrillPlan } from '../../drill/act/plan.ts';
+import { rehearsalGuest, rehearsalVmNets } from '../decide/guest.ts';
 
 const DISK_MIB = 8;
 

@@ -1,15 +1,16 @@
 /** Predicts, like `doctor`, whether a rehearsal can end well, before any guest is shut down for it. */
+
 import type { NodeRef } from '../../../act/fence/confirm.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
-import { survivorWithout } from '../../doctor/decide/predictions/surviving-node.ts';
-import { predictConsequences } from '../../doctor/decide/predictions/consequences.ts';
+import type { Invocation } from '../../../cli/command.ts';
 import { quorateWithout } from '../../../decide/nodes/quorum-without.ts';
 import { fenceFingerprint } from '../../../decide/nodes/verified-fences.ts';
-import { BlockedError } from '../../../util/errors.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import type { Invocation } from '../../../cli/command.ts';
-import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { BlockedError } from '../../../util/errors.ts';
+import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
+import { predictConsequences } from '../../doctor/decide/predictions/consequences.ts';
+import { survivorWithout } from '../../doctor/decide/predictions/surviving-node.ts';
 
 /** Throws BlockedError if the other nodes would have no quorum without this one. Checked before the prompt. */
 export async function assertQuorumWithoutNode(

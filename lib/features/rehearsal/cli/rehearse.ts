@@ -1,15 +1,14 @@
 /** `proxwarden rehearse`: asks for confirmation, then rehearses the failure of a node. */
+
 import { resolveNode } from '../../../act/fence/confirm.ts';
-import { planRehearsal } from '../act/plan.ts';
-import { endInterruptedRehearsals } from '../act/teardown.ts';
-import { rehearse } from '../act/rehearse.ts';
-import type { Operator } from '../act/steps.ts';
-import { terminalPrompter } from '../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { predictRehearsalObstacle, assertQuorumWithoutNode } from './rehearsal-preflight.ts';
-import { printOutcome } from '../../../cli/terminal/print.ts';
+import type { CommonArgs } from '../../../cli/directories.ts';
 import { withSession } from '../../../cli/session.ts';
+import { printOutcome } from '../../../cli/terminal/print.ts';
+import { terminalPrompter } from '../../../cli/terminal/prompt.ts';
 import { operatorName } from '../../../cli/user-name.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { wrapLines } from '../../../tell/formats/wrap.ts';
 import {
   BlockedError,
   EXIT,
@@ -17,10 +16,12 @@ import {
   rethrowUnlessExpected,
   type ExitCode,
 } from '../../../util/errors.ts';
-import { toJson } from '../../../tell/formats/json.ts';
+import { planRehearsal } from '../act/plan.ts';
+import { rehearse } from '../act/rehearse.ts';
+import type { Operator } from '../act/steps.ts';
+import { endInterruptedRehearsals } from '../act/teardown.ts';
 import { rehearsalText } from '../tell/rehearsal.ts';
-import { wrapLines } from '../../../tell/formats/wrap.ts';
-import type { CommonArgs } from '../../../cli/directories.ts';
+import { predictRehearsalObstacle, assertQuorumWithoutNode } from './rehearsal-preflight.ts';
 
 interface RehearseArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -2,6 +2,7 @@
  * Builds the entry for the rehearsal guest: a container restored from another guest's backup, or a new VM. It has no
  * network access and new MAC addresses, so it counts as no guest's copy. Otherwise it fails over like any other. Pure.
  */
+
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { REHEARSAL_GUEST_NAME } from '../../../model/rehearsal.ts';

@@ -1,16 +1,17 @@
 /** Determines why a node failure cannot be rehearsed now. Pure. */
+
+import { findGuard } from '../../../decide/copies/ha-guard.ts';
+import { maintenanceGate } from '../../../decide/suspensions.ts';
 import { haSid, isHaSidOf } from '../../../model/cluster/guest-kind.ts';
+import { fencesOf } from '../../../model/cluster/node-key.ts';
 import { switchesPower } from '../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
-import { maintenanceGate } from '../../../decide/suspensions.ts';
 import {
   whyBackgroundWorkWaits,
   whyNodeCannotRestore,
   type BackgroundWorkInput,
 } from '../../drill/decide/background-work.ts';
-import { findGuard } from '../../../decide/copies/ha-guard.ts';
-import { fencesOf } from '../../../model/cluster/node-key.ts';
 
 export interface RehearsalObstacle {
   readonly why: string;

@@ -1,10 +1,11 @@
 /** Describes a rehearsal for the operator's confirmation. */
-import type { RehearsalPlan } from '../act/plan.ts';
-import { MAX_POWER_OFF_MS } from '../act/steps.ts';
+
 import { fenceName } from '../../../model/inventory/fence.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration, formatSize } from '../../../util/units.ts';
+import type { RehearsalPlan } from '../act/plan.ts';
+import { MAX_POWER_OFF_MS } from '../act/steps.ts';
 
 /** How many guests are named. */
 const LIST_MAX = 50;

@@ -1,26 +1,27 @@
 /** `proxwarden report`: collects the data of the report, and writes it in the chosen format. */
+
 import { resolve } from 'node:path';
 import { busyGuests } from '../../../act/operation/running.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
+import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
+import { recordedEvents } from '../../../cli/event-log.ts';
+import { selectGuests, openInventory } from '../../../cli/session.ts';
 import { writeOutputFile } from '../../../cli/terminal/output-file.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
-import { recordedEvents } from '../../../cli/event-log.ts';
-import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
-import { selectGuests, openInventory } from '../../../cli/session.ts';
-import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
-import { redact } from '../../../util/redact.ts';
 import { readDays } from '../../../state/availability.ts';
 import { readDrillResults, readUntested } from '../../../state/drill-results.ts';
-import { readStandbys } from '../../../state/standbys.ts';
 import { lastObservation } from '../../../state/observation.ts';
 import { openOperations } from '../../../state/operations.ts';
+import { readStandbys } from '../../../state/standbys.ts';
 import { openState } from '../../../state/store.ts';
 import { toJson } from '../../../tell/formats/json.ts';
-import { drillLines, drillsMarkdown } from '../tell/drills.ts';
-import { buildReport, type Report } from '../tell/model.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import { redact } from '../../../util/redact.ts';
 import { printable } from '../../../util/text.ts';
+import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
+import { drillLines, drillsMarkdown } from '../tell/drills.ts';
 import { reportMarkdown } from '../tell/markdown.ts';
+import { buildReport, type Report } from '../tell/model.ts';
 import { reportPage } from '../tell/page.ts';
 import { reportMetrics } from '../tell/prometheus.ts';
 

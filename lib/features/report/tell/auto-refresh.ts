@@ -1,7 +1,8 @@
 /** Keeps an open page up to date, and turns it gray when it is no longer regenerated. */
+
 import { createHash } from 'node:crypto';
-import { html, Html } from './html.ts';
 import type { Severity } from './components.ts';
+import { html, Html } from './html.ts';
 
 /** How often the page polls for a newer version. */
 const EVERY_MS = 60_000;

@@ -1,9 +1,10 @@
 /** Finds the backup that a failover of each guest would use now. Pure. */
+
 import { backupListProblem } from '../../../decide/backups/fresh-backup.ts';
-import { buildDoctorContext } from '../../doctor/decide/context.ts';
-import type { DoctorFacts } from '../../doctor/decide/facts.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { formatDuration } from '../../../util/units.ts';
+import { buildDoctorContext } from '../../doctor/decide/context.ts';
+import type { DoctorFacts } from '../../doctor/decide/facts.ts';
 
 /** From this share of the RPO on, a backup counts as late. */
 const LATE = 0.8;

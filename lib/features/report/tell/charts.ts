@@ -1,4 +1,5 @@
 /** Draws small bar and line charts without text, each with an equivalent accessible label. Pure. */
+
 import { html, type Html } from './html.ts';
 
 const HEIGHT = 24;

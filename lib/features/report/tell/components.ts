@@ -1,4 +1,5 @@
 /** Small parts for the tables of the page. Pure. */
+
 import { formatStamp } from '../../../util/units.ts';
 import { html, type Html, type Value } from './html.ts';
 

@@ -1,8 +1,9 @@
 /** The test restore report, as evidence that backups work: when and how each guest was last verified. Pure. */
+
 import type { DrillHistory, DrillResult } from '../../../model/copies/drill.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
-import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
 import { list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
+import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
 
 export interface DrillsInput {
   readonly inventory: Pick<Inventory, 'guests'>;

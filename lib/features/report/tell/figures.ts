@@ -1,4 +1,5 @@
 /** Calculates a guest's availability and latency over days. Pure. */
+
 import { dateOf, type GuestDay, type DaySummary } from '../../../state/availability.ts';
 import { hoursOf } from '../../../state/hours.ts';
 import { percentile, sumOf, type Latencies } from '../../../state/latency.ts';

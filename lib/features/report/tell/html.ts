@@ -1,4 +1,5 @@
 /** Writes safe HTML: every value in a template is escaped, unless it is HTML of this kind itself. */
+
 import { redact } from '../../../util/redact.ts';
 import { printable } from '../../../util/text.ts';
 

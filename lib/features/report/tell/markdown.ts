@@ -1,18 +1,19 @@
 /** Writes the report as Markdown: for an issue, a wiki, the summary of a CI job. Pure. */
-import { drillHistoryText } from '../../../model/copies/drill-text.ts';
+
 import { standbyText } from '../../../decide/standby/overview.ts';
-import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
-import { groupedFindings } from '../../doctor/tell/doctor.ts';
-import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
+import { drillHistoryText } from '../../../model/copies/drill-text.ts';
+import { revisionText } from '../../../model/inventory/checkout.ts';
 import { code, list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
+import { statusCell } from '../../../tell/views/history.ts';
 import { nodeCells } from '../../../tell/views/node-table.ts';
 import { locationCell } from '../../../tell/views/status-table.ts';
+import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
+import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
+import { groupedFindings } from '../../doctor/tell/doctor.ts';
 import { latencyText, percentText } from './figures.ts';
 import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
 import { outageRows } from './outages.ts';
 import { findingTexts, headline, tiles } from './summary.ts';
-import { statusCell } from '../../../tell/views/history.ts';
-import { revisionText } from '../../../model/inventory/checkout.ts';
 
 /** How many outages are shown, the newest first. */
 const OUTAGES = 20;

@@ -1,28 +1,39 @@
 /** The content of `report` in any format: one value, made from the observation, the state and the findings. Pure. */
+
+import { runningTwice } from '../../../decide/copies/old-copies.ts';
 import { decide } from '../../../decide/decide.ts';
-import type { Consequence } from '../../doctor/decide/predictions/consequence.ts';
-import type { Diagnosis } from '../../doctor/decide/diagnose.ts';
-import type { DoctorFacts, DoctorFinding } from '../../doctor/decide/facts.ts';
 import {
   blockerFromObservation,
   standbyOverview,
   type StandbyOverview,
 } from '../../../decide/standby/overview.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
-import type { Decision, Copy } from '../../../model/decision.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
+import type { Decision, Copy } from '../../../model/decision.ts';
+import { revisionOf, type Revision } from '../../../model/inventory/checkout.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import type { EventRecord, Operation } from '../../../model/operation.ts';
+import type { State } from '../../../model/state/state.ts';
 import { RETENTION_DAYS, DETAILED_DAYS, type Day, type DaySummary } from '../../../state/availability.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
-import type { State } from '../../../model/state/state.ts';
-import type { EventRecord, Operation } from '../../../model/operation.ts';
-import { formatDuration } from '../../../util/units.ts';
-import { auditOf, type NodeAudit } from '../../doctor/tell/audit/model.ts';
+import {
+  requiredActions,
+  requiredActionTexts,
+  type RequiredAction,
+} from '../../../tell/views/action-required.ts';
 import { pauseLines } from '../../../tell/views/brakes.ts';
-import { predictionRows, type PredictionRow } from '../../doctor/tell/consequences.ts';
+import { syncWarnings } from '../../../tell/views/checkout.ts';
 import { historyOf, type HistoryRow } from '../../../tell/views/history.ts';
 import { nodeRows, type NodeRow } from '../../../tell/views/node-table.ts';
 import { leftInventory, statusRows, type StatusRow } from '../../../tell/views/status-table.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { formatDuration } from '../../../util/units.ts';
+import type { Diagnosis } from '../../doctor/decide/diagnose.ts';
+import type { DoctorFacts, DoctorFinding } from '../../doctor/decide/facts.ts';
+import type { Consequence } from '../../doctor/decide/predictions/consequence.ts';
+import { auditOf, type NodeAudit } from '../../doctor/tell/audit/model.ts';
+import { predictionRows, type PredictionRow } from '../../doctor/tell/consequences.ts';
+import { backupsOf, type Backup } from './backups.ts';
 import {
   availabilityOf,
   averages,
@@ -33,17 +44,7 @@ import {
   type DayFigures,
   type Hours,
 } from './figures.ts';
-import { backupsOf, type Backup } from './backups.ts';
 import { outagesOf, type Outage } from './outages.ts';
-import {
-  requiredActions,
-  requiredActionTexts,
-  type RequiredAction,
-} from '../../../tell/views/action-required.ts';
-import { groupBy } from '../../../util/lists.ts';
-import { runningTwice } from '../../../decide/copies/old-copies.ts';
-import { revisionOf, type Revision } from '../../../model/inventory/checkout.ts';
-import { syncWarnings } from '../../../tell/views/checkout.ts';
 
 /** How many operations are shown, the newest first. */
 const OPERATIONS = 20;

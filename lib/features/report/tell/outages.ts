@@ -1,8 +1,9 @@
 /** Lists the reported outages from events and journals: start, duration, cause and ProxWarden's actions. Pure. */
+
 import type { EventRecord } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
-import { formatDuration } from '../../../util/units.ts';
 import { statusCell, type HistoryRow } from '../../../tell/views/history.ts';
+import { formatDuration } from '../../../util/units.ts';
 
 export interface Outage {
   /** Epoch ms. */

@@ -1,8 +1,9 @@
 /** The page's table of the guests that would recover if a node failed. Pure. */
+
 import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
+import { cards, prose } from './components.ts';
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
-import { cards, prose } from './components.ts';
 
 export function auditTable({ audit }: Pick<Report, 'audit'>): Html {
   const cells = auditCells(audit, { isDown: false });

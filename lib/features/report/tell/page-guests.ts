@@ -1,14 +1,15 @@
 /** The page's table of guests. Pure. */
+
+import { standbyText } from '../../../decide/standby/overview.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
-import { standbyText } from '../../../decide/standby/overview.ts';
 import { locationCell } from '../../../tell/views/status-table.ts';
+import type { Backup } from './backups.ts';
 import { bars, curve } from './charts.ts';
+import { badge, cards, type Severity } from './components.ts';
 import { latencyText, percentText } from './figures.ts';
 import { html, type Html, type Value } from './html.ts';
-import type { Backup } from './backups.ts';
 import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
-import { badge, cards, type Severity } from './components.ts';
 
 const VERDICTS: Readonly<Record<string, Severity>> = { healthy: 'ok', unhealthy: 'bad' };
 

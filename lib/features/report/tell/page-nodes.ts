@@ -1,8 +1,9 @@
 /** The page's table of nodes. Pure. */
+
 import { nodeCells } from '../../../tell/views/node-table.ts';
+import { badge, cards, prose, type Severity } from './components.ts';
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
-import { badge, cards, prose, type Severity } from './components.ts';
 
 const STATES: Readonly<Record<string, Severity>> = { online: 'ok', offline: 'bad' };
 

@@ -1,9 +1,10 @@
 /** The page's timeline of operations. Pure. */
+
 import { stepLabel } from '../../../model/step-names.ts';
-import { formatDuration } from '../../../util/units.ts';
 import { statusCell, type HistoryRow } from '../../../tell/views/history.ts';
-import { html, type Html } from './html.ts';
+import { formatDuration } from '../../../util/units.ts';
 import { badge, time, type Severity } from './components.ts';
+import { html, type Html } from './html.ts';
 
 const ENDS: Readonly<Record<HistoryRow['status'], Severity>> = {
   running: 'warn',

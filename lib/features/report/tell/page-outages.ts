@@ -1,8 +1,9 @@
 /** The page's table of outages. Pure. */
+
+import { badge, cards, prose, time } from './components.ts';
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
 import { outageRows, type OutageRow } from './outages.ts';
-import { badge, cards, prose, time } from './components.ts';
 
 /** How many outages are visible at once; the others are collapsed. */
 const SHOWN = 10;

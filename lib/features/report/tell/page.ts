@@ -1,19 +1,20 @@
 /** Writes the report as one HTML page that loads no font, picture or script from elsewhere. Pure. */
-import { zoneOf } from '../../../util/units.ts';
+
+import { revisionText } from '../../../model/inventory/checkout.ts';
 import { counted } from '../../../util/text.ts';
+import { zoneOf } from '../../../util/units.ts';
 import { groupedFindings, kindText } from '../../doctor/tell/doctor.ts';
+import { liveHead, LIVE_SCRIPT } from './auto-refresh.ts';
+import { badge, cards, prose, time } from './components.ts';
 import { html, Html } from './html.ts';
 import type { Report } from './model.ts';
-import { liveHead, LIVE_SCRIPT } from './auto-refresh.ts';
 import { auditTable, outageTable } from './page-audit.ts';
 import { guestsTable } from './page-guests.ts';
-import { outagesTable } from './page-outages.ts';
 import { nodesTable } from './page-nodes.ts';
 import { timeline } from './page-operations.ts';
-import { badge, cards, prose, time } from './components.ts';
+import { outagesTable } from './page-outages.ts';
 import { STYLE } from './style.ts';
 import { findingTexts, headline, stateOf, tiles } from './summary.ts';
-import { revisionText } from '../../../model/inventory/checkout.ts';
 
 export function reportPage(report: Report): string {
   const { containers, consequences, findings, operations } = report;

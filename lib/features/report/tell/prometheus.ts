@@ -2,9 +2,10 @@
  * Formats the report in Prometheus' text format, for node_exporter's textfile collector. Unknown values have no sample,
  * because an alert on them would be about ProxWarden, not the guest. Pure.
  */
-import { redact } from '../../../util/redact.ts';
+
 import type { HistoryRow } from '../../../tell/views/history.ts';
 import type { NodeRow } from '../../../tell/views/node-table.ts';
+import { redact } from '../../../util/redact.ts';
 import type { Averages } from './figures.ts';
 import type { Report, ReportGuest } from './model.ts';
 

@@ -1,8 +1,9 @@
 /** Summarizes the report for the top of every format. Pure. */
-import { formatDuration } from '../../../util/units.ts';
+
 import { counted, listed } from '../../../util/text.ts';
-import type { Report } from './model.ts';
+import { formatDuration } from '../../../util/units.ts';
 import type { Severity } from './components.ts';
+import type { Report } from './model.ts';
 
 /** The overall state as one color. `mute`: the current state is unknown. */
 export function stateOf({ containers, nodes, needs, looked, blind, stale, paused }: Report): Severity {

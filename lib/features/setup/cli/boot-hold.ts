@@ -1,11 +1,12 @@
 /** Installs and removes the boot hold: through the root shell where there is one, else as a command to paste. */
-import { PveError } from '../../../util/errors.ts';
+
+import type { Invocation } from '../../../cli/command.ts';
 import { installHoldCommand, removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
 import type { PveReads } from '../../../pve/api.ts';
+import { PveError } from '../../../util/errors.ts';
 import { listed, plainText } from '../../../util/text.ts';
 import { hostIn } from '../../../util/url.ts';
-import type { Invocation } from '../../../cli/command.ts';
 
 export interface BootHoldResult {
   /** Nodes on which the root shell has made the change. */

@@ -1,33 +1,34 @@
 /** `proxwarden init`: chooses the step of the setup that the flags ask for. */
+
 import { resolve, dirname, relative } from 'node:path';
-import { prompterFor } from '../../../cli/terminal/prompt.ts';
-import { main, type Commands } from '../../../cli/main.ts';
-import { counted, shellWord } from '../../../util/text.ts';
 import type { Invocation } from '../../../cli/command.ts';
+import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
+import { main, type Commands } from '../../../cli/main.ts';
 import type { Io } from '../../../cli/terminal/io.ts';
+import { printErr, printOut } from '../../../cli/terminal/print.ts';
+import { prompterFor } from '../../../cli/terminal/prompt.ts';
+import { shellQuote } from '../../../system/sh.ts';
 import { toJson } from '../../../tell/formats/json.ts';
-import { init } from './init/init.ts';
-import { tellOtherNode } from './init/pair/mutual.ts';
-import { offerPairSetup, setUpPair } from './init/pair/pair.ts';
-import type { InitContext, InitFlags } from './init/types.ts';
-import { installBootHold } from './init/boot-hold.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import { counted, shellWord } from '../../../util/text.ts';
+import { keepOutOfGit } from '../install/git.ts';
 import {
   selectCluster,
   initialSetupCommands,
   missingPrivilegeCommands,
   updateClusterPrivileges,
 } from './init/access/update-privileges.ts';
-import { enableAutoFailover } from './init/enable-auto.ts';
-import { initDirectories } from './init/directories.ts';
-import { existingInventory, writeSchemaFile } from './init/inventory-file.ts';
-import { initJson, initSummary } from './init/summary.ts';
-import { printErr, printOut } from '../../../cli/terminal/print.ts';
-import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
-import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
-import { shellQuote } from '../../../system/sh.ts';
-import { keepOutOfGit } from '../install/git.ts';
 import { setUpFrequentBackups } from './init/backups/frequent-backups.ts';
+import { installBootHold } from './init/boot-hold.ts';
+import { initDirectories } from './init/directories.ts';
+import { enableAutoFailover } from './init/enable-auto.ts';
 import { protectAddedGuests, runGuidedSetup } from './init/guided-setup.ts';
+import { init } from './init/init.ts';
+import { existingInventory, writeSchemaFile } from './init/inventory-file.ts';
+import { tellOtherNode } from './init/pair/mutual.ts';
+import { offerPairSetup, setUpPair } from './init/pair/pair.ts';
+import { initJson, initSummary } from './init/summary.ts';
+import type { InitContext, InitFlags } from './init/types.ts';
 
 interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'ports'> {
   readonly ports: string | undefined;

@@ -1,27 +1,35 @@
 /** `proxwarden install`: writes the systemd units or the cron file. */
+
 import { lstatSync, realpathSync } from 'node:fs';
-import { parseSchedule, scheduleFromIntervals } from '../../../cli/run/repeat.ts';
-import type { Invocation } from '../../../cli/command.ts';
-import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { parseDurationFlag } from '../../../cli/arguments/end-time.ts';
+import type { Invocation } from '../../../cli/command.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
+import { parseSchedule, scheduleFromIntervals } from '../../../cli/run/repeat.ts';
 import { openInventory } from '../../../cli/session.ts';
+import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { slowPollingWarning } from '../../../decide/health/poll-rate.ts';
+import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
+import { secretLocations } from '../../../inventory/secret-locations.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import { stateLocation } from '../../../state/directory/location.ts';
+import { directoryOwner } from '../../../state/directory/owner.ts';
+import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
+import { ENVIRONMENT_FILE, SERVICE_DIRS } from '../../../system/service-paths.ts';
+import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
+import { listed, shellWord } from '../../../util/text.ts';
+import { MINUTE_MS, parseDuration } from '../../../util/units.ts';
 import { ensureReadAccess, ensureWriteAccess, assertFilesExist } from '../install/access.ts';
+import { awaitFirstPoll } from '../install/first-poll.ts';
+import { keepOutOfGit } from '../install/git.ts';
 import {
   readInstalledSettings,
   withManagedHeader,
   managedFileStatus,
   writeManagedFile,
 } from '../install/managed-files.ts';
-import { awaitFirstPoll } from '../install/first-poll.ts';
-import { secretLocations } from '../../../inventory/secret-locations.ts';
-import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
 import { checkedShell } from '../install/run.ts';
-import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
-import { installWrapper } from '../install/wrapper.ts';
-import { ENVIRONMENT_FILE, SERVICE_DIRS } from '../../../system/service-paths.ts';
 import {
   RUN_DURATION,
   pathHiddenByPrivateTmp,
@@ -29,16 +37,6 @@ import {
   type ServiceConfig,
   type SchedulerKind,
 } from '../install/service-files.ts';
-import { MINUTE_MS, parseDuration } from '../../../util/units.ts';
-import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
-import type { Inventory } from '../../../model/inventory/inventory.ts';
-import type { Runtime } from '../../../model/runtime.ts';
-import { directoryOwner } from '../../../state/directory/owner.ts';
-import { stateLocation } from '../../../state/directory/location.ts';
-import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
-import { toJson } from '../../../tell/formats/json.ts';
-import { kindOf } from './service-kind.ts';
-import { listed, shellWord } from '../../../util/text.ts';
 import {
   assertSyncAccess,
   installedSyncFiles,
@@ -48,7 +46,10 @@ import {
   SYNC_TIMER,
   trySync,
 } from '../install/sync-schedule.ts';
-import { keepOutOfGit } from '../install/git.ts';
+import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
+import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
+import { installWrapper } from '../install/wrapper.ts';
+import { kindOf } from './service-kind.ts';
 
 interface InstallArgs extends CommonArgs {
   readonly systemd: boolean;

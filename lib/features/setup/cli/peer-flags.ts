@@ -1,4 +1,5 @@
 /** The flags with which `init` sets up a second stand-alone node in the same run. */
+
 import type { Argv } from 'yargs';
 
 export function peerFlags<T>(y: Argv<T>) {

@@ -1,4 +1,5 @@
 /** Part of `uninstall`: turns onboot on again for the guests that nothing else would start after a boot. */
+
 import { existsSync } from 'node:fs';
 import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';

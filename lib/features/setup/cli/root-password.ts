@@ -2,13 +2,14 @@
  * Reads root's password for a cluster once, from a file or stdin. It never appears in a flag, the environment, a log or
  * a file that ProxWarden writes.
  */
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { InputError } from '../../../util/errors.ts';
-import { readSecret } from '../../../inventory/secrets.ts';
-import { registerSecret } from '../../../util/redact.ts';
-import type { Prompter } from '../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../cli/command.ts';
+import type { Prompter } from '../../../cli/terminal/prompt.ts';
+import { readSecret } from '../../../inventory/secrets.ts';
+import { InputError } from '../../../util/errors.ts';
+import { registerSecret } from '../../../util/redact.ts';
 
 export const ROOT_PAM = 'root@pam';
 const MAX_PASSWORD_LENGTH = 4096;

@@ -1,10 +1,11 @@
 /** The choice between systemd and cron, which `install` and `uninstall` share. */
+
 import { existsSync } from 'node:fs';
 import type { Argv } from 'yargs';
-import { InputError } from '../../../util/errors.ts';
 import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
-import { isSystemdRunning } from '../install/systemd.ts';
+import { InputError } from '../../../util/errors.ts';
 import type { SchedulerKind } from '../install/service-files.ts';
+import { isSystemdRunning } from '../install/systemd.ts';
 
 /** The flags --systemd, --cron and --dir of `install` and `uninstall`. */
 export function kindFlags<T>(yargs: Argv<T>) {

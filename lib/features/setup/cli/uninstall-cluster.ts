@@ -1,27 +1,28 @@
 /** `uninstall --cluster`: uses root's password to remove what `init` has created in a cluster. */
+
 import { existsSync } from 'node:fs';
+import { connectCluster } from '../../../cli/connect.ts';
+import { removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
+import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import { openOperations } from '../../../state/operations.ts';
+import { openState } from '../../../state/store.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { BlockedError, InputError } from '../../../util/errors.ts';
-import { earlierDelay, restoreOnbootDelay } from '../install/onboot-delay.ts';
+import { getOwn } from '../../../util/lists.ts';
+import { listed } from '../../../util/text.ts';
 import { removeInstanceLines } from '../install/instance-lines.ts';
 import { keptBackupsText } from '../install/kept-backups.ts';
+import { earlierDelay, restoreOnbootDelay } from '../install/onboot-delay.ts';
 import {
   forgetCreatedResources,
   readCreatedResources,
   type CreatedResources,
 } from '../install/privileges/created-resources.ts';
 import { uninstallBlockers, removeCreatedResources } from '../install/privileges/remove.ts';
-import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
-import { getOwn } from '../../../util/lists.ts';
-import { removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
-import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
-import type { PveReads } from '../../../pve/api.ts';
-import { openOperations } from '../../../state/operations.ts';
-import { openState } from '../../../state/store.ts';
-import { listed } from '../../../util/text.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
-import { connectCluster } from '../../../cli/connect.ts';
-import type { InitContext } from './init/types.ts';
 import { withRootClient } from './init/access/update-privileges.ts';
+import type { InitContext } from './init/types.ts';
 
 export interface UninstallContext extends Pick<InitContext, 'asker' | 'invocation' | 'stateDir' | 'log'> {
   readonly inventory: Inventory;

@@ -1,24 +1,25 @@
 /** `proxwarden uninstall`: removes the service, or what `init` has created in a cluster. */
+
 import type { Invocation } from '../../../cli/command.ts';
-import { prompterFor } from '../../../cli/terminal/prompt.ts';
-import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
+import { warnThatStateIsLocal } from '../../../cli/instances.ts';
 import { openInventory } from '../../../cli/session.ts';
-import { uninstallFromCluster } from './uninstall-cluster.ts';
-import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
-import { removeWrapper } from '../install/wrapper.ts';
-import { removeManagedFile, managedFileStatus } from '../install/managed-files.ts';
-import { uncheckedShell, checkedShell } from '../install/run.ts';
-import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
+import { printErr, printOut } from '../../../cli/terminal/print.ts';
+import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { installedDirs, SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { toJson } from '../../../tell/formats/json.ts';
-import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
-import type { SchedulerKind } from '../install/service-files.ts';
-import { kindOf } from './service-kind.ts';
-import { awaitLastRun, serviceEnvironment } from '../install/service-runs.ts';
-import { warnThatStateIsLocal } from '../../../cli/instances.ts';
-import { installedSyncFiles, removeSync } from '../install/sync-schedule.ts';
+import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
+import { removeManagedFile, managedFileStatus } from '../install/managed-files.ts';
+import { uncheckedShell, checkedShell } from '../install/run.ts';
+import type { SchedulerKind } from '../install/service-files.ts';
+import { awaitLastRun, serviceEnvironment } from '../install/service-runs.ts';
+import { installedSyncFiles, removeSync } from '../install/sync-schedule.ts';
+import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
+import { removeWrapper } from '../install/wrapper.ts';
+import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
+import { kindOf } from './service-kind.ts';
+import { uninstallFromCluster } from './uninstall-cluster.ts';
 
 interface UninstallArgs extends CommonArgs {
   readonly systemd: boolean;

@@ -1,4 +1,5 @@
 /** `proxwarden workflows`: writes the shipped workflows into the git repository of the inventory. */
+
 import { existsSync, mkdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';

@@ -1,13 +1,14 @@
 /**
  * Finds guests that ProxWarden has moved. The current copy represents such a guest, under the original's vmid. Pure.
  */
+
 import { matchesIdentifiers } from '../../../decide/copies/identity.ts';
 import { parseCopyKey } from '../../../decide/copies/names.ts';
 import { isSameKind } from '../../../model/cluster/guest-kind.ts';
 import { PROXWARDEN_TAG, type Lineage } from '../../../model/copies/lineage.ts';
-import { REHEARSAL_GUEST_NAME } from '../../../model/rehearsal.ts';
 import { STANDBY_STEP } from '../../../model/copies/standby.ts';
 import { derivedIndex, POOL_STEP } from '../../../model/inventory/vmid-pool.ts';
+import { REHEARSAL_GUEST_NAME } from '../../../model/rehearsal.ts';
 import type { SurveyedGuest } from '../inventory/draft/draft.ts';
 
 /** A failover leaves these on a guest for a while. The guest was protected, so they must not switch its entry off. */

@@ -1,4 +1,5 @@
 /** Decides what `uninstall` does about a guest that Proxmox VE must start at boot again. Pure. */
+
 import { copiesOf } from '../../../decide/copies/find-copies.ts';
 import { onbootReturnObstacle } from '../../../decide/copies/onboot-return.ts';
 import { claimText, otherInstance, peerClaim } from '../../../decide/instances.ts';

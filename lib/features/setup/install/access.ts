@@ -1,12 +1,13 @@
 /** Gives the service user the access that it needs, and fixes what root can fix. */
+
 import { chmodSync, chownSync, existsSync, lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { InputError } from '../../../util/errors.ts';
 import { createDirectory } from '../../../util/directory.ts';
+import { InputError } from '../../../util/errors.ts';
+import { shellWord } from '../../../util/text.ts';
 import { checkedShell, type CommandEnv } from './run.ts';
 import type { ServiceConfig } from './service-files.ts';
 import { unreadableFor } from './users.ts';
-import { shellWord } from '../../../util/text.ts';
 
 /** The directory where `init` and the Debian package keep tokens. */
 const SECRETS_DIR = '/etc/proxwarden';

@@ -1,11 +1,9 @@
 /**
  * Plans the backup job that a cluster lacks: more guests for an existing job that suits them, or else a new one. Pure.
  */
+
 import { extendJob } from '../../../decide/backups/job-coverage.ts';
 import { parseBackupNotes } from '../../../decide/backups/notes.ts';
-import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/backups/retention.ts';
-import { longestScheduleGap } from '../../doctor/decide/backups/schedule.ts';
-import type { ProtectedGuest, RetentionPolicy } from '../../../model/inventory/inventory.ts';
 import type {
   BackupJob,
   BackupView,
@@ -14,6 +12,9 @@ import type {
   StorageDefinition,
   StorageView,
 } from '../../../model/cluster/storage.ts';
+import type { ProtectedGuest, RetentionPolicy } from '../../../model/inventory/inventory.ts';
+import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/backups/retention.ts';
+import { longestScheduleGap } from '../../doctor/decide/backups/schedule.ts';
 import { bytesPerRun, type SizedGuest } from './backup-size.ts';
 
 /** 00:30 avoids both the hour that daylight saving time skips and the usual hours of test restores. */

@@ -1,4 +1,5 @@
 /** Waits for a poll by the installed service, which alone shows that it works with its own user and sandbox. */
+
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import { stateLocation } from '../../../state/directory/location.ts';

@@ -1,4 +1,5 @@
 /** Reads and writes the settings of a clone directly, since root must not run git in another user's clone. */
+
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { findClone } from '../../../inventory/read/clone.ts';

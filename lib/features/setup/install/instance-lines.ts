@@ -1,4 +1,5 @@
 /** Removes the lines that the instances of a mutual pair keep in the notes of guests (model/copies/instance-note.ts). */
+
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { INSTANCE_PREFIX, parseInstanceNote, withInstanceNote } from '../../../model/copies/instance-note.ts';
 import { hasPrefix } from '../../../model/copies/notes-line.ts';

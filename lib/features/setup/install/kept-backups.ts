@@ -1,4 +1,5 @@
 /** Names the backup jobs and storages of `init` that `uninstall --cluster` keeps, because backups depend on them. */
+
 import { FREQUENT_NAMESPACE, isFrequentStorage } from '../../../model/cluster/frequent-storage.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import { isFrequentJobId } from '../../doctor/decide/backups/frequent-plan.ts';

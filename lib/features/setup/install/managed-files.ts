@@ -2,14 +2,15 @@
  * Writes ProxWarden's files into system directories. The first line of each marks it as managed, and contains a hash of
  * the rest. An edited file is neither overwritten nor removed.
  */
+
 import { createHash } from 'node:crypto';
 import { chmodSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { serviceUserIn, SERVICE_FILES } from '../../../system/service-paths.ts';
+import { syncDirectory } from '../../../util/directory.ts';
 import { BlockedError, errnoOf, InputError } from '../../../util/errors.ts';
 import { readRegularText } from '../../../util/read-file.ts';
-import { syncDirectory } from '../../../util/directory.ts';
 import { replaceFile } from '../../../util/write-file.ts';
-import { serviceUserIn, SERVICE_FILES } from '../../../system/service-paths.ts';
 import type { InstalledFile, SchedulerKind } from './service-files.ts';
 
 /** Part of the file format; never reword it. Every version recognizes its own unedited files by this exact line. */

@@ -2,6 +2,7 @@
  * Sets the start delay of a stand-alone node, and undoes that. onboot-delays.json in the state directory has the
  * earlier values.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { ONBOOT_DELAY_KEY, ONBOOT_DELAY_SECONDS } from '../../../model/cluster/onboot-delay.ts';

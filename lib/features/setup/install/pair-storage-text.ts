@@ -1,4 +1,5 @@
 /** Explains which backup storages two stand-alone nodes lack, with the commands that add them. Pure. */
+
 import { isLocalhost } from '../../../util/address.ts';
 import { listed, plainText, shellWord } from '../../../util/text.ts';
 import {

@@ -1,7 +1,8 @@
 /** Runs system programs on this machine. */
-import { FailedError } from '../../../util/errors.ts';
+
 import type { Runtime } from '../../../model/runtime.ts';
 import { sh, type Sh } from '../../../system/sh.ts';
+import { FailedError } from '../../../util/errors.ts';
 import { plainText } from '../../../util/text.ts';
 
 /** Includes the sbin directories, which may be missing from PATH after `su`. */

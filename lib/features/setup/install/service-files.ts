@@ -1,8 +1,9 @@
 /** Generates the files of `install`: a systemd service with its timer, or a cron entry. Pure. */
+
 import { createHash } from 'node:crypto';
+import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 import { InputError } from '../../../util/errors.ts';
 import { printable } from '../../../util/text.ts';
-import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 
 /** The program, its user, and its directories. All paths are absolute. */
 export interface ServiceConfig {

@@ -1,9 +1,10 @@
 /** What `uninstall` needs to know about the runs of the installed service. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
+import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 import type { Clock } from '../../../util/clock.ts';
 import { errnoOf } from '../../../util/errors.ts';
-import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 import { pollUntil } from '../../../util/poll.ts';
 
 /** A run starts up to 10 s after the full minute, and lasts 55 s. */

@@ -1,4 +1,5 @@
 /** Plans and removes the schedule of `sync`, which is separate from the polls. */
+
 import { rmSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { findClone, readSyncRecord, syncPath } from '../../../inventory/read/clone.ts';

@@ -1,4 +1,5 @@
 /** The units' names, and the detection of systemd as the running init system. */
+
 import { existsSync } from 'node:fs';
 
 export const SERVICE_UNIT = 'proxwarden.service';

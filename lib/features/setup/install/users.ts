@@ -1,4 +1,5 @@
 /** Finds the users who can run the service, and what they may read. */
+
 import { checkedShell, uncheckedShell, type CommandEnv } from './run.ts';
 
 /** The service's user, if neither a flag nor the state's owner names another one. */

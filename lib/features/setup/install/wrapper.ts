@@ -2,10 +2,11 @@
  * Provides the `proxwarden` command system-wide, since messages and documentation refer to it. The Debian package and
  * `npm install -g` install one; a git clone does not.
  */
+
 import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { errnoOf } from '../../../util/errors.ts';
 import { replaceFile } from '../../../util/write-file.ts';
 import type { ServiceConfig } from './service-files.ts';
-import { errnoOf } from '../../../util/errors.ts';
 
 const WRAPPER_PATH = '/usr/local/bin/proxwarden';
 const OTHER_COMMAND_PATHS = ['/usr/local/sbin/proxwarden', '/usr/bin/proxwarden', '/usr/sbin/proxwarden'];

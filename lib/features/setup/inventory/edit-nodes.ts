@@ -1,4 +1,5 @@
 /** Edits the text of an inventory file to add its guests' target nodes and their storages on those nodes. Pure. */
+
 import { isMap, isPair, isScalar, isSeq, parseDocument } from 'yaml';
 
 /**

@@ -1,4 +1,5 @@
 /** Writes the choices of `init --pair` into the text of an inventory file, and changes nothing else there. Pure. */
+
 import { isMap, isScalar, parseAllDocuments } from 'yaml';
 
 /** Appends `pair`. `restoresLastState`: the operator has confirmed that setting for both plugs. */

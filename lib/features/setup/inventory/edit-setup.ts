@@ -2,6 +2,7 @@
  * Adds alert targets and fences to the text of a file that `init` has just written. The rest of the text is unchanged.
  * Pure.
  */
+
 import { isSeq, parseDocument, stringify } from 'yaml';
 import { FailedError } from '../../../util/errors.ts';
 

@@ -1,4 +1,5 @@
 /** Sets a value in the text of an inventory file, and changes nothing else. Pure. */
+
 import { isMap, isNode, isScalar, parseDocument, type YAMLMap } from 'yaml';
 
 /**

@@ -1,4 +1,5 @@
 /** Finds the guests without which a home has no network: its router and its name servers. */
+
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { PveReads } from '../../../pve/api.ts';

@@ -1,10 +1,11 @@
 /** Proposes checks for a host based on its open ports. Tries a short list of well-known ports, never a full scan. */
+
 import type pLimit from 'p-limit';
-import { AGENT_CHECK } from '../inventory/draft/build.ts';
-import type { ProposedCheck } from '../inventory/draft/draft.ts';
 import { joinHostPort } from '../../../inventory/addresses.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import type { Runtime } from '../../../model/runtime.ts';
+import { AGENT_CHECK } from '../inventory/draft/build.ts';
+import type { ProposedCheck } from '../inventory/draft/draft.ts';
 
 type PortKind = 'dns' | 'http' | 'https' | 'tcp';
 

@@ -1,4 +1,5 @@
 /** Finds the SDN zones in which the token needs SDN.Use. Only root sees the vnets before that is granted. */
+
 import pLimit from 'p-limit';
 import type { PveReads } from '../../../pve/api.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';

@@ -1,4 +1,5 @@
 /** Finds what a token needs to restore the guests that have disks on several storages. Read-only. */
+
 import pLimit from 'p-limit';
 import { storagesOfDisks } from '../../../decide/target/disk-layout.ts';
 import type { OptionalRoles } from '../../../model/cluster/roles.ts';

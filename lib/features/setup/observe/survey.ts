@@ -1,25 +1,26 @@
 /** Surveys a cluster that is not in an inventory yet: its nodes, storages, guests, and the guests' services. */
-import { haSid, storedKind } from '../../../model/cluster/guest-kind.ts';
-import { storageOf } from '../../../model/cluster/volid.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
+
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
-import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { isRetired, parseLineage, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
+import { mainDiskOf } from '../../../decide/target/disk-layout.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { parseHost } from '../../../inventory/addresses.ts';
-import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft/build.ts';
-import { withMovedGuests } from '../decide/moved-guests.ts';
-import type { DraftCanary, SurveyedCluster, SurveyedGuest } from '../inventory/draft/draft.ts';
+import { haSid, storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { GuestView, ProbeResult } from '../../../model/cluster/observation.ts';
+import { storageOf } from '../../../model/cluster/volid.ts';
+import { isRetired, parseLineage, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { probeHost, type ProbeSpec } from '../../../model/inventory/probe.ts';
+import type { Runtime } from '../../../model/runtime.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { ConfigFacts } from '../../../pve/replies/parse.ts';
-import { machineAt } from '../../doctor/observe/network.ts';
 import type { ClusterNames, StorageServer } from '../../../pve/resources/survey.ts';
-import type { Runtime } from '../../../model/runtime.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { counted, plainText } from '../../../util/text.ts';
+import { machineAt } from '../../doctor/observe/network.ts';
+import { withMovedGuests } from '../decide/moved-guests.ts';
+import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft/build.ts';
+import type { DraftCanary, SurveyedCluster, SurveyedGuest } from '../inventory/draft/draft.ts';
 import { proposeChecks } from './ports.ts';
-import { mainDiskOf } from '../../../decide/target/disk-layout.ts';
 
 /** Parallel requests to the API. */
 const MAX_PARALLEL_REQUESTS = 8;

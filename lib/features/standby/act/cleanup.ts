@@ -1,18 +1,13 @@
 /** Cleans up after an interrupted standby refresh. A new standby that was complete by then is kept. */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { PveError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
-import { type Operation, ownDataOf } from '../../../model/operation.ts';
-import { updateStandbys } from '../../../state/standbys.ts';
-import { readCopy } from '../../../act/copy/restore/restore-once.ts';
-import { isBareVm } from '../../../decide/copies/half-restored.ts';
-import { isInterruptedRestore } from '../../../act/copy/restore/interrupted-restore.ts';
-import { removePartialVm } from '../../../act/copy/remove.ts';
-import { cleanUpInterrupted, type CleanupScope } from '../../drill/act/interrupted-operations.ts';
+
 import { cleanUpOrDefer, discardPartialCopy } from '../../../act/copy/partial-copy.ts';
-import { failoverUnderWay } from '../../../act/operation/running.ts';
-import { standbyJournals } from '../../../act/operation/journals.ts';
+import { removePartialVm } from '../../../act/copy/remove.ts';
+import { isInterruptedRestore } from '../../../act/copy/restore/interrupted-restore.ts';
+import { readCopy } from '../../../act/copy/restore/restore-once.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
+import { standbyJournals } from '../../../act/operation/journals.ts';
 import { endManualOperation } from '../../../act/operation/manual-operation.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
 import {
   NoQuorumError,
   quorateApi,
@@ -20,6 +15,12 @@ import {
   type OperationContext,
   type Step,
 } from '../../../act/operation/steps.ts';
+import { isBareVm } from '../../../decide/copies/half-restored.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { type Operation, ownDataOf } from '../../../model/operation.ts';
+import { updateStandbys } from '../../../state/standbys.ts';
+import { PveError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
+import { cleanUpInterrupted, type CleanupScope } from '../../drill/act/interrupted-operations.ts';
 import { standbyRemovalStep } from './remove.ts';
 
 type OldStandby = NonNullable<Operation<'standby'>['data']['old']>[number];

@@ -1,12 +1,17 @@
 /** Finds all standbys by querying their nodes. */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+
 import pLimit from 'p-limit';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
+import { copiesOf } from '../../../decide/copies/find-copies.ts';
+import { newestBackup } from '../../../decide/standby/lag.ts';
 import { standbyModification } from '../../../decide/standby/modified.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { isDrillVmid } from '../../../model/copies/drill.ts';
 import { volumeBytes } from '../../../model/cluster/guest-config.ts';
-import type { ObservedStandby } from '../../../model/copies/standby.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { isDrillVmid } from '../../../model/copies/drill.ts';
 import { roleOf } from '../../../model/copies/guest-role.ts';
+import type { ObservedStandby } from '../../../model/copies/standby.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { CONCURRENCY } from '../../../observe/cluster/view.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import {
@@ -15,11 +20,7 @@ import {
   type KnownStandby,
   type StandbyRecord,
 } from '../../../state/standbys.ts';
-import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
-import { copiesOf } from '../../../decide/copies/find-copies.ts';
-import { newestBackup } from '../../../decide/standby/lag.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 
 export interface StandbyScan {
   readonly standbys: readonly KnownStandby[];

@@ -1,18 +1,19 @@
 /** Plans a guest's standby: from which backup, and where. */
+
+import type { ActContext } from '../../../act/operation/context.ts';
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
-import { capacityProblem } from '../../drill/decide/test-copy.ts';
-import { standbyCopyOf } from '../decide/copy.ts';
 import { standbyModification } from '../../../decide/standby/modified.ts';
 import { refreshBytes } from '../../../decide/standby/write-limit.ts';
-import { diskUsedBy } from '../../../model/cluster/guest-lookup.ts';
-import { tagObstacle, type TagObstacle } from '../decide/tags.ts';
 import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
-import { BlockedError, rethrowUnlessRequestFailed, withSubject } from '../../../util/errors.ts';
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import { standbyVmid, type Standby } from '../../../model/copies/standby.ts';
+import { diskUsedBy } from '../../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
+import { standbyVmid, type Standby } from '../../../model/copies/standby.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { BlockedError, rethrowUnlessRequestFailed, withSubject } from '../../../util/errors.ts';
 import { observeSideCopySource, placeSideCopy, type SideCopyPlacement } from '../../drill/act/side-copy.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
+import { capacityProblem } from '../../drill/decide/test-copy.ts';
+import { standbyCopyOf } from '../decide/copy.ts';
+import { tagObstacle, type TagObstacle } from '../decide/tags.ts';
 
 interface StandbyRestore extends SideCopyPlacement {
   readonly guest: ProtectedGuest;

@@ -2,8 +2,28 @@
  * Refreshes a guest's standby: the new one is fully restored under another vmid before the old one is deleted. The
  * original is not touched.
  */
+
+import { restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
+import { detachFromSource } from '../../../act/copy/restore/detach.ts';
+import { buildRestoreCall } from '../../../act/copy/restore/restore-call.ts';
+import { readCopy } from '../../../act/copy/restore/restore-once.ts';
+import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { standbyJournals } from '../../../act/operation/journals.ts';
+import { beginManualOperation, endManualOperation } from '../../../act/operation/manual-operation.ts';
+import { CancelledError } from '../../../act/operation/outcome.ts';
+import { setConfig } from '../../../act/operation/read-back.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import { runTask } from '../../../act/operation/task.ts';
+import { yieldingToFailover } from '../../../act/operation/yield-to-failover.ts';
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
-import { rootHookSetting } from '../../drill/decide/hazards.ts';
+import { withLinksDown, withoutMacs } from '../../../model/cluster/nets.ts';
+import { DRILL_POOL } from '../../../model/cluster/roles.ts';
+import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
+import { STANDBY_TAG } from '../../../model/copies/standby.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../../model/operation.ts';
 import {
   BlockedError,
   FailedError,
@@ -12,30 +32,11 @@ import {
   rethrowIfResumable,
   withSubject,
 } from '../../../util/errors.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
-import { withLinksDown, withoutMacs } from '../../../model/cluster/nets.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import { STANDBY_TAG } from '../../../model/copies/standby.ts';
-import { DRILL_POOL } from '../../../model/cluster/roles.ts';
 import { formatAgo } from '../../../util/units.ts';
-import { restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
-import { readCopy } from '../../../act/copy/restore/restore-once.ts';
-import { detachFromSource } from '../../../act/copy/restore/detach.ts';
-import { buildRestoreCall } from '../../../act/copy/restore/restore-call.ts';
-import { failoverUnderWay } from '../../../act/operation/running.ts';
-import { standbyJournals } from '../../../act/operation/journals.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
-import { beginManualOperation, endManualOperation } from '../../../act/operation/manual-operation.ts';
-import { CancelledError } from '../../../act/operation/outcome.ts';
-import { setConfig } from '../../../act/operation/read-back.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
-import { runTask } from '../../../act/operation/task.ts';
+import { rootHookSetting } from '../../drill/decide/hazards.ts';
 import { cleanUpRefresh, isStandbyComplete, READ_BACK_STEP } from './cleanup.ts';
 import type { StandbyPlan } from './plan.ts';
 import { standbyRemovalStep } from './remove.ts';
-import { yieldingToFailover } from '../../../act/operation/yield-to-failover.ts';
 
 /**
  * Executes a plan and describes the result. Throws BlockedError if a failover has started, and FailedError if the

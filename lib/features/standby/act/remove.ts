@@ -1,16 +1,17 @@
 /** Deletes standbys, but only unmodified ones. */
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { standbyModification } from '../../../decide/standby/modified.ts';
-import type { GuestDetail } from '../../../model/cluster/observation.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import type { Standby } from '../../../model/copies/standby.ts';
-import type { PveApi } from '../../../pve/api.ts';
-import { tasksSinceRestore } from '../../../pve/replies/guest.ts';
+
 import { removeCopy, type CopyRemoval } from '../../../act/copy/remove.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import type { OperationContext, Step } from '../../../act/operation/steps.ts';
-import { notedAs, type StepNote } from '../../../model/step-note.ts';
 import { whyUnstartedIsKept } from '../../../decide/leftovers/unique-data.ts';
+import { standbyModification } from '../../../decide/standby/modified.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { Standby } from '../../../model/copies/standby.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { notedAs, type StepNote } from '../../../model/step-note.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { tasksSinceRestore } from '../../../pve/replies/guest.ts';
 
 /** The step that deletes a standby created by `operation`. Its note gives the result; a modified standby is kept. */
 export function standbyRemovalStep(

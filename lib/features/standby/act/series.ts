@@ -1,4 +1,14 @@
 /** Refreshes standbys one at a time, to leave capacity for real restores. */
+
+import { DamagedBackupError } from '../../../act/backup/restore-with-retry.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
+import { standbyJournals } from '../../../act/operation/journals.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { NoQuorumError } from '../../../act/operation/steps.ts';
+import { destroyStandbyCommand } from '../../../decide/standby/modified.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { updateStandbys, type KnownStandby } from '../../../state/standbys.ts';
 import {
   BlockedError,
   InconclusiveError,
@@ -9,15 +19,6 @@ import {
   rethrowUnlessExpected,
   StateError,
 } from '../../../util/errors.ts';
-import { destroyStandbyCommand } from '../../../decide/standby/modified.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { updateStandbys, type KnownStandby } from '../../../state/standbys.ts';
-import { DamagedBackupError } from '../../../act/backup/restore-with-retry.ts';
-import { failoverUnderWay } from '../../../act/operation/running.ts';
-import { standbyJournals } from '../../../act/operation/journals.ts';
-import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
-import type { ActContext } from '../../../act/operation/context.ts';
-import { NoQuorumError } from '../../../act/operation/steps.ts';
 import { planStandby } from './plan.ts';
 import { refreshStandby } from './refresh.ts';
 import { countRefresh } from './write-limit.ts';

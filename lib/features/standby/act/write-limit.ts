@@ -1,4 +1,5 @@
 /** Counts each refresh toward its standby's daily limit on written bytes. */
+
 import type { ActContext } from '../../../act/operation/context.ts';
 import {
   dailyLimitBytes,

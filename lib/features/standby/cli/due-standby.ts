@@ -1,26 +1,27 @@
 /** Starts the standby refreshes of check-and-failover, in a separate process so that no check is delayed. */
+
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
+import { directoryFlags } from '../../../cli/directories.ts';
+import type { Session } from '../../../cli/session.ts';
+import { refreshHeldUntil } from '../../../decide/standby/write-limit.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import { roleInView } from '../../../model/copies/guest-role.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups/backups.ts';
+import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
 import {
   isHealthyAndIdle,
   whyBackgroundWorkWaits,
   whyNodeCannotRestore,
 } from '../../drill/decide/background-work.ts';
-import { dueForRefresh, hasUnwantedStandbys, withoutModifiedStandbys } from '../decide/due.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { refreshHeldUntil } from '../../../decide/standby/write-limit.ts';
 import { SCHEDULED_VARIABLE } from '../act/write-limit.ts';
-import { apiResponds } from '../../../model/cluster/node-online.ts';
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import type { BackupView } from '../../../model/cluster/storage.ts';
-import { roleInView } from '../../../model/copies/guest-role.ts';
-import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups/backups.ts';
-import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
-import { directoryFlags } from '../../../cli/directories.ts';
-import type { Session } from '../../../cli/session.ts';
-import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
-import { MINUTE_MS } from '../../../util/units.ts';
-import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { dueForRefresh, hasUnwantedStandbys, withoutModifiedStandbys } from '../decide/due.ts';
 
 /** A backup task triggers a poll for new backups. This finds those that arrive otherwise, such as by a sync job. */
 const POLL_INTERVAL_MS = 10 * MINUTE_MS;

@@ -1,21 +1,22 @@
 /** `proxwarden standby`: lists, refreshes and drops standbys. */
-import { cleanUpInterruptedRefreshes } from '../act/cleanup.ts';
-import { findNewestBackups, findStandbys } from '../act/find.ts';
-import { planStandby } from '../act/plan.ts';
-import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../act/series.ts';
+
 import type { Invocation } from '../../../cli/command.ts';
-import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
+import type { CommonArgs } from '../../../cli/directories.ts';
 import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
-import { isWanted } from '../decide/due.ts';
+import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { blockerFromLocks, standbyOverview } from '../../../decide/standby/overview.ts';
-import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { readStandbys } from '../../../state/standbys.ts';
 import { toJson } from '../../../tell/formats/json.ts';
-import { standbyTable, writeLimitText } from '../tell/standby-table.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { formatAgo } from '../../../util/units.ts';
-import type { CommonArgs } from '../../../cli/directories.ts';
+import { cleanUpInterruptedRefreshes } from '../act/cleanup.ts';
+import { findNewestBackups, findStandbys } from '../act/find.ts';
+import { planStandby } from '../act/plan.ts';
+import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../act/series.ts';
+import { isWanted } from '../decide/due.ts';
+import { standbyTable, writeLimitText } from '../tell/standby-table.ts';
 
 const ACTIONS = ['list', 'refresh', 'drop'];
 

@@ -1,9 +1,10 @@
 /** Decides how a standby is restored, or why a guest gets none. Pure. */
+
+import { guestIssues } from '../../../decide/target/guest-issues.ts';
+import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { guestIssues } from '../../../decide/target/guest-issues.ts';
 import { hazardsOf } from '../../drill/decide/hazards.ts';
-import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 
 export interface StandbyCopy {
   /** The guest's entry. A standby is always restored through the API, whatever a failover uses. */

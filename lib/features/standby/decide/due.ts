@@ -1,10 +1,11 @@
 /** Decides which standbys to refresh now. Pure. */
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+
 import { guestsAt } from '../../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { GuestState } from '../../../model/state/state.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
-import { apiResponds } from '../../../model/cluster/node-online.ts';
 import { DAY_MS } from '../../../util/units.ts';
 
 /** Guests with a newer backup than at the last refresh. Failed refreshes are retried a day later. */

@@ -2,9 +2,10 @@
  * Checks whether the token may set our tags. If only administrators may, no standby can take over, because other
  * ProxWarden hosts find a copy by its tag. Pure.
  */
+
+import { refusedTags, type TagAccess } from '../../../model/cluster/tag-access.ts';
 import { PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { STANDBY_TAG } from '../../../model/copies/standby.ts';
-import { refusedTags, type TagAccess } from '../../../model/cluster/tag-access.ts';
 import { listed } from '../../../util/text.ts';
 
 export interface TagObstacle {

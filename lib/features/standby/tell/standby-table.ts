@@ -1,10 +1,11 @@
 /** Formats the table of standbys. Pure. */
+
 import type { StandbyOverview } from '../../../decide/standby/overview.ts';
 import { dailyLimitBytes, refreshHeldUntil } from '../../../decide/standby/write-limit.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { StandbyWrites } from '../../../state/standbys.ts';
-import { formatMoment, formatSize, formatSpan } from '../../../util/units.ts';
 import { table } from '../../../tell/formats/tables.ts';
+import { formatMoment, formatSize, formatSpan } from '../../../util/units.ts';
 
 /** When the daily limit allows the guest's next refresh; null: it does now, or never, which is reported as a problem. */
 export function writeLimitText(

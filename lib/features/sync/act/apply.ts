@@ -1,4 +1,5 @@
 /** Fast-forwards the work tree while the polls read a snapshot, and repairs it after an interruption. */
+
 import { lstatSync, renameSync, rmSync } from 'node:fs';
 import { relative, join } from 'node:path';
 import { snapshotDir, syncPath } from '../../../inventory/read/clone.ts';

@@ -1,4 +1,5 @@
 /** Writes the files in `.git/proxwarden/`. Throws the system's errors. */
+
 import {
   copyFileSync,
   linkSync,
@@ -15,8 +16,8 @@ import type { SyncRecord } from '../../../model/inventory/checkout.ts';
 import { syncDirectory } from '../../../util/directory.ts';
 import { errnoOf, trySyscall } from '../../../util/errors.ts';
 import { readRegularFile } from '../../../util/read-file.ts';
-import { replaceFile } from '../../../util/write-file.ts';
 import { DAY_MS } from '../../../util/units.ts';
+import { replaceFile } from '../../../util/write-file.ts';
 
 /** Longer than any operation runs. */
 const SNAPSHOT_LIFETIME_MS = 7 * DAY_MS;

@@ -1,9 +1,10 @@
 /** For a mutual pair without git: merges the files that scp has copied from the other node, and reverts no edit. */
+
 import { chmodSync, chownSync, existsSync, linkSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { fileDigest } from '../../../inventory/read/clone.ts';
 import { INCOMING } from '../../../inventory/copy-command.ts';
+import { fileDigest } from '../../../inventory/read/clone.ts';
 import { DurableJson } from '../../../state/durable.ts';
 import { createDirectory } from '../../../util/directory.ts';
 import { BlockedError, errnoOf, FailedError, InputError, messageOf } from '../../../util/errors.ts';

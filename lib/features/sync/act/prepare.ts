@@ -1,4 +1,5 @@
 /** Builds the inventory that a commit and the local edits would give, outside of the work tree, and validates it. */
+
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

@@ -1,4 +1,5 @@
 /** One sync: fetches the upstream branch, validates its commit, fast-forwards, and records the result. */
+
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

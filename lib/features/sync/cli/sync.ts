@@ -1,4 +1,5 @@
 /** `proxwarden sync`: applies the newest upstream commit to the inventory's clone. */
+
 import { existsSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -12,12 +13,12 @@ import type { Runtime } from '../../../model/runtime.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { realPath } from '../../../util/directory.ts';
 import { EXIT, InputError, trySyscall, type ExitCode } from '../../../util/errors.ts';
+import { listed } from '../../../util/text.ts';
+import { mergeCopy } from '../act/merge-copy.ts';
 import { syncClone } from '../act/sync.ts';
 import { requireClone } from '../observe/history.ts';
 import { installedServiceFile, readService } from '../observe/service.ts';
 import { openGit } from '../system/git.ts';
-import { mergeCopy } from '../act/merge-copy.ts';
-import { listed } from '../../../util/text.ts';
 
 interface SyncArgs extends CommonArgs {
   readonly service: string | undefined;

@@ -1,4 +1,5 @@
 /** Decides what a sync reports, and when. Pure. */
+
 import { protectionChanges } from '../../../inventory/changes.ts';
 import { shortCommit, type SyncMessage, type SyncRecord } from '../../../model/inventory/checkout.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';

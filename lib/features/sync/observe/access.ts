@@ -2,6 +2,7 @@
  * Checks that the service can use the secrets and programs of an inventory. The clone's owner can usually neither read
  * them nor become the service's user, so this goes by owners and modes.
  */
+
 import { realpathSync, statSync, type Stats } from 'node:fs';
 import { dirname, sep } from 'node:path';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';

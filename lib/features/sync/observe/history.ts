@@ -1,10 +1,11 @@
 /** Reads how a clone relates to its upstream branch. */
+
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { findClone } from '../../../inventory/read/clone.ts';
 import { BlockedError, InputError } from '../../../util/errors.ts';
-import type { Git } from '../system/git.ts';
 import { shellWord } from '../../../util/text.ts';
+import type { Git } from '../system/git.ts';
 
 export interface Upstream {
   /** As in `origin/main`. */

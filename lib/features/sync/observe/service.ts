@@ -1,7 +1,8 @@
 /** Reads from the service's unit or cron file what the service may access. */
-import { parseEnv } from 'node:util';
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseEnv } from 'node:util';
 import type { Runtime } from '../../../model/runtime.ts';
 import {
   ENVIRONMENT_FILE,

@@ -1,4 +1,5 @@
 /** Runs git in a clone with its owner's credentials. It never prompts, and runs no git hook. */
+
 import type { Runtime } from '../../../model/runtime.ts';
 import { sh, type CommandResult } from '../../../system/sh.ts';
 import { FailedError } from '../../../util/errors.ts';

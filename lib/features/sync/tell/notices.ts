@@ -1,4 +1,5 @@
 /** Turns the messages that `sync` has left in the clone into notices. The outbox sends each only once. Pure. */
+
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Notice } from '../../../tell/notify/notices.ts';
 import { DAY_MS } from '../../../util/units.ts';

@@ -2,6 +2,7 @@
  * The API for users, tokens, roles and permissions. Creation, and the responses for objects that already exist, were
  * measured on 9.2. Lists, removals and the errors for missing objects follow the schema and the source (unmeasured).
  */
+
 import type { Core } from '../../core.ts';
 import { majorOf } from '../../release.ts';
 import type { TokenSpec, WorldSpec } from '../../spec.ts';

@@ -1,12 +1,12 @@
+import { getOwn } from '../../../util/lists.ts';
 import type { Core } from '../../core.ts';
-import { ApiError, denied } from '../http.ts';
-import type { Params } from '../params.ts';
-import { Tickets } from './tickets.ts';
 import { majorOf } from '../../release.ts';
 import type { TokenSpec, WorldSpec } from '../../spec.ts';
 import type { LabRequest } from '../../types.ts';
-import { getOwn } from '../../../util/lists.ts';
+import { ApiError, denied } from '../http.ts';
+import type { Params } from '../params.ts';
 import { Accounts } from './accounts.ts';
+import { Tickets } from './tickets.ts';
 
 /** The privileges that API calls have granted at exactly this path. `below`: only those that propagate to subpaths. */
 type Granted = (path: string, below: boolean) => readonly string[];

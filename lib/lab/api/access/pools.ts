@@ -1,9 +1,10 @@
 /** Resource pools. */
+
 import { guestResource } from '../../guests/view.ts';
-import { demandWritable } from './accounts.ts';
 import { ApiError } from '../http.ts';
 import { splitList } from '../params.ts';
 import type { Call, Route } from '../route.ts';
+import { demandWritable } from './accounts.ts';
 
 export const poolRoutes: readonly Route[] = [
   { endpoint: 'GET /pools', answer: listPools },

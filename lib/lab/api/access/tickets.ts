@@ -2,11 +2,12 @@
  * Password logins. The rejections are as recorded (recordings, 06). Unmeasured: the response to a correct password,
  * whose fields follow the schema, and the ticket rules below, which follow Proxmox's code and documentation.
  */
-import type { Caller } from './auth.ts';
+
 import type { Core } from '../../core.ts';
+import type { UserSpec } from '../../spec.ts';
 import { ApiError } from '../http.ts';
 import type { Params } from '../params.ts';
-import type { UserSpec } from '../../spec.ts';
+import type { Caller } from './auth.ts';
 
 const LIFE_MS = 7_200_000;
 /** Part of every secret that the lab generates, so that a leaked secret can be detected anywhere. */

@@ -1,4 +1,5 @@
 /** The guest agent of a VM, which reports whether the OS is up and runs programs in it. Measured on 9.2. */
+
 import { parseConfig } from '../../guests/config.ts';
 import type { LabCopy } from '../../guests/copy.ts';
 import { runProgram } from '../../guests/vm/programs.ts';

@@ -1,4 +1,5 @@
 /** The changes to a guest's config that a call asks for, for guests of both kinds. */
+
 import { digestOf } from '../../guests/config.ts';
 import { demandBridges, normalised } from '../../guests/container/create.ts';
 import { TaskFailure } from '../../tasks.ts';

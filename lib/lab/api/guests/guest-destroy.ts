@@ -1,7 +1,8 @@
 /** DELETE of a guest, for both kinds. */
+
 import { parseProperties } from '../../guests/config.ts';
-import { configPath, KINDS, type Kind } from '../../guests/kind.ts';
 import { mountsOf } from '../../guests/container/restore-disks.ts';
+import { configPath, KINDS, type Kind } from '../../guests/kind.ts';
 import { drivesOf, unusedOf } from '../../guests/vm/vm-disks.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';

@@ -1,12 +1,15 @@
-import { CALL } from '../../guests/config-locks.ts';
-import { changedConfig, configForApi } from '../../guests/config.ts';
-import { demandTags } from '../../guests/tags.ts';
-import { checkCreate, privilegeOf, storedNet } from '../../guests/container/create.ts';
-import { guestStatus } from '../../guests/view.ts';
-import { interfaces } from '../../guests/interfaces.ts';
-import { spawnReboot, spawnShutdown } from '../../guests/power.ts';
 import { requestStart, requestStop } from '../../cluster/ha-requests.ts';
 import { managedAs } from '../../cluster/ha-service.ts';
+import { CALL } from '../../guests/config-locks.ts';
+import { changedConfig, configForApi } from '../../guests/config.ts';
+import { checkCreate, privilegeOf, storedNet } from '../../guests/container/create.ts';
+import { runCreate, runRestore } from '../../guests/container/restore.ts';
+import { interfaces } from '../../guests/interfaces.ts';
+import { spawnReboot, spawnShutdown } from '../../guests/power.ts';
+import { demandTags } from '../../guests/tags.ts';
+import { guestStatus } from '../../guests/view.ts';
+import { ApiError } from '../http.ts';
+import type { Call, Route } from '../route.ts';
 import {
   asApiResult,
   changesOf,
@@ -16,10 +19,7 @@ import {
   refuseSkiplock,
 } from './config-changes.ts';
 import { demandDestroyable, runDestroy } from './guest-destroy.ts';
-import { ApiError } from '../http.ts';
-import { runCreate, runRestore } from '../../guests/container/restore.ts';
 import { overruledBy } from './overrule.ts';
-import type { Call, Route } from '../route.ts';
 
 const POWER = ['/vms/{vmid}', 'VM.PowerMgmt'] as const;
 const AUDIT = ['/vms/{vmid}', 'VM.Audit'] as const;

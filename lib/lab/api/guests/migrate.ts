@@ -1,4 +1,5 @@
 /** POST …/migrate, for both kinds of guests. */
+
 import type { Kind } from '../../guests/kind.ts';
 import { runMigration } from '../../guests/migrate.ts';
 import { ApiError, parameterError } from '../http.ts';

@@ -1,6 +1,7 @@
 /**
  * The `overrule-shutdown` parameter, which makes a stop abort running shutdown tasks first. For both kinds of guests.
  */
+
 import { parameterError } from '../http.ts';
 import type { Call } from '../route.ts';
 

@@ -1,11 +1,14 @@
 /**
  * PUT and POST of a VM's config. Both run the same checks and make the same change: PUT synchronously, POST as a task.
  */
-import { changedConfig } from '../../guests/config.ts';
-import { storedVmNet } from '../../guests/vm/create-vm.ts';
+
 import type { Waiter } from '../../guests/config-locks.ts';
+import { changedConfig } from '../../guests/config.ts';
 import { demandTags } from '../../guests/tags.ts';
+import { storedVmNet } from '../../guests/vm/create-vm.ts';
 import { demandKey } from '../../guests/vm/vm-privileges.ts';
+import { ApiError } from '../http.ts';
+import type { Call } from '../route.ts';
 import {
   asApiResult,
   changesOf,
@@ -14,8 +17,6 @@ import {
   demandOf,
   refuseSkiplock,
 } from './config-changes.ts';
-import { ApiError } from '../http.ts';
-import type { Call } from '../route.ts';
 
 /** The keys that a running VM applies immediately. All others are pending until its next start. */
 const AT_ONCE =

@@ -3,6 +3,7 @@
  * null responses, and who may change a job. Measured on 9.2.11: the lists. The rest follows the schema and the
  * source (unmeasured).
  */
+
 import { parseConfig, parseProperties } from '../../guests/config.ts';
 import { nameOf } from '../../guests/kind.ts';
 import { isCdrom, isDrive } from '../../guests/vm/vm-disks.ts';

@@ -1,10 +1,10 @@
+import type { StorageSpec } from '../../spec.ts';
 import { isDirectory, isPbs, isShared } from '../../storage/types.ts';
+import type { World } from '../../world.ts';
 import type { Caller } from '../access/auth.ts';
 import { parameterError } from '../http.ts';
 import { splitList } from '../params.ts';
 import type { Call, Route } from '../route.ts';
-import type { StorageSpec } from '../../spec.ts';
-import type { World } from '../../world.ts';
 
 export const READ = ['/storage/{storage}', 'Datastore.Audit', 'Datastore.AllocateSpace'] as const;
 

@@ -1,17 +1,18 @@
 /** The content of the lab's storages: backups, disks and templates. */
-import { isPbs, isShared, isSubvolume } from '../../storage/types.ts';
-import { archiveOwner, archiveVmid, badVolume } from '../../storage/names.ts';
-import type { Caller } from '../access/auth.ts';
+
+import { HOUR_MS } from '../../../util/units.ts';
 import { KINDS } from '../../guests/kind.ts';
-import { ApiError } from '../http.ts';
-import type { Call, Route } from '../route.ts';
+import type { StorageSpec } from '../../spec.ts';
+import { archiveOwner, archiveVmid, badVolume } from '../../storage/names.ts';
+import { isLocked } from '../../storage/snapshot-locks.ts';
 import { TEMPLATE } from '../../storage/storage.ts';
 import type { Archive, Disk } from '../../storage/storage.ts';
-import { isLocked } from '../../storage/snapshot-locks.ts';
+import { isPbs, isShared, isSubvolume } from '../../storage/types.ts';
 import { TaskFailure } from '../../tasks.ts';
-import type { StorageSpec } from '../../spec.ts';
+import type { Caller } from '../access/auth.ts';
+import { ApiError } from '../http.ts';
+import type { Call, Route } from '../route.ts';
 import { READ } from './storage.ts';
-import { HOUR_MS } from '../../../util/units.ts';
 
 const VOLUME = '/nodes/{node}/storage/{storage}/content/{volume}';
 

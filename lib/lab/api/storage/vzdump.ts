@@ -1,14 +1,14 @@
-import { isPbs } from '../../storage/types.ts';
-import { archiveVmid, badVolume } from '../../storage/names.ts';
 import { headerProblem } from '../../guests/vm/vma.ts';
+import { archiveVmid, badVolume } from '../../storage/names.ts';
+import { pbsTrouble } from '../../storage/pbs.ts';
+import { parseRetention } from '../../storage/retention.ts';
+import { isPbs } from '../../storage/types.ts';
+import { Vzdump, type VzdumpRequest } from '../../storage/vzdump.ts';
+import type { World } from '../../world.ts';
 import { ApiError, parameterError } from '../http.ts';
 import { splitList } from '../params.ts';
 import type { Call, Route } from '../route.ts';
 import { demandArchive } from './volumes.ts';
-import { pbsTrouble } from '../../storage/pbs.ts';
-import { parseRetention } from '../../storage/retention.ts';
-import { Vzdump, type VzdumpRequest } from '../../storage/vzdump.ts';
-import type { World } from '../../world.ts';
 
 export const vzdumpRoutes: readonly Route[] = [
   { endpoint: 'POST /nodes/{node}/vzdump', answer: backup },

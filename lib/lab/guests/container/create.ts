@@ -1,18 +1,18 @@
-import { archiveVmid, badVolume } from '../../storage/names.ts';
-import { bridgePath } from '../../api/network.ts';
 import type { Caller } from '../../api/access/auth.ts';
-import { changedConfig, formatNet, netKeys, parseConfig, parseProperties } from '../config.ts';
-import type { GuestConfig } from '../config.ts';
 import { ApiError, denied, parameterError } from '../../api/http.ts';
-import { KINDS } from '../kind.ts';
-import { poolPrivilegesFor } from '../pool-privileges.ts';
-import { checkGivenMounts, givenMounts } from './restore-disks.ts';
-import { demandTags } from '../tags.ts';
+import { bridgePath } from '../../api/network.ts';
 import type { Params } from '../../api/params.ts';
 import { splitList } from '../../api/params.ts';
-import { TaskFailure } from '../../tasks.ts';
 import { majorOf } from '../../release.ts';
+import { archiveVmid, badVolume } from '../../storage/names.ts';
+import { TaskFailure } from '../../tasks.ts';
 import type { World } from '../../world.ts';
+import { changedConfig, formatNet, netKeys, parseConfig, parseProperties } from '../config.ts';
+import type { GuestConfig } from '../config.ts';
+import { KINDS } from '../kind.ts';
+import { poolPrivilegesFor } from '../pool-privileges.ts';
+import { demandTags } from '../tags.ts';
+import { checkGivenMounts, givenMounts } from './restore-disks.ts';
 
 /** A validated request to create or restore a container, from a POST to …/lxc. */
 export interface CreateRequest {

@@ -1,15 +1,15 @@
+import { MINUTE_MS } from '../../../util/units.ts';
+import type { StorageSpec } from '../../spec.ts';
+import { Filling, NO_SPACE, withErrno } from '../../storage/filling.ts';
 import { isSnapshot } from '../../storage/names.ts';
 import { chunkError, extractError, restoreCommand } from '../../storage/pbs.ts';
-import { Filling, NO_SPACE, withErrno } from '../../storage/filling.ts';
 import type { Archive, Disk } from '../../storage/storage.ts';
 import { isSubvolume } from '../../storage/types.ts';
-import type { StorageSpec } from '../../spec.ts';
 import { amount } from '../../storage/vzdump-write.ts';
 import { TaskAborted } from '../../tasks.ts';
 import type { TaskFailure, Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 import type { CreateRequest } from './create.ts';
-import { MINUTE_MS } from '../../../util/units.ts';
 
 /** How much of the data written by a restore may still be in the Linux page cache. */
 const UNWRITTEN_MIB = 1024;

@@ -1,11 +1,12 @@
 /** `pct restore` as root on a lab node. It runs the same checks and the same worker as the API does for root@pam. */
+
 import { Caller } from '../../api/access/auth.ts';
-import { checkCreate } from './create.ts';
 import { ApiError } from '../../api/http.ts';
 import { verify } from '../../api/params.ts';
-import { runRestore } from './restore.ts';
 import { majorOf } from '../../release.ts';
 import type { World } from '../../world.ts';
+import { checkCreate } from './create.ts';
+import { runRestore } from './restore.ts';
 
 /** The exit code and the output of a `pct`. */
 export interface PctEnd {

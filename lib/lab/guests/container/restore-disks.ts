@@ -2,12 +2,13 @@
  * The disks of a restored container: as described in its archive or, if the call specifies any, entirely as in the
  * call.
  */
+
 import type { Caller } from '../../api/access/auth.ts';
+import { ApiError } from '../../api/http.ts';
+import { TaskFailure } from '../../tasks.ts';
 import { parseConfig, parseProperties, sizeMiB } from '../config.ts';
 import type { GuestConfig } from '../config.ts';
 import type { CreateRequest } from './create.ts';
-import { ApiError } from '../../api/http.ts';
-import { TaskFailure } from '../../tasks.ts';
 
 /** A new volume. `options`: the rest of its config line, without the size. */
 interface NewVolume {

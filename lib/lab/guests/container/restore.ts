@@ -1,18 +1,18 @@
-import { isDirectory, isPbs, isSubvolume } from '../../storage/types.ts';
 import type { Caller } from '../../api/access/auth.ts';
+import { configCommand, pbsTrouble } from '../../storage/pbs.ts';
+import { withLocks } from '../../storage/snapshot-locks.ts';
+import { VOLUME_GROUP, type Disk, type DiskContent } from '../../storage/storage.ts';
+import { isDirectory, isPbs, isSubvolume } from '../../storage/types.ts';
+import { TaskFailure } from '../../tasks.ts';
+import type { Worker } from '../../tasks.ts';
+import type { World } from '../../world.ts';
 import { changedConfig, formatSize, parseConfig, parseProperties } from '../config.ts';
 import type { GuestConfig } from '../config.ts';
+import { spawnStart } from '../power.ts';
 import { checkArchivedConfig, restoredConfig, storedNet, takenBy } from './create.ts';
 import type { CreateRequest } from './create.ts';
 import { extract } from './extract.ts';
-import { spawnStart } from '../power.ts';
 import { mountsOf, planMounts } from './restore-disks.ts';
-import { VOLUME_GROUP, type Disk, type DiskContent } from '../../storage/storage.ts';
-import { TaskFailure } from '../../tasks.ts';
-import type { Worker } from '../../tasks.ts';
-import { configCommand, pbsTrouble } from '../../storage/pbs.ts';
-import { withLocks } from '../../storage/snapshot-locks.ts';
-import type { World } from '../../world.ts';
 
 /** The content of a mount point that is not restored from a backup. */
 const NOTHING = { services: [], usedMiB: 1 };

@@ -1,7 +1,8 @@
 /** Starts and stops a container inside a worker, with Proxmox's checks and timing. */
+
+import { TaskFailure } from '../../tasks.ts';
 import { parseProperties, type GuestConfig } from '../config.ts';
 import { demandBridgesHere, endShutdowns, type PowerDriver } from '../power-driver.ts';
-import { TaskFailure } from '../../tasks.ts';
 
 /** Measured on a real cluster, in milliseconds. */
 const TIMES = { stop: 1_900, shutdown: 3_000 } as const;

@@ -2,6 +2,7 @@
  * VM hibernation: the memory is saved to a disk, and the VM is stopped and locked against everything but its next
  * start. Measured on 9.2.
  */
+
 import { logStamp } from '../../storage/names.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';

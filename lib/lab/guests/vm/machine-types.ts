@@ -1,4 +1,5 @@
 /** The machine types that a node's QEMU supports. */
+
 import { TaskFailure } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 

@@ -2,6 +2,7 @@
  * Creates a VM with new disks: `local:0.01` (empty), `local:0,import-from=VOLID` or `local:cloudinit`. Measured on 9.2;
  * imports and errors come from Proxmox's source.
  */
+
 import type { Caller } from '../../api/access/auth.ts';
 import { ApiError, parameterError } from '../../api/http.ts';
 import type { Params } from '../../api/params.ts';
@@ -11,9 +12,9 @@ import { TaskAborted, TaskFailure, type Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 import { parseProperties, type GuestConfig } from '../config.ts';
 import { demandBridges, normalised, takenBy } from '../container/create.ts';
-import { NOT_CONFIG, storedVmNet } from './create-vm.ts';
 import { poolPrivilegesFor } from '../pool-privileges.ts';
 import { demandTags } from '../tags.ts';
+import { NOT_CONFIG, storedVmNet } from './create-vm.ts';
 import { isCloudInit, isDrive } from './vm-disks.ts';
 import { demandKey } from './vm-privileges.ts';
 

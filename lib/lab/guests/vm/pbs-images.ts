@@ -1,14 +1,15 @@
 /** Reads a VM's disks from a backup server. The client's messages are from Proxmox's source; unmeasured. */
+
+import type { StorageSpec } from '../../spec.ts';
 import { repository } from '../../storage/backup-server.ts';
 import { Filling, withErrno } from '../../storage/filling.ts';
 import { chunkProblem, pbsTrouble } from '../../storage/pbs.ts';
 import type { Archive } from '../../storage/storage.ts';
-import type { StorageSpec } from '../../spec.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
-import type { RestoreVmRequest } from './create-vm.ts';
 import { connectionLost } from '../container/extract.ts';
+import type { RestoreVmRequest } from './create-vm.ts';
 import { copySeconds, interruptible, type Source } from './vma.ts';
 
 export function readSnapshot(

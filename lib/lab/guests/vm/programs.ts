@@ -1,4 +1,5 @@
 /** The few programs that the guest agent can run in the lab's VMs. Like many minimal systems, they have no curl. */
+
 import type { ServiceSpec } from '../../spec.ts';
 
 /** The result of a program. */

@@ -2,22 +2,23 @@
  * The worker that restores a VM. It deletes data in the same order as Proxmox and leaves the same remnants, including
  * the dangerous ones. Measured on 9.2.
  */
-import { isSaved } from '../../storage/archived.ts';
-import { isDirectory, isPbs, isThick } from '../../storage/types.ts';
-import { withLocks } from '../../storage/snapshot-locks.ts';
-import { bridgePath } from '../../api/network.ts';
+
 import type { Caller } from '../../api/access/auth.ts';
+import { bridgePath } from '../../api/network.ts';
+import { isSaved } from '../../storage/archived.ts';
+import { withLocks } from '../../storage/snapshot-locks.ts';
 import { DATASET, VOLUME_GROUP, type Archive, type Disk } from '../../storage/storage.ts';
+import { isDirectory, isPbs, isThick } from '../../storage/types.ts';
 import { TaskAborted, TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 import { changedConfig, netKeys, parseConfig, parseProperties, sizeMiB } from '../config.ts';
 import type { GuestConfig } from '../config.ts';
-import { restoredVmConfig, type RestoreVmRequest } from './create-vm.ts';
 import { spawnStart } from '../power.ts';
+import { restoredVmConfig, type RestoreVmRequest } from './create-vm.ts';
+import { readSnapshot } from './pbs-images.ts';
 import { bootDisk, disksOf, drivesOf, isCdrom, isCloudInit, unusedOf, volumeIn } from './vm-disks.ts';
 import { deviceProblem } from './vm-privileges.ts';
-import { readSnapshot } from './pbs-images.ts';
 import { readFile, type Source } from './vma.ts';
 
 /**

@@ -1,12 +1,13 @@
 /** Starts and stops a VM inside a worker. Measured on 9.2; the messages are Proxmox's. */
-import { withPending, type GuestConfig } from '../config.ts';
-import { demandHardware } from '../hardware.ts';
-import { withoutState } from './hibernation.ts';
-import { demandMachine } from './machine-types.ts';
-import { demandBridgesHere, endShutdowns, type PowerDriver } from '../power-driver.ts';
-import { drivesOf, isCloudInit, snippetsIn, volumeIn } from './vm-disks.ts';
+
 import { TaskFailure } from '../../tasks.ts';
 import type { World } from '../../world.ts';
+import { withPending, type GuestConfig } from '../config.ts';
+import { demandHardware } from '../hardware.ts';
+import { demandBridgesHere, endShutdowns, type PowerDriver } from '../power-driver.ts';
+import { withoutState } from './hibernation.ts';
+import { demandMachine } from './machine-types.ts';
+import { drivesOf, isCloudInit, snippetsIn, volumeIn } from './vm-disks.ts';
 
 /** In milliseconds. */
 const TIMES = {

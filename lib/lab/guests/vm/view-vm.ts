@@ -1,10 +1,11 @@
 /** A VM's entry in its node's list, and the additional fields of status/current. Measured on 9.2. */
-import { parseConfig, parseProperties } from '../config.ts';
-import { newestMachine, qemuOf } from './machine-types.ts';
-import type { LabCopy } from '../copy.ts';
-import { guestFigures, NO_PRESSURE } from '../view.ts';
+
 import { majorOf } from '../../release.ts';
 import type { World } from '../../world.ts';
+import { parseConfig, parseProperties } from '../config.ts';
+import type { LabCopy } from '../copy.ts';
+import { guestFigures, NO_PRESSURE } from '../view.ts';
+import { newestMachine, qemuOf } from './machine-types.ts';
 
 /** Bytes per millisecond. */
 const BOOT_RATE = 5_000;

@@ -1,4 +1,5 @@
 /** The drives in a VM's config. */
+
 import { parseProperties, type GuestConfig } from '../config.ts';
 
 const DRIVE = /^(?:(?:ide|sata|scsi|virtio)\d+|efidisk0|tpmstate0)$/;

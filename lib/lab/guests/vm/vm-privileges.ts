@@ -1,4 +1,5 @@
 /** The privileges for changing a VM's config. Measured on 9.2, key by key. */
+
 import type { Caller } from '../../api/access/auth.ts';
 import { ApiError, denied } from '../../api/http.ts';
 import { parseProperties } from '../config.ts';

@@ -1,4 +1,5 @@
 /** Reads a VM's archive from a file, with the tools' messages and the errors that abort the read. */
+
 import { Filling } from '../../storage/filling.ts';
 import type { Archive, Disk } from '../../storage/storage.ts';
 import { TaskAborted, TaskFailure } from '../../tasks.ts';

@@ -1,4 +1,5 @@
 /** An owner who knows only the notifications, and the output of the commands in them. They confirm only what is true. */
+
 import assert from 'node:assert/strict';
 import type { Home, Received } from './home.ts';
 import { isStandalone } from './setups.ts';

@@ -1,4 +1,5 @@
 /** What happens in a home. Each episode starts and ends with all nodes and guests running. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

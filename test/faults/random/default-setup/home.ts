@@ -1,4 +1,5 @@
 /** A home after `init`: the installed service runs each minute, and the invariants are checked as time passes. */
+
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { rmSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** The homes in which `init` is run: fresh installations without plugs, in which Proxmox's scheduler runs. */
+
 import { WorldFile } from '../../../scenarios/harness/world.ts';
 
 /** `mutual` runs ProxWarden on both stand-alone nodes, and all others on a separate machine. */

@@ -1,4 +1,5 @@
 /** Draws and plays a story of the default setup. */
+
 import * as fc from 'fast-check';
 import { Owner } from './advice.ts';
 import { EPISODES, type Scene } from './episodes.ts';

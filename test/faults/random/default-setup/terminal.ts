@@ -1,7 +1,8 @@
 /** Runs command lines as an owner enters them: those of ProxWarden at a terminal, and those of Proxmox VE on a node. */
+
 import assert from 'node:assert/strict';
-import { guestPath } from '../../../../lib/pve/calls.ts';
 import { main } from '../../../../lib/cli/main.ts';
+import { guestPath } from '../../../../lib/pve/calls.ts';
 import { COMMANDS } from '../../../../scripts/commands.ts';
 import { runners } from '../../../scenarios/harness/runner.ts';
 import type { Stage } from '../../../scenarios/harness/stage.ts';

@@ -1,4 +1,5 @@
 /** Tests that the last backup from before an outage is protected, even if other requests fail. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { protectPreOutageBackups } from '../../../../lib/act/backup/pre-outage.ts';

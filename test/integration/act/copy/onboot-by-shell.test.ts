@@ -2,11 +2,12 @@
  * Tests how the original on a failed node is kept stopped with onboot=0: the written config, the operations that rely on it,
  * and when the HA autostart block is needed instead.
  */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { disableOnbootByShell } from '../../../../lib/act/copy/onboot-by-shell.ts';
-import { restoreOnbootByShell } from '../../../../lib/act/original/restore-onboot.ts';
 import type { OperationContext } from '../../../../lib/act/operation/steps.ts';
+import { restoreOnbootByShell } from '../../../../lib/act/original/restore-onboot.ts';
 import type { StepRecord } from '../../../../lib/model/operation.ts';
 import { at, MINUTE } from '../../../unit/decide/parts.ts';
 import { ActBench } from '../bench.ts';

@@ -1,4 +1,5 @@
 /** Tests whether a failback restores the guest's original vmid, and which copies may be replaced for that. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { decideOwnVmid, replacesRetiredCopy } from '../../../../lib/act/copy/own-vmid.ts';

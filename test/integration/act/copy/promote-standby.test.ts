@@ -1,25 +1,26 @@
 /** Tests that a standby is either promoted by a single write to its config, or left unchanged. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { CancelledError } from '../../../../lib/act/operation/outcome.ts';
-import type { OperationContext } from '../../../../lib/act/operation/steps.ts';
 import {
   protectStandbyBackup,
   StandbyUnusableError,
   promoteStandby,
 } from '../../../../lib/act/copy/promote-standby.ts';
-import { PveError } from '../../../../lib/util/errors.ts';
-import type { FailoverAction } from '../../../../lib/model/decision.ts';
+import { CancelledError } from '../../../../lib/act/operation/outcome.ts';
+import type { OperationContext } from '../../../../lib/act/operation/steps.ts';
+import { currentSource } from '../../../../lib/model/copies/copy-source.ts';
 import { formatLineage, parseLineage } from '../../../../lib/model/copies/lineage.ts';
 import { STANDBY_TAG, type ObservedStandby } from '../../../../lib/model/copies/standby.ts';
+import type { FailoverAction } from '../../../../lib/model/decision.ts';
+import { notedAs } from '../../../../lib/model/step-note.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
+import { PveError } from '../../../../lib/util/errors.ts';
 import { lineOf, MAC, NOW } from '../../../unit/decide/parts.ts';
 import { seenStandby } from '../../../unit/decide/standby-parts.ts';
 import { dueWorld } from '../../../unit/decide/world.ts';
 import { ActBench, MAY_ALL, SPEC } from '../bench.ts';
 import { BACKUP, refusal } from '../cluster.ts';
-import { notedAs } from '../../../../lib/model/step-note.ts';
-import { currentSource } from '../../../../lib/model/copies/copy-source.ts';
 
 const { cluster, node, vmid, nets: NETS } = seenStandby();
 const COPY = { cluster, node, vmid, epoch: 2 };

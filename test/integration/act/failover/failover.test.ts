@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { beginOperation, executeOperation } from '../../../../lib/act/failover/execute.ts';
+import { createOperation } from '../../../../lib/act/operation/create.ts';
 import { parseLineage, RETIRED_TAG } from '../../../../lib/model/copies/lineage.ts';
 import { PveError } from '../../../../lib/util/errors.ts';
 import { MAC, MINUTE } from '../../../unit/decide/parts.ts';
-import { beginOperation, executeOperation } from '../../../../lib/act/failover/execute.ts';
-import { createOperation } from '../../../../lib/act/operation/create.ts';
 import { ActBench, SPEC } from '../bench.ts';
 import { BACKUP, refusal } from '../cluster.ts';
 

@@ -1,9 +1,10 @@
 /** Tests how operators confirm that a node is off, and power it off or on manually. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { confirmNodeOff } from '../../../../lib/act/fence/confirm.ts';
 import { powerOffManually, powerOnManually } from '../../../../lib/act/fence/manual-power.ts';
 import { createSshFence } from '../../../../lib/act/fence/ssh.ts';
-import { confirmNodeOff } from '../../../../lib/act/fence/confirm.ts';
 import type { FenceConfig } from '../../../../lib/model/inventory/fence.ts';
 import type { ShellResult } from '../../../../lib/model/runtime.ts';
 import { HOUR, MINUTE } from '../../../unit/decide/parts.ts';

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { runStep } from '../../../../lib/act/operation/steps.ts';
 import { takeOverOperation } from '../../../../lib/act/failover/execute.ts';
-import { openOperations, type OperationStore } from '../../../../lib/state/operations.ts';
+import { runStep } from '../../../../lib/act/operation/steps.ts';
 import type { Owner } from '../../../../lib/state/lock/owner.ts';
+import { openOperations, type OperationStore } from '../../../../lib/state/operations.ts';
 import { MINUTE } from '../../../unit/decide/parts.ts';
 import { ActBench } from '../bench.ts';
 

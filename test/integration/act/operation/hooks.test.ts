@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runHooks } from '../../../../lib/act/operation/hooks.ts';
 import type { OperationContext } from '../../../../lib/act/operation/steps.ts';
-import { execFile } from '../../../../lib/system/exec.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
+import { execFile } from '../../../../lib/system/exec.ts';
 import { registerSecret } from '../../../../lib/util/redact.ts';
+import { password } from '../../../secrets.ts';
 import { dueWorld } from '../../../unit/decide/world.ts';
 import { script } from '../../observe/probe-helpers.ts';
-import { password } from '../../../secrets.ts';
 import { ActBench } from '../bench.ts';
 
 const HOOK = { path: '/hooks/notify', args: ['--loud', '$(id)'], timeoutMs: 1000 };

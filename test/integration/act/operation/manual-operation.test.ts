@@ -1,11 +1,12 @@
 /** Interrupts a manual backup or restore, and checks which tasks continue, which are stopped, and what the journal records. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { backUpNow } from '../../../../lib/act/backup/manual-backup.ts';
-import { executeOperation, takeOverOperation } from '../../../../lib/act/failover/execute.ts';
 import { restoreManually } from '../../../../lib/act/copy/restore/manual-restore.ts';
-import { FailedError, PveError } from '../../../../lib/util/errors.ts';
+import { executeOperation, takeOverOperation } from '../../../../lib/act/failover/execute.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
+import { FailedError, PveError } from '../../../../lib/util/errors.ts';
 import { backupOf } from '../../../unit/decide/parts.ts';
 import { ActBench } from '../bench.ts';
 import { BACKUP } from '../cluster.ts';

@@ -1,11 +1,12 @@
 /** Loses the response to a request. Its task must be adopted, or proven absent, before anything else happens. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { OperationContext } from '../../../../lib/act/operation/steps.ts';
 import { runTask } from '../../../../lib/act/operation/task.ts';
-import { PveError } from '../../../../lib/util/errors.ts';
-import type { PveApi } from '../../../../lib/pve/api.ts';
 import type { StepRecord } from '../../../../lib/model/operation.ts';
+import type { PveApi } from '../../../../lib/pve/api.ts';
+import { PveError } from '../../../../lib/util/errors.ts';
 import { HOUR } from '../../../unit/decide/parts.ts';
 import { ActBench } from '../bench.ts';
 

@@ -1,4 +1,5 @@
 /** Tests the autostart block: an HA group on 8.x, an HA rule on 9.x. There is never a plain `disabled` entry. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { removeGuard, setGuard } from '../../../../lib/act/original/ha-guard.ts';

@@ -1,14 +1,15 @@
 /** Tests how the original's config is moved aside and back: the preconditions, and every possible result of the root shell. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { checkConfigMovable, moveConfig, moveConfigBack } from '../../../../lib/act/original/move-config.ts';
 import type { OperationContext } from '../../../../lib/act/operation/steps.ts';
+import { checkConfigMovable, moveConfig, moveConfigBack } from '../../../../lib/act/original/move-config.ts';
 import { formatLineage } from '../../../../lib/model/copies/lineage.ts';
 import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import type { ShellResult } from '../../../../lib/model/runtime.ts';
+import { notedAs } from '../../../../lib/model/step-note.ts';
 import { openOperations } from '../../../../lib/state/operations.ts';
 import { at, lineOf, MAC, MINUTE } from '../../../unit/decide/parts.ts';
-import { notedAs } from '../../../../lib/model/step-note.ts';
 import { ActBench } from '../bench.ts';
 
 const ACTION: FailoverAction = {

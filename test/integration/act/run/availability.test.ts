@@ -3,11 +3,11 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { recordAvailability } from '../../../../lib/act/run/availability.ts';
-import { readDays, type GuestDay } from '../../../../lib/state/availability.ts';
 import type { Event } from '../../../../lib/model/events.ts';
+import { readDays, type GuestDay } from '../../../../lib/state/availability.ts';
+import { scratchFolder } from '../../../scratch.ts';
 import { MINUTE, NOW, probeOf } from '../../../unit/decide/parts.ts';
 import { world, type World } from '../../../unit/decide/world.ts';
-import { scratchFolder } from '../../../scratch.ts';
 
 /** Records a run at each of these times, with the given world. */
 function runs(

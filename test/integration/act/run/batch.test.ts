@@ -1,14 +1,15 @@
 /** Tests how a run executes its decisions: how many at a time, in which order, and what it leaves to the next run. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { executeDecisions } from '../../../../lib/act/run/batch.ts';
 import { beginOperation } from '../../../../lib/act/failover/execute.ts';
 import { actionOf } from '../../../../lib/act/failover/failover.ts';
 import { QueuedError, acquireRestoreSlot } from '../../../../lib/act/operation/restore-slot.ts';
+import { executeDecisions } from '../../../../lib/act/run/batch.ts';
 import type { Decision } from '../../../../lib/model/decision.ts';
-import { FailedError } from '../../../../lib/util/errors.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { openOperations } from '../../../../lib/state/operations.ts';
+import { FailedError } from '../../../../lib/util/errors.ts';
 import { dueWorld, type World } from '../../../unit/decide/world.ts';
 import { ActBench } from '../bench.ts';
 

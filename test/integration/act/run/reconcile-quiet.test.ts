@@ -1,4 +1,5 @@
 /** Tests that a run reports neither steps that did nothing, nor a loss of state that did not happen. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reconcile, reconcileFindings } from '../../../../lib/act/run/reconcile.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { reconcileFindings, reconcile } from '../../../../lib/act/run/reconcile.ts';
 import type { ReconcileFinding } from '../../../../lib/act/original/finding.ts';
 import { setGuard } from '../../../../lib/act/original/ha-guard.ts';
+import { reconcileFindings, reconcile } from '../../../../lib/act/run/reconcile.ts';
 import {
   formatLineage,
   RETIRED_TAG,

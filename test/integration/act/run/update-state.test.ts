@@ -1,4 +1,5 @@
 /** Tests that the state remembers an endpoint's node, because a node that refuses connections cannot report its name. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applyObservation } from '../../../../lib/act/run/update-state.ts';

@@ -1,4 +1,5 @@
 /** Tests shell completion, and that the completion scripts call the program. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Tests how an unknown flag is reported. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toUsageError, UnknownFlagError } from '../../../../lib/cli/arguments/usage-errors.ts';

@@ -1,13 +1,14 @@
 /** Between full runs, polling the checks is enough for up to a minute, while all guests are healthy. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RunResult } from '../../../../lib/act/check-and-failover.ts';
 import { QuickPoller } from '../../../../lib/cli/run/quick-poll.ts';
-import { EXIT } from '../../../../lib/util/errors.ts';
 import { lastPollAt } from '../../../../lib/state/last-poll.ts';
-import { ActBench } from '../../act/bench.ts';
+import { EXIT } from '../../../../lib/util/errors.ts';
 import { NOW, probeOf } from '../../../unit/decide/parts.ts';
 import { world } from '../../../unit/decide/world.ts';
+import { ActBench } from '../../act/bench.ts';
 import { tempFolder } from '../../observe/probe-helpers.ts';
 
 const SECOND = 1_000;

@@ -1,4 +1,5 @@
 /** Tests `--for 55s --every 10s`: when runs start and end, and their combined exit code. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -7,9 +8,9 @@ import {
   scheduleFromIntervals,
   type IterationResult,
 } from '../../../../lib/cli/run/repeat.ts';
+import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../../../lib/util/errors.ts';
 import { containerOf } from '../../../unit/decide/parts.ts';
-import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 
 const PACE = { forMs: 55_000, everyMs: 10_000 };
 

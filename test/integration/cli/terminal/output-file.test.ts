@@ -1,4 +1,5 @@
 /** Output files are written atomically, to the named path, and keep their permissions. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import {

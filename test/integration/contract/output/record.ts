@@ -1,4 +1,5 @@
 /** Plays a scenario with `--json` on every command, and collects the keys of all that other programs can read. */
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';

@@ -1,10 +1,11 @@
 /** Tests whether the backup that has locked a container is over. Only then may the lock be removed. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readBackupLocks } from '../../../../lib/observe/backups/backup-locks.ts';
-import { ActBench, SPEC } from '../../act/bench.ts';
 import { detailOf } from '../../../unit/decide/parts.ts';
 import { world } from '../../../unit/decide/world.ts';
+import { ActBench, SPEC } from '../../act/bench.ts';
 
 const cases: readonly (readonly [string, (bench: ActBench) => unknown, boolean | null])[] = [
   ['the lock remains although no backup runs on its node', () => null, true],

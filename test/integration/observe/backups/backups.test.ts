@@ -1,11 +1,14 @@
 /** Tests the listing of backups: through which node, how deep, and which are still being written. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nextToInspect } from '../../../../lib/decide/backups/to-inspect.ts';
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import type { BackupView, StorageDefinition } from '../../../../lib/model/cluster/storage.ts';
-import { PveError } from '../../../../lib/util/errors.ts';
 import { readBackupStorage, type BackupStorageInput } from '../../../../lib/observe/backups/backups.ts';
 import type { TaskListEntry } from '../../../../lib/pve/replies/guest.ts';
+import { PveError } from '../../../../lib/util/errors.ts';
+import type { Draft } from '../../../draft.ts';
 import {
   archivedOf,
   backupOf,
@@ -18,8 +21,6 @@ import {
   copyOf,
 } from '../../../unit/decide/parts.ts';
 import { world } from '../../../unit/decide/world.ts';
-import { nextToInspect } from '../../../../lib/decide/backups/to-inspect.ts';
-import type { Draft } from '../../../draft.ts';
 
 const PBS: StorageDefinition = {
   storage: 'nas',

@@ -1,9 +1,10 @@
 /** Tests the guest agent check, which goes through the API: the nodes' responses, and what they prove about the VM. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../../../lib/util/clock.ts';
 import { runProbe } from '../../../../lib/observe/checks/probe.ts';
 import { RequestError } from '../../../../lib/pve/http/failure.ts';
+import { systemClock } from '../../../../lib/util/clock.ts';
 
 const SPEC = { kind: 'agent', container: 'home', label: 'guest agent', attempts: 1 } as const;
 

@@ -1,10 +1,11 @@
 /** Tests the check of whether a guest runs: which reports of its node fail the check, and which are inconclusive. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../../../lib/util/clock.ts';
-import { FailedError } from '../../../../lib/util/errors.ts';
 import { runProbe } from '../../../../lib/observe/checks/probe.ts';
 import { RequestError } from '../../../../lib/pve/http/failure.ts';
+import { systemClock } from '../../../../lib/util/clock.ts';
+import { FailedError } from '../../../../lib/util/errors.ts';
 
 async function asked(stateOf?: () => Promise<string>, timeoutMs = 10_000): Promise<string> {
   const { ok, answered, unknown, reason } = await runProbe(

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import type { ProbeResult } from '../../../../lib/model/cluster/observation.ts';
 import type { ProbeSpec } from '../../../../lib/model/inventory/probe.ts';
-import { systemClock } from '../../../../lib/util/clock.ts';
-import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import { probeAll } from '../../../../lib/observe/checks/probe-pool.ts';
+import { systemClock } from '../../../../lib/util/clock.ts';
 import { probe, rawServer } from '../probe-helpers.ts';
 
 function spec(kind: 'tcp' | 'ping' | 'exec', label: string): ProbeSpec {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { systemClock, type Clock } from '../../../../lib/util/clock.ts';
-import { execFile } from '../../../../lib/system/exec.ts';
 import { runProbe } from '../../../../lib/observe/checks/probe.ts';
-import { findInHostsFile } from '../../../../lib/util/hosts-file.ts';
-import { isLoopback } from '../../../../lib/util/address.ts';
 import { networkErrorCode, connectionFailure } from '../../../../lib/observe/probes/reasons.ts';
+import { execFile } from '../../../../lib/system/exec.ts';
+import { isLoopback } from '../../../../lib/util/address.ts';
+import { systemClock, type Clock } from '../../../../lib/util/clock.ts';
+import { findInHostsFile } from '../../../../lib/util/hosts-file.ts';
 import { plainText, roughSpanText } from '../../../../lib/util/text.ts';
 import { closedPort, listen, outerAddress, probe, rawServer, silentPort } from '../probe-helpers.ts';
 

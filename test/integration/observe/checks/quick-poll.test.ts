@@ -1,4 +1,5 @@
 /** Tests the quick poll between two runs, which only checks the services. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { viewOfLoneBootedNode } from '../../../../lib/observe/nodes/booted-alone.ts';
-import type { ShellCommand } from '../../../../lib/model/runtime.ts';
-import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
+import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
+import type { ShellCommand } from '../../../../lib/model/runtime.ts';
 import { emptyState } from '../../../../lib/model/state/empty-state.ts';
+import { viewOfLoneBootedNode } from '../../../../lib/observe/nodes/booted-alone.ts';
 import { World } from '../../../unit/decide/world.ts';
 
 const BOOTED = 1_766_000_000;

@@ -6,9 +6,9 @@ import type { WitnessReport } from '../../../../lib/model/cluster/pair.ts';
 import { withOneWitnessQuery } from '../../../../lib/observe/nodes/witness.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { openState } from '../../../../lib/state/store.ts';
+import { scratchFolder } from '../../../scratch.ts';
 import { paired } from '../../../unit/decide/pair-world.ts';
 import { world } from '../../../unit/decide/world.ts';
-import { scratchFolder } from '../../../scratch.ts';
 
 /** A witness whose queries time out. Each call of `ask` is another process. */
 function witnessOf(t: TestContext, isOpen = true) {

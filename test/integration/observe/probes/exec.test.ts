@@ -1,4 +1,5 @@
 /** Tests the probes that start a process: exec and ping. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

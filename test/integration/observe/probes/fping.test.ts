@@ -1,12 +1,13 @@
 /** Tests pings by fping: with scripts in its place, and with the real one on the loopback addresses. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { systemClock } from '../../../../lib/util/clock.ts';
+import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { probeAll } from '../../../../lib/observe/checks/probe-pool.ts';
 import { findFping } from '../../../../lib/observe/probes/fping.ts';
-import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
+import { systemClock } from '../../../../lib/util/clock.ts';
 import { eventually, lives, probe, script, tempFolder } from '../probe-helpers.ts';
 
 /** A search path with these programs before the system's own, and their directory. */

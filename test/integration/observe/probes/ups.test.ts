@@ -1,4 +1,5 @@
 /** Tests a UPS over a real socket, with responses in NUT's protocol. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { ProbeResult } from '../../../../lib/model/cluster/observation.ts';

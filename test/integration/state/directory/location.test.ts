@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { fileSystemSupportOf, type FileSystemSupport } from '../../../../lib/state/directory/file-system.ts';
-import { mountOf } from '../../../../lib/state/directory/mounts.ts';
 import { stateLocation } from '../../../../lib/state/directory/location.ts';
+import { mountOf } from '../../../../lib/state/directory/mounts.ts';
 import { scratch } from '../children.ts';
 
 const root = scratch();

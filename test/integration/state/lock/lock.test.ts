@@ -12,11 +12,11 @@ import {
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
-import { systemClock, type Clock } from '../../../../lib/util/clock.ts';
-import { LockedError } from '../../../../lib/util/errors.ts';
 import { withLock, withLockSync } from '../../../../lib/state/lock/lock.ts';
 import { thisProcess, type Owner } from '../../../../lib/state/lock/owner.ts';
 import { highestTicket, createTicket, ticketPath } from '../../../../lib/state/lock/tickets.ts';
+import { systemClock, type Clock } from '../../../../lib/util/clock.ts';
+import { LockedError } from '../../../../lib/util/errors.ts';
 import { bundleWorker, killChild, runTogether, scratch, startChild } from '../children.ts';
 import { elsewhere } from '../fixtures.ts';
 

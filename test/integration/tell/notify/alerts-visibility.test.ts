@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RunResult } from '../../../../lib/act/check-and-failover.ts';
+import { fail, stopAt } from '../../../../lib/decide/gate.ts';
 import { alertsOf } from '../../../../lib/tell/notify/alerts.ts';
 import { probeOf } from '../../../unit/decide/parts.ts';
 import { world, type World } from '../../../unit/decide/world.ts';
 import { NOW } from './about.ts';
-import { fail, stopAt } from '../../../../lib/decide/gate.ts';
 
 /** The text of the alert when the state of the guests is unknown. */
 function told({ inventory, observation, state }: World, texts: readonly string[]): string | undefined {

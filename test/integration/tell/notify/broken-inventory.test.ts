@@ -1,9 +1,10 @@
 /** Tests several ProxWarden hosts that share a state but have separate inventory files. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { State } from '../../../../lib/model/state/state.ts';
 import { mergeAcrossHosts, withdrawnAlert } from '../../../../lib/tell/notify/broken-inventory.ts';
 import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
-import type { State } from '../../../../lib/model/state/state.ts';
 
 const MINUTE_MS = 60_000;
 

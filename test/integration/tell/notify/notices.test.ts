@@ -4,9 +4,9 @@ import type { State } from '../../../../lib/model/state/state.ts';
 import { composeMessage, fillTemplate, messageText } from '../../../../lib/tell/notify/message.ts';
 import { noticeOf, type Alert } from '../../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts, noticeOfGap } from '../../../../lib/tell/notify/reconcile-alerts.ts';
+import { fc } from '../../../seeded.ts';
 import { EVENTS } from '../events.ts';
 import { about, NOW } from './about.ts';
-import { fc } from '../../../seeded.ts';
 
 const HOUR = 3_600_000;
 const REPEAT = 4 * HOUR;

@@ -3,12 +3,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
+import type { DeliverRuntime } from '../../../../lib/tell/notify/deliver.ts';
+import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
 import { openOutbox } from '../../../../lib/tell/notify/outbox.ts';
 import { registerSecret } from '../../../../lib/util/redact.ts';
-import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
-import type { DeliverRuntime } from '../../../../lib/tell/notify/deliver.ts';
-import { tempFolder } from '../../observe/probe-helpers.ts';
 import { tokenSecret } from '../../../secrets.ts';
+import { tempFolder } from '../../observe/probe-helpers.ts';
 import { about, NOW } from './about.ts';
 
 const MINUTE = 60_000;

@@ -1,4 +1,5 @@
 /** Tests notifications to real servers on loopback: SMTP, and HTTP in the format of each service. */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -8,11 +9,12 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { SMTPServer } from 'smtp-server';
+import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
-import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { deliver } from '../../../../lib/tell/notify/deliver.ts';
 import type { Message } from '../../../../lib/tell/notify/message.ts';
+import { password, tokenSecret } from '../../../secrets.ts';
 import { folder } from '../../../unit/inventory/folder.ts';
 import {
   closedPort,
@@ -22,7 +24,6 @@ import {
   rawServer,
   type Identity,
 } from '../../observe/probe-helpers.ts';
-import { password, tokenSecret } from '../../../secrets.ts';
 
 const MESSAGE: Message = {
   title: 'web: failover FAILED',

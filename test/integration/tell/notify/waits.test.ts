@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { waitGate, stopAt } from '../../../../lib/decide/gate.ts';
 import type { Decision } from '../../../../lib/model/decision.ts';
 import { alertsOf } from '../../../../lib/tell/notify/alerts.ts';
 import { world } from '../../../unit/decide/world.ts';
 import { NOW } from './about.ts';
-import { waitGate, stopAt } from '../../../../lib/decide/gate.ts';
 
 test('alerts after five minutes if a failover waits for another backup on the node', () => {
   const { inventory, observation, state } = world();

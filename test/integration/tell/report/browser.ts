@@ -1,4 +1,5 @@
 /** Drives Debian's Chromium headless, over the DevTools protocol. */
+
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toEventRecord } from '../../../../lib/cli/event-log.ts';
+import { outageRows, outagesOf } from '../../../../lib/features/report/tell/outages.ts';
 import type { EventRecord } from '../../../../lib/model/operation.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { HistoryRow } from '../../../../lib/tell/views/history.ts';
-import { outageRows, outagesOf } from '../../../../lib/features/report/tell/outages.ts';
 
 const MINUTE = 60_000;
 const AT = Date.UTC(2026, 10, 30, 9);

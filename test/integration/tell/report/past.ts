@@ -1,4 +1,6 @@
 /** The history of the sample's guests: days, hours and outages. */
+
+import type { EventRecord } from '../../../../lib/model/operation.ts';
 import {
   dateOf,
   RETENTION_DAYS,
@@ -6,7 +8,6 @@ import {
   type GuestDay,
   type Day,
 } from '../../../../lib/state/availability.ts';
-import type { EventRecord } from '../../../../lib/model/operation.ts';
 import { bucketOf } from '../../../../lib/state/latency.ts';
 import { numbers } from '../../../numbers.ts';
 

@@ -1,16 +1,17 @@
 /** Tests the report as a page, as Markdown and as metrics. `REPORT_DIR=DIR` writes them there. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before as first, test } from 'node:test';
-import { emptyState } from '../../../../lib/model/state/empty-state.ts';
 import { html } from '../../../../lib/features/report/tell/html.ts';
-import { buildReport, type Report } from '../../../../lib/features/report/tell/model.ts';
 import { reportMarkdown } from '../../../../lib/features/report/tell/markdown.ts';
-import { headline, stateOf } from '../../../../lib/features/report/tell/summary.ts';
+import { buildReport, type Report } from '../../../../lib/features/report/tell/model.ts';
 import { reportPage } from '../../../../lib/features/report/tell/page.ts';
 import { reportMetrics } from '../../../../lib/features/report/tell/prometheus.ts';
+import { headline, stateOf } from '../../../../lib/features/report/tell/summary.ts';
+import { emptyState } from '../../../../lib/model/state/empty-state.ts';
 import { sampleInput, sampleReport } from './sample.ts';
 
 let report: Report;

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup, type BackupRules } from '../../../../lib/decide/backups/choose.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
-import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from '../parts.ts';
-import { fc } from '../../../seeded.ts';
 import { keptArchiveNotes } from '../../../../lib/model/copies/kept-archive.ts';
+import { fc } from '../../../seeded.ts';
+import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from '../parts.ts';
 
 function rules(patch: Partial<BackupRules> = {}): BackupRules {
   return { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW, ...patch };

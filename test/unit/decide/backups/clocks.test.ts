@@ -1,4 +1,5 @@
 /** Tests which clock determines a backup's age (lib/decide/backups/clocks.ts). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup, dataLossMs } from '../../../../lib/decide/backups/choose.ts';

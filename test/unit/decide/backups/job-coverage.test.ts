@@ -1,7 +1,7 @@
-import type { BackupJob } from '../../../../lib/model/cluster/storage.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findUncoveredCopies } from '../../../../lib/decide/backups/job-coverage.ts';
+import type { BackupJob } from '../../../../lib/model/cluster/storage.ts';
 import { containerOf } from '../parts.ts';
 
 /** A job that backs up CT 101 by name. */

@@ -1,4 +1,5 @@
 /** A node makes one backup at a time (lib/decide/backups/node-busy.ts). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dueJob } from '../../../../lib/decide/backups/node-busy.ts';

@@ -1,4 +1,5 @@
 /** Tests the choice among several backup storages, for reading and for writing. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup } from '../../../../lib/decide/backups/choose.ts';
@@ -11,9 +12,9 @@ import {
 } from '../../../../lib/decide/backups/storages.ts';
 import type { Observation } from '../../../../lib/model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../../../lib/model/cluster/storage.ts';
+import type { Draft } from '../../../draft.ts';
 import { archivedOf, backupOf, containerOf, copyOf, MAC, NOW } from '../parts.ts';
 import { world } from '../world.ts';
-import type { Draft } from '../../../draft.ts';
 
 const guest = containerOf({ backup: { storage: 'one', storages: ['one', 'two'] } });
 const copy = copyOf();

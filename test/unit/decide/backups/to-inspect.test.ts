@@ -1,10 +1,11 @@
 /** Tests which backups' configs are read, out of a day of a five-minute job. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextToInspect, type BackupSearch } from '../../../../lib/decide/backups/to-inspect.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
-import { backupOf, containerOf, copyOf, MAC, MINUTE, NOW } from '../parts.ts';
 import type { Draft } from '../../../draft.ts';
+import { backupOf, containerOf, copyOf, MAC, MINUTE, NOW } from '../parts.ts';
 
 /** The ages (minutes) of the backups that the search reads. `patch` changes a backup by its age. */
 function inspected(

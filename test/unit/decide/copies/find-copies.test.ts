@@ -1,14 +1,14 @@
-import { lowestEpochOf } from '../../../../lib/decide/copies/next-copy.ts';
-import { vmidOfEpoch } from '../../../../lib/model/inventory/vmid-pool.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyKey, parseCopyKey } from '../../../../lib/decide/copies/names.ts';
+import { lowestEpochOf } from '../../../../lib/decide/copies/next-copy.ts';
 import { PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
+import { vmidOfEpoch } from '../../../../lib/model/inventory/vmid-pool.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
+import { fc } from '../../../seeded.ts';
 import { at, containerOf, guestOf, copyOf, lineOf } from '../parts.ts';
 import { world, type World } from '../world.ts';
-import { fc } from '../../../seeded.ts';
 
 function of(w: World, name = 'dns') {
   const { current, superseded, pending, problems } = copiesOf(

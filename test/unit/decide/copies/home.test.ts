@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { homeOf, failbackHealthGate } from '../../../../lib/decide/copies/home.ts';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
+import { homeOf, failbackHealthGate } from '../../../../lib/decide/copies/home.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import { containerOf, lineOf } from '../parts.ts';
 import { world, type World } from '../world.ts';

@@ -1,4 +1,5 @@
 /** Tests copies that run without a config: how they are found, and when one may be stopped. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';

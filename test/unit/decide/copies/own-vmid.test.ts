@@ -1,4 +1,5 @@
 /** Tests a guest that is back on its home node with its own vmid, as a later copy, which must never be taken for the original. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';

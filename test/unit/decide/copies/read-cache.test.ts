@@ -1,13 +1,14 @@
 /** Tests when a copy need not be read again: only while the lists, which every run reads, show no change. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isStoppedCacheValid, isRunningCacheValid } from '../../../../lib/decide/copies/read-cache.ts';
-import type { GuestView, NodeView } from '../../../../lib/model/cluster/observation.ts';
 import type { HaEntry } from '../../../../lib/model/cluster/ha.ts';
+import type { GuestView, NodeView } from '../../../../lib/model/cluster/observation.ts';
 import type { CachedCopy } from '../../../../lib/model/state/state.ts';
+import type { Draft } from '../../../draft.ts';
 import { nodeOf } from '../node-parts.ts';
 import { guestOf, MINUTE, NOW } from '../parts.ts';
-import type { Draft } from '../../../draft.ts';
 
 interface Change {
   readonly known?: Partial<CachedCopy>;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { trackedGuests, vanishedGuests, isProvenCopy } from '../../../../lib/decide/copies/removed-guests.ts';
 import { copyKey } from '../../../../lib/decide/copies/names.ts';
+import { trackedGuests, vanishedGuests, isProvenCopy } from '../../../../lib/decide/copies/removed-guests.ts';
 import { detailOf, guestOf } from '../parts.ts';
 import { world, type World } from '../world.ts';
 

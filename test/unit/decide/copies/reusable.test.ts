@@ -1,4 +1,5 @@
 /** Tests a copy that a failover restored and kept, because its original recovered before the start. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyNoLongerReusable } from '../../../../lib/decide/copies/reusable.ts';

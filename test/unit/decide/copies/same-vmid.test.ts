@@ -1,10 +1,11 @@
 /** Tests `identity: same-vmid`: its conditions, its obstacles, and how a copy is distinguished from its original. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../../../lib/decide/copies/names.ts';
-import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import { configMoveObstacles } from '../../../../lib/decide/copies/same-vmid.ts';
+import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import { at, backupOf, configOf, copyOf, lineOf, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
 

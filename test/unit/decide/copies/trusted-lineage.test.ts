@@ -2,12 +2,13 @@
  * Tests forged lineage lines: a line is text in a guest's notes, and anybody who may edit the notes of another guest can write
  * one there.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lineageClaims } from '../../../../lib/decide/copies/trusted-lineage.ts';
-import { trackedGuests } from '../../../../lib/decide/copies/removed-guests.ts';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../../../lib/decide/copies/names.ts';
+import { trackedGuests } from '../../../../lib/decide/copies/removed-guests.ts';
+import { lineageClaims } from '../../../../lib/decide/copies/trusted-lineage.ts';
 import { PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
 import { detailOf, guestOf, copyOf, lineOf, MAC } from '../parts.ts';
 import { dueWorld, failedGates, world, type World } from '../world.ts';

@@ -1,4 +1,5 @@
 /** The start that ProxWarden makes in place of PVE's autostart (autostart: proxwarden). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { detailOf, MINUTE, NOW } from '../parts.ts';

@@ -1,4 +1,5 @@
 /** Tests when the last result of an infrequent check must not stand in for a new one. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isResultCurrent, withoutDoubtfulResults } from '../../../../lib/decide/health/check-intervals.ts';

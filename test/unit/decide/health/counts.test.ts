@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { updateCounts } from '../../../../lib/decide/health/counts.ts';
+import { appendRunTime, rarePollingProblem } from '../../../../lib/decide/health/poll-rate.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { GuestState } from '../../../../lib/model/state/state.ts';
-import { appendRunTime, rarePollingProblem } from '../../../../lib/decide/health/poll-rate.ts';
-import { containerOf, MINUTE, NOW, type ContainerPatch } from '../parts.ts';
 import { fc } from '../../../seeded.ts';
+import { containerOf, MINUTE, NOW, type ContainerPatch } from '../parts.ts';
 
 type VerdictKind = Verdict['kind'];
 

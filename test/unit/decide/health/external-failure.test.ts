@@ -1,4 +1,5 @@
 /** Tests a service whose own page responds while its check of something else fails. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { externalFailure } from '../../../../lib/decide/health/external-failure.ts';

@@ -2,6 +2,7 @@
  * Tests grace periods: with polls every ten seconds, three failures take only half a minute, and a brief fault must not cause an
  * action.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decide } from '../../../../lib/decide/decide.ts';

@@ -1,4 +1,5 @@
 /** Tests after which runs it is enough to check only the services for the rest of the minute. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextUsefulPollMs, guestsIfAllHealthy } from '../../../../lib/decide/health/next-poll.ts';

@@ -1,4 +1,5 @@
 /** Tests how outages add up (lib/decide/health/outages.ts). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assess } from '../../../../lib/decide/decide.ts';
-import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
+import { probesPass } from '../../../../lib/decide/health/verdict.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import type { Inventory } from '../../../../lib/model/inventory/inventory.ts';
-import { probesPass } from '../../../../lib/decide/health/verdict.ts';
+import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import { containerOf, NOW, probeOf } from '../parts.ts';
 import { world, type World } from '../world.ts';
 

@@ -1,4 +1,5 @@
 /** Tests what an archive of an original lacks, and when it no longer justifies the overwrite. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -8,10 +9,10 @@ import {
   whyArchiveIsStale,
   type ArchiveEvidence,
 } from '../../../../lib/decide/leftovers/archive-plan.ts';
+import { uniqueData } from '../../../../lib/decide/leftovers/unique-data.ts';
 import type { ArchivedConfig, Mount } from '../../../../lib/model/cluster/guest-config.ts';
 import { at, backupOf, configOf } from '../parts.ts';
 import { world } from '../world.ts';
-import { uniqueData } from '../../../../lib/decide/leftovers/unique-data.ts';
 
 const GIB = 1024 ** 3;
 

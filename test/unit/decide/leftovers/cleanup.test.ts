@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup } from '../../../../lib/decide/backups/choose.ts';
-import { CLEANUP_AFTER_MS, cleanupPlan, removableEntries } from '../../../../lib/decide/leftovers/cleanup.ts';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../../../lib/decide/copies/names.ts';
+import { CLEANUP_AFTER_MS, cleanupPlan, removableEntries } from '../../../../lib/decide/leftovers/cleanup.ts';
 import type { GuestDetail } from '../../../../lib/model/cluster/observation.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
+import type { Draft } from '../../../draft.ts';
 import { backupOf, configOf, detailOf, copyOf, lineOf, MAC, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
-import type { Draft } from '../../../draft.ts';
 
 const LONG_AGO = NOW - CLEANUP_AFTER_MS - 1;
 const COPY = lineOf({ epoch: 1, phase: 'live', at: LONG_AGO });

@@ -1,4 +1,5 @@
 /** Tests that nodes and services get time to come up after a power cut, without a fence, restart or failover. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MINUTE, NOW } from '../parts.ts';

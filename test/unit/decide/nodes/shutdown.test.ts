@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { updateCounts, isStopReminderDue } from '../../../../lib/decide/health/counts.ts';
 import { assess } from '../../../../lib/decide/decide.ts';
-import type { PowerTask } from '../../../../lib/model/cluster/observation.ts';
-import type { Verdict } from '../../../../lib/model/decision.ts';
+import { updateCounts, isStopReminderDue } from '../../../../lib/decide/health/counts.ts';
 import { recordNodeStops } from '../../../../lib/decide/nodes/shutdown.ts';
 import { recordReachability } from '../../../../lib/decide/nodes/unreachable-since.ts';
+import type { PowerTask } from '../../../../lib/model/cluster/observation.ts';
+import type { Verdict } from '../../../../lib/model/decision.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import { at, containerOf, HOUR, MINUTE, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';

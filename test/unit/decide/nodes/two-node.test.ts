@@ -1,4 +1,5 @@
 /** Tests when ProxWarden may lower the votes of the last of two nodes, and when only an operator may. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -6,9 +7,9 @@ import {
   whyNeverLowerVotes,
   type SurvivorFacts,
 } from '../../../../lib/decide/nodes/two-node.ts';
+import { fenceFingerprint } from '../../../../lib/decide/nodes/verified-fences.ts';
 import { emptyState } from '../../../../lib/model/state/empty-state.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
-import { fenceFingerprint } from '../../../../lib/decide/nodes/verified-fences.ts';
 import { HTTP_FENCE } from '../node-parts.ts';
 import { containerOf, HOUR, identityOf, MINUTE, NOW, probeOf } from '../parts.ts';
 import { world, type World } from '../world.ts';

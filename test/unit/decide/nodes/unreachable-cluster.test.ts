@@ -2,15 +2,16 @@
  * Tests several clusters and stand-alone nodes: what is remembered of unreachable ones, what they block, and the targets
  * for a copy.
  */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
-import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import { withLastKnownMembers } from '../../../../lib/decide/nodes/unreachable-cluster.ts';
+import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
+import type { Draft } from '../../../draft.ts';
 import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from '../parts.ts';
 import { World } from '../world.ts';
-import type { Draft } from '../../../draft.ts';
 
 const CELLAR = { cluster: 'cellar', node: 'pve9' };
 const ELSEWHERE: ProtectedGuest['elsewhere'] = {

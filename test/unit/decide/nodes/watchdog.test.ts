@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import { updateWatchdogs, readWatchdog } from '../../../../lib/decide/nodes/watchdog.ts';
+import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
 import { at, MINUTE, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';

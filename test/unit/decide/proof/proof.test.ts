@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copyProofs } from '../../../../lib/decide/copy-proofs.ts';
-import { explainCopies } from '../../../../lib/tell/progress/format.ts';
+import { fail, waitGate } from '../../../../lib/decide/gate.ts';
+import { recordFenceVerified } from '../../../../lib/decide/nodes/verified-fences.ts';
 import { MAX_READ_AGE_MS } from '../../../../lib/decide/proof/evidence.ts';
 import {
   isProofSufficient,
@@ -11,13 +12,12 @@ import {
   TRUTH_TABLE,
 } from '../../../../lib/decide/proof/proof.ts';
 import type { ProbeResult } from '../../../../lib/model/cluster/observation.ts';
+import type { WitnessReport } from '../../../../lib/model/cluster/pair.ts';
 import type { Proof, ProofLevel } from '../../../../lib/model/decision.ts';
-import { recordFenceVerified } from '../../../../lib/decide/nodes/verified-fences.ts';
+import { explainCopies } from '../../../../lib/tell/progress/format.ts';
 import { HTTP_FENCE } from '../node-parts.ts';
 import { HOUR, identityOf, NOW, probeOf } from '../parts.ts';
 import { world, World, type World as Worldly } from '../world.ts';
-import type { WitnessReport } from '../../../../lib/model/cluster/pair.ts';
-import { fail, waitGate } from '../../../../lib/decide/gate.ts';
 
 function proof(w: Worldly, probes?: readonly ProbeResult[]): Proof {
   return proofOf({

@@ -2,6 +2,7 @@
  * Tests a standby beside a copy that another host has restored. They have different vmids, so the start gate decides which
  * one starts.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rivalWaitMs, startProblems, type StartInput } from '../../../../lib/decide/proof/start.ts';

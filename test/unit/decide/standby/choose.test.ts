@@ -1,8 +1,9 @@
 /** Tests when a failover starts a standby, and when it restores a backup instead. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Decision } from '../../../../lib/model/decision.ts';
 import type { ObservedStandby } from '../../../../lib/model/copies/standby.ts';
+import type { Decision } from '../../../../lib/model/decision.ts';
 import { archivedOf, backupOf, detailOf, GIB, HOUR, lineOf, MINUTE, NOW } from '../parts.ts';
 import { seenStandby } from '../standby-parts.ts';
 import { dueWorld, world, type World } from '../world.ts';

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasRecentStandby } from '../../../../lib/decide/standby/lag.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
+import type { Draft } from '../../../draft.ts';
 import { backupOf, copyOf, HOUR, MINUTE, NOW } from '../parts.ts';
 import { seenStandby } from '../standby-parts.ts';
 import { world, type World } from '../world.ts';
-import type { Draft } from '../../../draft.ts';
 
 const NEWEST = backupOf({ minutes: 60 });
 

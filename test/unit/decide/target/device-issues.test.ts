@@ -1,4 +1,5 @@
 /** Tests the limits of the rules for a target's memory, bridges and snippets. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hookscriptIssues, snippetIssues } from '../../../../lib/decide/target/device-issues.ts';

@@ -1,4 +1,5 @@
 /** The space that a restore is known to need, and what is refused because of it. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ArchivedConfig, Bridge, Mount } from '../../../../lib/model/cluster/guest-config.ts';
 import { guestIssues, restoreTarget } from '../../../../lib/decide/target/guest-issues.ts';
 import type { RestoreTarget } from '../../../../lib/decide/target/issue.ts';
-import { targetIssues } from '../../../../lib/decide/target/node-issues.ts';
 import { explicitMounts } from '../../../../lib/decide/target/mounts.ts';
-import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
+import { targetIssues } from '../../../../lib/decide/target/node-issues.ts';
+import type { ArchivedConfig, Bridge, Mount } from '../../../../lib/model/cluster/guest-config.ts';
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
+import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
+import type { Draft } from '../../../draft.ts';
 import { archivedOf, backupOf, configOf, containerOf, GIB, lineOf } from '../parts.ts';
 import { world } from '../world.ts';
-import type { Draft } from '../../../draft.ts';
 
 const VMBR0: Bridge = { name: 'vmbr0', vlanAware: false, hasPort: true, vids: null };
 

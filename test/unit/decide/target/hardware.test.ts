@@ -1,4 +1,5 @@
 /** Tests which nodes lack the machine type or the CPU type that a virtual machine's config names. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hardwareIssues } from '../../../../lib/decide/target/hardware.ts';

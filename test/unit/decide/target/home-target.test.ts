@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
-import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
 import { homeTarget, type HomeTarget } from '../../../../lib/decide/target/home-target.ts';
+import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
+import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
 import { at, backupOf, configOf, containerOf, GIB, HOUR, MINUTE, NOW } from '../parts.ts';

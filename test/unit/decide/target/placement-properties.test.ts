@@ -1,12 +1,13 @@
 /** Tests batches of guests from one failed node, with rules that apply to every placement. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Decision } from '../../../../lib/model/decision.ts';
-import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
 import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
+import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
+import type { Decision } from '../../../../lib/model/decision.ts';
+import { fc } from '../../../seeded.ts';
 import { backupOf, configOf, GIB, copyOf } from '../parts.ts';
 import { World } from '../world.ts';
-import { fc } from '../../../seeded.ts';
 
 const TARGETS = ['pve2', 'pve3', 'pve4'] as const;
 

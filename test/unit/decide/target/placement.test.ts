@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { capacityProblem } from '../../../../lib/features/drill/decide/test-copy.ts';
-import { existingReservations } from '../../../../lib/decide/target/reservations.ts';
-import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
-import { resourceDemandOf } from '../../../../lib/decide/target/resource-demand.ts';
-import { choosePlacement, type Placement } from '../../../../lib/decide/target/placement.ts';
 import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
+import { choosePlacement, type Placement } from '../../../../lib/decide/target/placement.ts';
+import { existingReservations } from '../../../../lib/decide/target/reservations.ts';
+import { resourceDemandOf } from '../../../../lib/decide/target/resource-demand.ts';
+import { capacityProblem } from '../../../../lib/features/drill/decide/test-copy.ts';
+import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
+import { withReadings, withViews } from '../../../../lib/model/cluster/reading.ts';
+import type { Draft } from '../../../draft.ts';
 import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from '../parts.ts';
 import { dueWorld, world, type World } from '../world.ts';
-import type { Draft } from '../../../draft.ts';
-import { withReadings, withViews } from '../../../../lib/model/cluster/reading.ts';
 
 function placed(w: World, patch: Partial<PlacementInput> = {}): Placement {
   return choosePlacement(inputOf(w, patch));

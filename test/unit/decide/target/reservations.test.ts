@@ -1,4 +1,5 @@
 /** Tests the resources that are reserved for copies beyond the memory in use, and the order of restores. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { existingReservations } from '../../../../lib/decide/target/reservations.ts';

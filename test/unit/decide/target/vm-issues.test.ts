@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/target/guest-issues.ts';
 import { vmLimitations } from '../../../../lib/decide/target/vm-issues.ts';
-import { configFromText } from '../../../../lib/pve/replies/parse.ts';
+import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { vmFacts } from '../../../../lib/pve/replies/parse-vm.ts';
+import { configFromText } from '../../../../lib/pve/replies/parse.ts';
 import { containerOf } from '../parts.ts';
 
 function issues(config: string, acceptLoss: readonly string[] = []): string[] {

@@ -7,13 +7,13 @@ import {
   createEstimator,
   type ArchiveTask,
 } from '../../../../lib/decide/times/estimates.ts';
+import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import { STATUS_ONLY_TEXT } from '../../../../lib/model/inventory/status-only-check.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
+import { ownDataOf } from '../../../../lib/model/operation.ts';
 import { ActBench } from '../../../integration/act/bench.ts';
-import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import { at, MINUTE, NOW, TESTED } from '../parts.ts';
 import { MB, operation, restored } from './journals.ts';
-import { ownDataOf } from '../../../../lib/model/operation.ts';
 
 const WORK: ArchiveTask = {
   container: 'dns',

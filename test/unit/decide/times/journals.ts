@@ -1,4 +1,5 @@
 /** Journals that record how long restores took. */
+
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { draftOperation, elsewhere } from '../../../integration/state/fixtures.ts';
 import { NOW } from '../parts.ts';

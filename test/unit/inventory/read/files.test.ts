@@ -1,4 +1,5 @@
 /** Tests directories and files that are not a valid inventory. The result is always a clear error. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, symlinkSync } from 'node:fs';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { withHomeNode } from '../../../../lib/inventory/edit-home.ts';
+import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { container, folder, HEAD, linesOf } from '../folder.ts';
 
 test('the keys guests and containers are equivalent, and one file may use both', (t) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secretLocations } from '../../../../lib/inventory/secret-locations.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
+import { secretLocations } from '../../../../lib/inventory/secret-locations.ts';
 import { folder, linesIn, linesOf } from '../folder.ts';
 
 const to = (...entries: string[]): string =>

@@ -1,4 +1,5 @@
 /** Advice for Proxmox VE's errors names the command for the kind of guest. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { explainPveError } from '../../../../lib/pve/http/error-explanations.ts';

@@ -1,4 +1,5 @@
 /** Tests the client as a user with a password, against the lab on a virtual clock. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { labDispatcher } from '../../../../lib/lab/dispatcher.ts';
@@ -9,8 +10,8 @@ import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { createPveClient } from '../../../../lib/pve/client.ts';
 import { RequestError } from '../../../../lib/pve/http/failure.ts';
-import { countingHex, WORLD } from '../../lab/world.ts';
 import { password } from '../../../secrets.ts';
+import { countingHex, WORLD } from '../../lab/world.ts';
 
 const PASSWORD = password('correct');
 const USER: UserSpec = { id: 'proxwarden@pve', password: PASSWORD, privileges: { '/': ['*'] } };

@@ -1,4 +1,5 @@
 /** Tests real-world configs of virtual machines: every form that Proxmox VE's schema allows must be read. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseArchivedConfig } from '../../../../lib/pve/replies/guest.ts';

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { volumeBytes } from '../../../../lib/model/cluster/guest-config.ts';
-import { configFacts, configFromReply, configFromText } from '../../../../lib/pve/replies/parse.ts';
+import { formatLineage } from '../../../../lib/model/copies/lineage.ts';
 import {
   parseArchivedConfig,
   backupViews,
   lastPowerTask,
   taskEntries,
 } from '../../../../lib/pve/replies/guest.ts';
-import { formatLineage } from '../../../../lib/model/copies/lineage.ts';
+import { configFacts, configFromReply, configFromText } from '../../../../lib/pve/replies/parse.ts';
 import { ContentReply, TasksReply } from '../../../../lib/pve/replies/schemas.ts';
 
 const NET = 'name=eth0,bridge=vmbr0,gw=10.88.0.254,hwaddr=bc:24:11:27:3a:83,ip=10.88.0.101/24,type=veth';

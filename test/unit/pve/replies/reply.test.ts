@@ -1,13 +1,14 @@
 /** Tests what a malformed field or row does to a reply: it is unknown, skipped and reported, or makes the reply unusable. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type * as z from 'zod';
-import { endpointViewFrom, resourcesFrom } from '../../../../lib/pve/resources/cluster.ts';
 import { backupViews, taskEntries } from '../../../../lib/pve/replies/guest.ts';
 import * as doctor from '../../../../lib/pve/replies/inspect-schemas.ts';
 import { configFacts, configFromReply } from '../../../../lib/pve/replies/parse.ts';
 import { readReply } from '../../../../lib/pve/replies/reply.ts';
 import * as schemas from '../../../../lib/pve/replies/schemas.ts';
+import { endpointViewFrom, resourcesFrom } from '../../../../lib/pve/resources/cluster.ts';
 import { NodesReply } from '../../../../lib/pve/resources/survey.ts';
 import { UPID } from '../harness.ts';
 

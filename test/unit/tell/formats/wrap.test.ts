@@ -1,9 +1,10 @@
 /** A secret with spaces must be masked before its line is wrapped, because it no longer matches afterwards. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { registerSecret } from '../../../../lib/util/redact.ts';
 import { table } from '../../../../lib/tell/formats/tables.ts';
 import { wrapText, wrapLines } from '../../../../lib/tell/formats/wrap.ts';
+import { registerSecret } from '../../../../lib/util/redact.ts';
 
 const SECRET = 'correct horse battery staple';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isTransition } from '../../../../lib/model/events.ts';
-import { bar, explainDecision, formatEvent } from '../../../../lib/tell/progress/format.ts';
 import { table } from '../../../../lib/tell/formats/tables.ts';
 import { wrapText, wrapLines } from '../../../../lib/tell/formats/wrap.ts';
-import { dueWorld, world } from '../../decide/world.ts';
+import { bar, explainDecision, formatEvent } from '../../../../lib/tell/progress/format.ts';
 import { EVENTS, IDLE } from '../../../integration/tell/events.ts';
 import { fc } from '../../../seeded.ts';
+import { dueWorld, world } from '../../decide/world.ts';
 
 test('formats each event as one line', () => {
   const lines = Object.fromEntries(

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { main } from '../../../../lib/cli/main.ts';
-import { escapeWorkflowCommands } from '../../../../lib/tell/progress/github-actions.ts';
-import type { Event } from '../../../../lib/model/events.ts';
-import { createReporter } from '../../../../lib/tell/progress/reporter.ts';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
+import type { Event } from '../../../../lib/model/events.ts';
+import { escapeWorkflowCommands } from '../../../../lib/tell/progress/github-actions.ts';
+import { createReporter } from '../../../../lib/tell/progress/reporter.ts';
 import { COMMANDS } from '../../../../scripts/commands.ts';
-import { NOW } from '../../decide/parts.ts';
 import { EVENTS } from '../../../integration/tell/events.ts';
+import { NOW } from '../../decide/parts.ts';
 
 /** The lines that a job's log gets, without the times. */
 async function log(events: readonly Event[], json = false): Promise<string[]> {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Operation } from '../../../../lib/model/operation.ts';
+import { noticesOfOperation } from '../../../../lib/tell/notify/notices.ts';
 import { historyDetail, historyOf, historyTable } from '../../../../lib/tell/views/history.ts';
+import { draftOperation, elsewhere } from '../../../integration/state/fixtures.ts';
 import { at } from '../../decide/parts.ts';
 import { dueWorld } from '../../decide/world.ts';
-import { draftOperation, elsewhere } from '../../../integration/state/fixtures.ts';
-import { noticesOfOperation } from '../../../../lib/tell/notify/notices.ts';
 
 const T = Date.UTC(2026, 10, 22, 12);
 const MINUTE = 60_000;

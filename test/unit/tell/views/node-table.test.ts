@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { visibilityProblems, viewProblems } from '../../../../lib/decide/view-problems.ts';
 import type { FenceConfig } from '../../../../lib/model/inventory/fence.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
+import { graceLines } from '../../../../lib/tell/views/grace-periods.ts';
 import {
   nodeRows,
   nodeTable,
@@ -11,7 +12,6 @@ import {
 } from '../../../../lib/tell/views/node-table.ts';
 import { HOUR, copyOf, MINUTE, NOW } from '../../decide/parts.ts';
 import { world, type World } from '../../decide/world.ts';
-import { graceLines } from '../../../../lib/tell/views/grace-periods.ts';
 
 /** A management controller can also power a node on. */
 const SWITCH: FenceConfig = {

@@ -2,21 +2,22 @@
  * Finds the cheapest way to reduce data loss: running a backup job more often, if that interrupts no guest and the
  * storage has enough free space. Pure.
  */
-import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
+
+import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
+import type { LastBackupResult } from '../../../../model/cluster/storage.ts';
+import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatDuration, formatSize, HOUR_MS } from '../../../../util/units.ts';
-import { exclusionsForJob } from './needless-backups.ts';
-import type { LastBackupResult } from '../../../../model/cluster/storage.ts';
-import type { DoctorFinding } from '../facts.ts';
 import { finding, type ClusterContext, type DoctorContext, type GuestContext } from '../context.ts';
+import type { DoctorFinding } from '../facts.ts';
 import { offerFrequentBackups } from './frequent-advice.ts';
 import { typeOf } from './frequent-cost.ts';
 import { hasFrequentJob, planFrequentBackups } from './frequent-plan.ts';
+import { exclusionsForJob } from './needless-backups.ts';
 import { maxRetainedCount, retentionPolicyOf, retentionFor, retentionText } from './retention.ts';
 import { longestScheduleGap, runsOfWeek } from './schedule.ts';
-import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 
 /** Candidate intervals in hours, best first. Each divides a day evenly. */
 const INTERVAL_HOURS = [1, 2, 4, 6, 12];

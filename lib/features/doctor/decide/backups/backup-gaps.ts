@@ -1,4 +1,5 @@
 /** Measures the time between a guest's backups, and finds jobs that fall behind their schedule. Pure. */
+
 import { createdAtByHostClock } from '../../../../decide/backups/clocks.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { apiResponds } from '../../../../model/cluster/node-online.ts';

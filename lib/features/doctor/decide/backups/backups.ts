@@ -1,26 +1,27 @@
 /** Checks that each guest has a usable backup, and a job that keeps creating new ones. Pure. */
-import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
-import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
-import { noBackupsAdvice } from './empty-list-advice.ts';
+
 import { backupListProblem } from '../../../../decide/backups/fresh-backup.ts';
 import {
   findUncoveredCopies,
   type UncoveredCopy,
   writesToBackupStorage,
 } from '../../../../decide/backups/job-coverage.ts';
-import { passthroughDisks } from './passthrough-disks.ts';
-import { formatDuration } from '../../../../util/units.ts';
-import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
-import { longestScheduleGap } from './schedule.ts';
-import { listed, shellWord } from '../../../../util/text.ts';
+import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
 import {
   backupStoragesIn,
   backupStoragesText,
   storageInCluster,
 } from '../../../../model/inventory/backup-storages.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
+import { formatDuration } from '../../../../util/units.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
+import { noBackupsAdvice } from './empty-list-advice.ts';
+import { passthroughDisks } from './passthrough-disks.ts';
 import { checkBackupPlacement } from './placement.ts';
+import { longestScheduleGap } from './schedule.ts';
 
 export function checkBackups(context: DoctorContext): DoctorFinding[] {
   const guests = context.clusters.flatMap(({ containers }) =>

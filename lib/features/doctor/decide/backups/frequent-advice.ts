@@ -1,4 +1,5 @@
 /** Words the offer of the five-minute job, for `doctor` and `init`. Pure. */
+
 import { FREQUENT_NAMESPACE, frequentStorageOf } from '../../../../model/cluster/frequent-storage.ts';
 import type { StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { groupBy } from '../../../../util/lists.ts';

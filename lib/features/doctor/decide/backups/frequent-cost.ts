@@ -1,4 +1,5 @@
 /** Decides whether a guest can be backed up every five minutes at little cost. Pure. */
+
 import { jobsCovering } from '../../../../decide/backups/job-coverage.ts';
 import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';

@@ -1,4 +1,5 @@
 /** Checks jobs that run every few minutes: for guests that make them costly, and for a retention that ends soon. Pure. */
+
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';

@@ -2,6 +2,7 @@
  * Plans the five-minute job: its guests, storage entries and jobs, and the lists in the inventory. The plan has only
  * what is missing, so an interrupted setup can be repeated. `doctor` offers it, and `init` applies it. Pure.
  */
+
 import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 import { clustersOf, copyVmids } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { allCopies } from '../../../../decide/copies/find-copies.ts';

@@ -1,7 +1,8 @@
 /** Finds copies that a job over all guests backs up needlessly: idle standbys and test copies. Pure. */
+
+import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import { drillVmid } from '../../../../model/copies/drill.ts';
 import { preferredStandbyVmids, standbyVmids } from '../../../../model/copies/standby.ts';
-import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import type { ClusterContext } from '../context.ts';
 
 export interface JobExclusions {

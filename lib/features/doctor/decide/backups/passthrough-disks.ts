@@ -2,10 +2,11 @@
  * Advice for disks that are passed through to a VM: vzdump copies them whole, often terabytes, unless they have
  * `backup=0`. Pure.
  */
+
 import type { Mount } from '../../../../model/cluster/guest-config.ts';
+import { shellQuote } from '../../../../system/sh.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatSize } from '../../../../util/units.ts';
-import { shellQuote } from '../../../../system/sh.ts';
 
 export interface PassthroughDisks {
   /** `scsi1 (3.6 TiB) and scsi2 (3.6 TiB)` */

@@ -1,7 +1,9 @@
 /** Checks that backup jobs write where the next failover would find the backups. Pure. */
+
 import { jobsCovering, writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 import { clustersOf } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
 import type { Inventory, ProtectedGuest, Target } from '../../../../model/inventory/inventory.ts';
@@ -9,7 +11,6 @@ import { listed } from '../../../../util/text.ts';
 import { finding, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import { lossesWithNode } from '../predictions/node-failure.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** The guest's backup storages that remain if its node fails. An only storage is assessed by the prediction itself. */
 export function survivingStorages(

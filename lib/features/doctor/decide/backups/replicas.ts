@@ -1,4 +1,5 @@
 /** Reports replicas that are newer than the backup that a failover would restore. Pure. */
+
 import { newerReplicaText, rememberedReplicas } from '../../../../decide/backups/replicas.ts';
 import { finding, type DoctorContext } from '../context.ts';
 import type { DoctorFinding } from '../facts.ts';

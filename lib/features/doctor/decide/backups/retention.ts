@@ -1,7 +1,8 @@
 /** Plans the retention for a backup job that will run more often, so that it still covers the same periods. Pure. */
-import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
-import type { BackupJob, Retention, StorageDefinition } from '../../../../model/cluster/storage.ts';
+
 import { retainingRules } from '../../../../decide/backups/prune.ts';
+import type { BackupJob, Retention, StorageDefinition } from '../../../../model/cluster/storage.ts';
+import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
 import { DAY_MS, WEEK_MS } from '../../../../util/units.ts';
 
 /** No advice is given for a job that keeps more backups than this by count. */

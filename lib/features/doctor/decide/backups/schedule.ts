@@ -2,6 +2,7 @@
  * Reads a calendar event of Proxmox VE, `[WEEKDAYS] [[YEARS-]MONTHS-DAYS] [[HOURS:]MINUTES[:SECONDS]] [UTC]`, and
  * calculates the time between its runs. Pure.
  */
+
 import { MINUTE_MS } from '../../../../util/units.ts';
 
 const DAY_MINUTES = 1440;

@@ -2,12 +2,13 @@
  * Finds clusters or stand-alone nodes that write backups of the same vmid into one directory. Proxmox VE prunes by
  * vmid, so each would delete the other's backups. Pure.
  */
+
 import { isIP } from 'node:net';
 import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
 import type { BackupView, StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { archiveOf } from '../../../../model/cluster/volid.ts';
-import { listed, shellWord } from '../../../../util/text.ts';
 import { isLocalhost } from '../../../../util/address.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
 
 /** A backup storage as one cluster uses it. */
 export interface BackupDirectory {

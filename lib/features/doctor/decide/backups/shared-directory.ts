@@ -1,5 +1,8 @@
 /** Checks that no other cluster or stand-alone node prunes a cluster's backups. Pure. */
+
 import { listed } from '../../../../util/text.ts';
+import { finding, type DoctorContext } from '../context.ts';
+import type { DoctorFinding } from '../facts.ts';
 import {
   addStorageCommands,
   conflictsOf,
@@ -7,8 +10,6 @@ import {
   createNamespaceCommands,
   dedicatedStorageId,
 } from './shared-backup-directory.ts';
-import type { DoctorFinding } from '../facts.ts';
-import { finding, type DoctorContext } from '../context.ts';
 
 export function checkSharedDirectories({ clusters }: DoctorContext): DoctorFinding[] {
   const all = clusters.flatMap(({ facts }) => facts.directories ?? []);

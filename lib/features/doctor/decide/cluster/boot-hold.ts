@@ -1,7 +1,8 @@
 /** States the risk that a node boots with outdated configs and starts originals, and offers the boot hold. Pure. */
+
 import { listed } from '../../../../util/text.ts';
-import type { DoctorFinding, FindingId, Subject } from '../facts.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, FindingId, Subject } from '../facts.ts';
 
 /** These are all notes: failovers and exit codes don't depend on the boot hold. */
 export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold-unverified', 'boot-qdevice'];

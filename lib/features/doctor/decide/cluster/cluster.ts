@@ -1,15 +1,16 @@
 /** Checks each cluster as a whole: versions, clocks, nodes. For quorum see votes.ts. Pure. */
-import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import { roleInView } from '../../../../model/copies/guest-role.ts';
-import { formatDuration } from '../../../../util/units.ts';
-import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
+
 import { isGuardTestedOn } from '../../../../decide/copies/ha-guard.ts';
-import { requiredLevel } from '../../../../decide/proof/proof.ts';
+import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
 import { powerOnAdvice, poweredOffTime } from '../../../../decide/nodes/switched-off.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { groupByNode, finding, type ClusterContext, type DoctorContext } from '../context.ts';
-import { listed } from '../../../../util/text.ts';
+import { requiredLevel } from '../../../../decide/proof/proof.ts';
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { roleInView } from '../../../../model/copies/guest-role.ts';
+import { listed } from '../../../../util/text.ts';
+import { formatDuration } from '../../../../util/units.ts';
+import { groupByNode, finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 
 /** From this offset on, comparing the ProxWarden host's time with timestamps in names and lists is unreliable. */
 const CLOCK_WARN_MS = 5_000;

@@ -1,11 +1,12 @@
 /** Checks that the API endpoints respond, belong to this cluster, and present an accepted certificate. Pure. */
-import { DAY_MS, formatDuration } from '../../../../util/units.ts';
-import type { Tls } from '../../../../model/inventory/references.ts';
-import type { CertificateFacts, EndpointFacts, DoctorFinding, Subject } from '../facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+
 import { isEndpointOfNode } from '../../../../model/cluster/node-key.ts';
-import { offlineNodes } from '../predictions/simulate.ts';
+import type { Tls } from '../../../../model/inventory/references.ts';
 import { listed } from '../../../../util/text.ts';
+import { DAY_MS, formatDuration } from '../../../../util/units.ts';
+import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import type { CertificateFacts, EndpointFacts, DoctorFinding, Subject } from '../facts.ts';
+import { offlineNodes } from '../predictions/simulate.ts';
 
 /**
  * Proxmox VE renews its certificates automatically two weeks before they expire. If less time than this is left, the

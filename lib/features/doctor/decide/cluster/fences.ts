@@ -1,16 +1,17 @@
 /** Checks that fences exist where they are needed, respond, and report the correct power state. Pure. */
-import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import { requiredLevel } from '../../../../decide/proof/proof.ts';
+
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { fenceDeviceIds, switchesPower, type PowerOnSetting } from '../../../../model/inventory/fence.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
-import { hasMisreported, waitsForRehearsal } from '../../../../decide/nodes/wrong-plug.ts';
 import { isArmed } from '../../../../decide/nodes/watchdog.ts';
-import { groupByNode, finding, type ClusterContext, type DoctorContext } from '../context.ts';
-import { listed } from '../../../../util/text.ts';
-import { addTo } from '../../../../util/lists.ts';
+import { hasMisreported, waitsForRehearsal } from '../../../../decide/nodes/wrong-plug.ts';
+import { requiredLevel } from '../../../../decide/proof/proof.ts';
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { fenceDeviceIds, switchesPower, type PowerOnSetting } from '../../../../model/inventory/fence.ts';
+import { addTo } from '../../../../util/lists.ts';
+import { listed } from '../../../../util/text.ts';
+import { groupByNode, finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 
 /** If a lower proof level is accepted, a failed node needs no fence. */
 const FENCE_LEVEL = 2;

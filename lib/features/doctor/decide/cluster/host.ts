@@ -1,20 +1,21 @@
 /** Checks the ProxWarden host, and the canaries that distinguish its own network problems from the cluster's. Pure. */
-import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import { isPublic } from '../../../../util/address.ts';
-import type { ProbeSpec } from '../../../../model/inventory/probe.ts';
-import { formatAgo } from '../../../../util/units.ts';
-import { pauseText } from '../../../../decide/suspensions.ts';
+
 import {
   countLifetimeMs,
   measuredIntervalMs,
   slowPollingWarning,
   rarePollingProblem,
 } from '../../../../decide/health/poll-rate.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
+import { pauseText } from '../../../../decide/suspensions.ts';
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import type { ProbeSpec } from '../../../../model/inventory/probe.ts';
+import { probeHost } from '../../../../model/inventory/probe.ts';
+import { isPublic } from '../../../../util/address.ts';
+import { listed } from '../../../../util/text.ts';
+import { formatAgo } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import { addressesOnNode } from '../dependencies/addresses.ts';
-import { probeHost } from '../../../../model/inventory/probe.ts';
-import { listed } from '../../../../util/text.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 
 const SILENT_INTERVALS = 3;
 

@@ -1,15 +1,16 @@
 /** Checks the other instance of a mutual pair, by the lines that it keeps in the notes of its guests. Pure. */
+
 import { instanceNoteOf, RENEW_IDLE_MS, whyNoInstance } from '../../../../decide/instances.ts';
+import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
+import { copyCommands } from '../../../../inventory/copy-command.ts';
+import { sharedDigest } from '../../../../inventory/digest.ts';
+import { fencesOf, nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
 import { formatAgo, HOUR_MS } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import type { NotVerified } from '../not-verified.ts';
-import { sharedDigest } from '../../../../inventory/digest.ts';
-import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
-import { fencesOf, nodeKey } from '../../../../model/cluster/node-key.ts';
-import { copyCommands } from '../../../../inventory/copy-command.ts';
 
 /** A guest may be locked by its backup when its line is due. */
 const SILENT_MS = RENEW_IDLE_MS + 2 * HOUR_MS;

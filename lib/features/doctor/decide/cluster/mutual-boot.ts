@@ -1,6 +1,7 @@
 /** States what each way of starting a guest after a boot costs in a mutual pair. Pure. */
-import { formatDuration } from '../../../../util/units.ts';
+
 import { listed } from '../../../../util/text.ts';
+import { formatDuration } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
 import { lossesWhile } from '../dependencies/locate.ts';
 import type { DoctorFinding, FindingId, Subject } from '../facts.ts';

@@ -2,16 +2,17 @@
  * Finds guests that are the site's router or name server. Everything that depends on such a guest is unreachable until
  * it recovers. Pure.
  */
+
 import { isIP } from 'node:net';
-import { isLoopback, isPublic } from '../../../../util/address.ts';
+import { checkedAddresses } from '../../../../decide/canaries.ts';
 import type { Cluster } from '../../../../model/inventory/inventory.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
+import { isLoopback, isPublic } from '../../../../util/address.ts';
 import { listed } from '../../../../util/text.ts';
 import { hostIn } from '../../../../util/url.ts';
-import { checkedAddresses } from '../../../../decide/canaries.ts';
+import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import { dependenciesOf, hostsOfFence } from '../dependencies/dependencies.ts';
 import type { DoctorFinding } from '../facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 
 /** A guest used as a canary is assumed to be one, since the gateway and the name server are the usual canaries. */
 export function checkNetworkGuests({ clusters, inventory, facts }: DoctorContext): DoctorFinding[] {

@@ -1,4 +1,5 @@
 /** Checks a pair of stand-alone nodes, and simulates what its witness would report. Pure. */
+
 import {
   isPaired,
   memberKey,

@@ -1,21 +1,22 @@
 /** Checks that the token is accepted, when it expires, and that it has the privileges needed on each path. Pure. */
+
+import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { isGuardEnforced } from '../../../../decide/copies/ha-guard.ts';
+import { nextVmid } from '../../../../decide/copies/next-copy.ts';
+import { needsNoGuard } from '../../../../decide/proof/autostart-block.ts';
+import { heldAt, STANDARD_PATHS } from '../../../../model/cluster/privileges.ts';
 import {
   isDeletedFromCopy,
   isHostUsbDevice,
   requiredMappingPaths,
 } from '../../../../model/cluster/resource-mappings.ts';
-import { heldAt, STANDARD_PATHS } from '../../../../model/cluster/privileges.ts';
-import { DAY_MS, formatDuration } from '../../../../util/units.ts';
-import { nextVmid } from '../../../../decide/copies/next-copy.ts';
-import { isGuardEnforced } from '../../../../decide/copies/ha-guard.ts';
-import { needsNoGuard } from '../../../../decide/proof/autostart-block.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
-import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { privilegesOf, type Role } from '../../../../model/cluster/roles.ts';
-import { listed } from '../../../../util/text.ts';
-import { groupBy } from '../../../../util/lists.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
+import { groupBy } from '../../../../util/lists.ts';
+import { listed } from '../../../../util/text.ts';
+import { DAY_MS, formatDuration } from '../../../../util/units.ts';
+import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 
 const GUEST_PURPOSE = 'view, back up, stop and copy guests';
 const EXPIRY_WARNING_MS = 30 * DAY_MS;

@@ -2,9 +2,10 @@
  * Describes how to set up a small machine as a cluster's QDevice: the commands in order, and troubleshooting hints.
  * Pure.
  */
+
+import { deviceVotes } from '../../../../decide/nodes/quorum-without.ts';
 import { listed } from '../../../../util/text.ts';
 import type { ClusterFacts } from '../facts.ts';
-import { deviceVotes } from '../../../../decide/nodes/quorum-without.ts';
 
 export interface QDeviceRecipe {
   readonly fix: string;

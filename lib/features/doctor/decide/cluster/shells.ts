@@ -2,11 +2,12 @@
  * Checks root shells on the nodes if they are needed: for a same-vmid failover, a restore with pct, or stopping an
  * orphan. Pure.
  */
-import type { Cluster, ProtectedGuest } from '../../../../model/inventory/inventory.ts';
+
 import { configMoveObstacles } from '../../../../decide/copies/same-vmid.ts';
-import type { DoctorFinding } from '../facts.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { Cluster, ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import { listed } from '../../../../util/text.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding } from '../facts.ts';
 
 /** The settings that need a root shell on some node of the cluster, such as `failover.identity: same-vmid (web)`. */
 function shellUses(cluster: Cluster, guests: readonly ProtectedGuest[]): string[] {

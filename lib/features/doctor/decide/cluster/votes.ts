@@ -2,17 +2,18 @@
  * Checks whether the cluster survives a node failure: quorum, the QDevice, and how Proxmox VE's HA manager reacts to
  * losing quorum. Pure.
  */
-import { listed } from '../../../../util/text.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
-import { fenceName } from '../../../../model/inventory/fence.ts';
-import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
-import { survivorWithout } from '../predictions/surviving-node.ts';
-import { deviceVotes, quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
-import { RESTART_QDEVICE, qdeviceRecipe } from './qdevice.ts';
+
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
+import { deviceVotes, quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
+import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
 import { nodesWithArmedWatchdog } from '../../../../decide/nodes/watchdog.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { fenceName } from '../../../../model/inventory/fence.ts';
+import { listed } from '../../../../util/text.ts';
+import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
+import { survivorWithout } from '../predictions/surviving-node.ts';
+import { RESTART_QDEVICE, qdeviceRecipe } from './qdevice.ts';
 
 export function checkVotes(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) => {

@@ -1,7 +1,8 @@
 /** Finds the addresses that stop responding when a node fails. Pure. */
-import type { DoctorFacts, NodeFacts } from '../facts.ts';
+
 import { isLoopback } from '../../../../util/address.ts';
 import { hostIn } from '../../../../util/url.ts';
+import type { DoctorFacts, NodeFacts } from '../facts.ts';
 
 /** The node's own addresses and those of its guests. */
 export function addressesOnNode(facts: DoctorFacts, cluster: string, node: string): ReadonlySet<string> {

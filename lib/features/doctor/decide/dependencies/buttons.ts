@@ -1,4 +1,5 @@
 /** Reports a node whose failure cuts the way to every notification target that has buttons. Pure. */
+
 import type { NotifyConfig } from '../../../../model/inventory/notify.ts';
 import { finding } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';

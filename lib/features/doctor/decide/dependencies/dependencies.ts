@@ -1,11 +1,12 @@
 /** Lists what a failover depends on, besides the cluster's nodes. Pure. */
+
 import type { FenceConfig } from '../../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import type { NotifyChannel } from '../../../../model/inventory/notify.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
+import { getOwn } from '../../../../util/lists.ts';
 import { hostIn } from '../../../../util/url.ts';
 import type { ClusterFacts } from '../facts.ts';
-import { getOwn } from '../../../../util/lists.ts';
 
 export interface Dependency {
   readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'canary' | 'notification';

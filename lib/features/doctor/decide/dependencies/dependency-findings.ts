@@ -1,15 +1,16 @@
 /** Reports the dependencies that fail with a node whose guests need them. Pure. */
+
 import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { finding, groupByNode, type DoctorContext, type GuestContext } from '../context.ts';
-import { lossAdvice, lossText, machineName, unlocatedText } from './dependency-text.ts';
-import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
-import { isRestartedByHa, lossesWhile, unlocatedOn, type Loss } from './locate.ts';
-import { lossesWithNode } from '../predictions/node-failure.ts';
-import type { NotVerified } from '../not-verified.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
-import type { Dependency } from './dependencies.ts';
+import { finding, groupByNode, type DoctorContext, type GuestContext } from '../context.ts';
+import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
+import type { NotVerified } from '../not-verified.ts';
+import { lossesWithNode } from '../predictions/node-failure.ts';
 import { checkButtons } from './buttons.ts';
+import type { Dependency } from './dependencies.ts';
+import { lossAdvice, lossText, machineName, unlocatedText } from './dependency-text.ts';
+import { isRestartedByHa, lossesWhile, unlocatedOn, type Loss } from './locate.ts';
 
 export function checkDependencies({ inventory, facts, clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap(({ name: cluster }) =>

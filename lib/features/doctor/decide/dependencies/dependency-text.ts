@@ -1,9 +1,10 @@
 /** Describes a dependency that fails with a node, and the fix. Pure. */
+
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import type { Loss, Unlocated } from './locate.ts';
+import { listed } from '../../../../util/text.ts';
 import type { Machine } from '../facts.ts';
 import type { Dependency } from './dependencies.ts';
-import { listed } from '../../../../util/text.ts';
+import type { Loss, Unlocated } from './locate.ts';
 
 export function lossText(loss: Loss): string {
   const { role, machine } = loss;

@@ -1,14 +1,15 @@
 /** Finds the guest or node that provides a dependency, and the dependencies that fail with a node. Pure. */
+
+import { isIP } from 'node:net';
 import { haSid } from '../../../../model/cluster/guest-kind.ts';
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
+import { probeHost } from '../../../../model/inventory/probe.ts';
 import type { HostRoute } from '../../../../model/runtime.ts';
 import { isInNetwork, isLocalhost, isLoopback, isPublic } from '../../../../util/address.ts';
-import { dependenciesOf, type Dependency } from './dependencies.ts';
+import { hostIn } from '../../../../util/url.ts';
 import type { DoctorFacts, Machine } from '../facts.ts';
 import { addressesOfNode } from './addresses.ts';
-import { probeHost } from '../../../../model/inventory/probe.ts';
-import { isIP } from 'node:net';
-import { hostIn } from '../../../../util/url.ts';
+import { dependenciesOf, type Dependency } from './dependencies.ts';
 
 /** A dependency that is unavailable while `machine` is down. */
 export interface Loss extends Dependency {

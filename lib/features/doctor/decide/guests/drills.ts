@@ -1,14 +1,15 @@
 /** Checks test restores: the required privileges, the results, and leftover copies. Pure. */
-import { guestLabel, guestCommand } from '../../../../model/cluster/guest-kind.ts';
-import { roleInView } from '../../../../model/copies/guest-role.ts';
-import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
-import { listed } from '../../../../util/text.ts';
-import { drillHistoryText } from '../../../../model/copies/drill-text.ts';
+
 import { destroyPartialCopyCommand } from '../../../../decide/copies/half-restored.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import { guestLabel, guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import { heldAt } from '../../../../model/cluster/privileges.ts';
+import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
+import { drillHistoryText } from '../../../../model/copies/drill-text.ts';
+import { roleInView } from '../../../../model/copies/guest-role.ts';
+import { listed } from '../../../../util/text.ts';
 import { grantPrivilegesCommand } from '../cluster/privileges.ts';
+import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 
 export function checkDrills(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) => [

@@ -2,21 +2,22 @@
  * Checks that each guest exists, passes its checks and can be acted on, and that its original would stay stopped after
  * a failover. Pure.
  */
-import { guestLabel, isHaSidOf, guestCommand } from '../../../../model/cluster/guest-kind.ts';
-import { formatAgo } from '../../../../util/units.ts';
-import { probesPass } from '../../../../decide/health/verdict.ts';
-import type { HaEntry } from '../../../../model/cluster/ha.ts';
-import type { GuestDetail } from '../../../../model/cluster/observation.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
-import { checkNodeReturn } from './node-return.ts';
-import { isLoopback } from '../../../../util/address.ts';
-import { probeHost } from '../../../../model/inventory/probe.ts';
-import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
-import { listed } from '../../../../util/text.ts';
+
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { problemAdvice } from '../../../../decide/copies/problem-advice.ts';
+import { probesPass } from '../../../../decide/health/verdict.ts';
+import { guestLabel, isHaSidOf, guestCommand } from '../../../../model/cluster/guest-kind.ts';
+import type { HaEntry } from '../../../../model/cluster/ha.ts';
+import type { GuestDetail } from '../../../../model/cluster/observation.ts';
+import { probeHost } from '../../../../model/inventory/probe.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
+import { isLoopback } from '../../../../util/address.ts';
+import { listed } from '../../../../util/text.ts';
+import { formatAgo } from '../../../../util/units.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 import { offlineNodes } from '../predictions/simulate.ts';
+import { checkNodeReturn } from './node-return.ts';
 
 export function checkGuests(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) =>

@@ -2,13 +2,14 @@
  * Checks whether each guest's original would start beside its copy when a failed node recovers, and for how long both
  * could run. Pure.
  */
-import { guestCommand } from '../../../../model/cluster/guest-kind.ts';
-import { formatDuration } from '../../../../util/units.ts';
+
 import { autostartBlockObstacle } from '../../../../decide/proof/autostart-block.ts';
-import { splitBrainExposures, reactionMs, type Exposure } from './split-brain-exposure.ts';
+import { guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import type { State } from '../../../../model/state/state.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
+import { formatDuration } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext, type GuestContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
+import { splitBrainExposures, reactionMs, type Exposure } from './split-brain-exposure.ts';
 
 export function checkNodeReturn(
   cluster: ClusterContext,

@@ -1,4 +1,5 @@
 /** Shows what kind of PCI device a VM uses, since that decides whether a copy is useful without it. Pure. */
+
 import { pciAddresses } from '../../../../model/cluster/node-hardware.ts';
 import { getOwn } from '../../../../util/lists.ts';
 import { finding, type ClusterContext, type GuestContext } from '../context.ts';

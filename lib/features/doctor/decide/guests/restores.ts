@@ -1,22 +1,23 @@
 /** Finds problems that would make each guest's restore fail, on each of its target nodes. Pure. */
+
+import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { bridgeIssues, originOf, planBridges } from '../../../../decide/target/bridges.ts';
+import { compressedVolumeIssues } from '../../../../decide/target/compressed-volumes.ts';
+import { diskLayout, formerDisks } from '../../../../decide/target/disk-layout.ts';
+import { requiredDiskBytes } from '../../../../decide/target/disk-space.ts';
+import { guestIssues, restoreTarget } from '../../../../decide/target/guest-issues.ts';
+import type { ResourceNeeds, RestoreIssue } from '../../../../decide/target/issue.ts';
+import { targetIssues } from '../../../../decide/target/node-issues.ts';
+import { excludedFromBackup } from '../../../../decide/target/omissions.ts';
 import type { ArchivedConfig } from '../../../../model/cluster/guest-config.ts';
 import { storedKind, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
 import { diskUsedBy, memoryUsedBy } from '../../../../model/cluster/guest-lookup.ts';
-import { guestIssues, restoreTarget } from '../../../../decide/target/guest-issues.ts';
-import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { diskLayout, formerDisks } from '../../../../decide/target/disk-layout.ts';
-import { excludedFromBackup } from '../../../../decide/target/omissions.ts';
-import { compressedVolumeIssues } from '../../../../decide/target/compressed-volumes.ts';
-import { targetIssues } from '../../../../decide/target/node-issues.ts';
-import { requiredDiskBytes } from '../../../../decide/target/disk-space.ts';
-import type { ResourceNeeds, RestoreIssue } from '../../../../decide/target/issue.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
+import { isNodeOnline } from '../../../../model/cluster/node-online.ts';
+import { listed } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 import { checkPciDevices } from './pci-devices.ts';
 import { usableTargets } from './storages-and-targets.ts';
-import { listed } from '../../../../util/text.ts';
-import { bridgeIssues, originOf, planBridges } from '../../../../decide/target/bridges.ts';
-import { isNodeOnline } from '../../../../model/cluster/node-online.ts';
 
 export function checkRestores(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) =>

@@ -2,10 +2,11 @@
  * Calculates the longest time for which two copies of a guest could run together, for each kind of setup. The test of
  * the same name compares the figures with lab measurements. Pure.
  */
-import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
+
 import { autostartBlockObstacle } from '../../../../decide/proof/autostart-block.ts';
 import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import type { Copy } from '../../../../model/decision.ts';
+import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 
 /** The time that a run needs to detect that an original is back, since older reads prove nothing. */
 const POLL_MS = 10_000;

@@ -1,15 +1,16 @@
 /** Predicts how much of the time a standby is recent enough for a failover, given its backup jobs and its limit. Pure. */
+
 import { newestBackup, observedLagMs } from '../../../../decide/standby/lag.ts';
 import { refreshBytes, refreshSpacingMs } from '../../../../decide/standby/write-limit.ts';
 import { createEstimator, type DurationEstimator } from '../../../../decide/times/estimates.ts';
 import { diskUsedBy } from '../../../../model/cluster/guest-lookup.ts';
+import { plannedSource } from '../../../../model/copies/copy-source.ts';
 import type { Copy } from '../../../../model/decision.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 import type { Inventory, ProtectedGuest } from '../../../../model/inventory/inventory.ts';
-import { plannedSource } from '../../../../model/copies/copy-source.ts';
 import { once } from '../../../../util/once.ts';
-import type { Consequence } from '../predictions/consequence.ts';
 import type { DoctorFacts } from '../facts.ts';
+import type { Consequence } from '../predictions/consequence.ts';
 import { longestBackupInterval } from '../predictions/data-loss.ts';
 
 /** The end of a backup is noticed by the next full run. */

@@ -2,23 +2,24 @@
  * Checks standbys: the required privileges, their freshness, leftovers that only an operator may delete, and which
  * guests would benefit from one. Pure.
  */
-import { guestLabel, isTask } from '../../../../model/cluster/guest-kind.ts';
-import { standbyVmids } from '../../../../model/copies/standby.ts';
-import { DRILL_POOL, leavePoolCommand } from '../../../../model/cluster/roles.ts';
-import { listed } from '../../../../util/text.ts';
-import { formatAgo, formatDuration, formatSize, HOUR_MS } from '../../../../util/units.ts';
+
 import { isLagAccepted, standbyLagMs } from '../../../../decide/standby/lag.ts';
-import { standbyOutlook } from './standby-outlook.ts';
 import { destroyStandbyCommand } from '../../../../decide/standby/modified.ts';
 import { blockerFromObservation, standbyOverview } from '../../../../decide/standby/overview.ts';
-import { tagObstacle } from '../../../standby/decide/tags.ts';
 import { formatRoughDuration, createEstimator } from '../../../../decide/times/estimates.ts';
-import { exclusionsForJob } from '../backups/needless-backups.ts';
-import { mayCreateTestCopies } from './drills.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
+import { guestLabel, isTask } from '../../../../model/cluster/guest-kind.ts';
 import { heldAt } from '../../../../model/cluster/privileges.ts';
+import { DRILL_POOL, leavePoolCommand } from '../../../../model/cluster/roles.ts';
+import { standbyVmids } from '../../../../model/copies/standby.ts';
+import { listed } from '../../../../util/text.ts';
+import { formatAgo, formatDuration, formatSize, HOUR_MS } from '../../../../util/units.ts';
+import { tagObstacle } from '../../../standby/decide/tags.ts';
+import { exclusionsForJob } from '../backups/needless-backups.ts';
 import { grantPrivilegesCommand } from '../cluster/privileges.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
+import { mayCreateTestCopies } from './drills.ts';
+import { standbyOutlook } from './standby-outlook.ts';
 
 /** A new backup should have been restored to the standby within this time. */
 const FRESH_MS = 3 * HOUR_MS;

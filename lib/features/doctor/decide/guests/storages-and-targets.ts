@@ -1,16 +1,17 @@
 /** Checks the backup storages and the guests' target nodes. Pure. */
-import type { Target } from '../../../../model/inventory/inventory.ts';
-import { nextEpoch, nextVmid, freeVmidCount } from '../../../../decide/copies/next-copy.ts';
+
 import { backupSpaceProblem } from '../../../../decide/backups/fresh-backup.ts';
-import type { StorageView } from '../../../../model/cluster/storage.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
-import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { counted, listed } from '../../../../util/text.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
-import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
 import { isHostDown } from '../../../../decide/backups/storages.ts';
+import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { nextEpoch, nextVmid, freeVmidCount } from '../../../../decide/copies/next-copy.ts';
 import { lowStorages } from '../../../../decide/target/low-space.ts';
 import type { ClusterView } from '../../../../model/cluster/observation.ts';
+import type { StorageView } from '../../../../model/cluster/storage.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
+import type { Target } from '../../../../model/inventory/inventory.ts';
+import { counted, listed } from '../../../../util/text.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
 
 /** Warn when fewer vmids than this are free, before a move runs out of them. */
 const VMIDS_LOW = 3;

@@ -1,4 +1,5 @@
 /** Predicts for the instance of a mutual pair that would act, whichever node `doctor` runs on. Pure. */
+
 import type { Inventory, ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import { asInstanceOn, memberName, ownNode } from '../../../../model/inventory/mutual.ts';
 import type { DoctorFacts } from '../facts.ts';

@@ -1,4 +1,5 @@
 /** What is predicted for one guest in one failure. */
+
 import type { Decision, FailoverAction, Gate } from '../../../../model/decision.ts';
 import type { INTERNAL } from '../../../../model/internal.ts';
 

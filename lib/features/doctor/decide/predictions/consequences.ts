@@ -3,18 +3,22 @@
  * running `decide` on simulated observations. When a decision is blocked, the suggested fixes are applied to the same
  * observation until the failover proceeds or no operator command helps. Pure.
  */
-import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
+
 import { assess, decide } from '../../../../decide/decide.ts';
-import type { Gate } from '../../../../model/decision.ts';
 import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
-import { findManualSteps, reliesOnOfflineStatus } from './manual-steps.ts';
 import { plannedCopyOf } from '../../../../decide/target/restore-slots.ts';
-import { withRecoveryTimes } from './recovery-time.ts';
-import type { DoctorFacts } from '../facts.ts';
-import { withDataLoss } from './data-loss.ts';
-import { predictNodeFailure } from './node-failure.ts';
-import { withStandbys } from '../guests/standby-outlook.ts';
+import type { Gate } from '../../../../model/decision.ts';
+import { ruleOf } from '../../../../model/gate-rules.ts';
+import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
 import { qdeviceFix } from '../cluster/qdevice.ts';
+import type { DoctorFacts } from '../facts.ts';
+import { withStandbys } from '../guests/standby-outlook.ts';
+import { asActingInstance } from './acting-instance.ts';
+import type { FailureScenario, Consequence } from './consequence.ts';
+import { withDataLoss } from './data-loss.ts';
+import { findManualSteps, reliesOnOfflineStatus } from './manual-steps.ts';
+import { predictNodeFailure } from './node-failure.ts';
+import { withRecoveryTimes } from './recovery-time.ts';
 import {
   offlineNodes,
   simulateNodePartition,
@@ -23,9 +27,6 @@ import {
   currentCopies,
   type Simulation,
 } from './simulate.ts';
-import { ruleOf } from '../../../../model/gate-rules.ts';
-import { asActingInstance } from './acting-instance.ts';
-import type { FailureScenario, Consequence } from './consequence.ts';
 
 const UNLIMITED = 100_000;
 

@@ -1,11 +1,12 @@
 /** Estimates the data loss when a node fails: everything written since the last scheduled backup. Pure. */
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
+
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
-import type { Consequence } from './consequence.ts';
-import type { DoctorFacts } from '../facts.ts';
-import { longestScheduleGap } from '../backups/schedule.ts';
+import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { measureBackupGaps } from '../backups/backup-gaps.ts';
 import { survivingStorages } from '../backups/placement.ts';
+import { longestScheduleGap } from '../backups/schedule.ts';
+import type { DoctorFacts } from '../facts.ts';
+import type { Consequence } from './consequence.ts';
 
 /**
  * The longest interval between backups to these storages, in milliseconds; null: no backup is scheduled, or the schedule

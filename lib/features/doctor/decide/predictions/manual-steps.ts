@@ -1,18 +1,19 @@
 /** Finds the commands that unblock a failover, by trying them on a simulated observation. Pure. */
-import { failoverNodeCommand, plugOffCommand } from '../../../../decide/nodes/failover-advice.ts';
-import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
-import type { Decision, FailoverRequest, Gate } from '../../../../model/decision.ts';
+
 import { decide } from '../../../../decide/decide.ts';
 import type { DecideInput } from '../../../../decide/decision-input.ts';
-import type { Consequence } from './consequence.ts';
-import type { DoctorFacts } from '../facts.ts';
-import type { Simulation } from './simulate.ts';
+import { failoverNodeCommand, plugOffCommand } from '../../../../decide/nodes/failover-advice.ts';
 import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import type { Decision, FailoverRequest, Gate } from '../../../../model/decision.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../../model/internal.ts';
+import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import { shellWord } from '../../../../util/text.ts';
 import { HOUR_MS } from '../../../../util/units.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import type { DoctorFacts } from '../facts.ts';
+import type { Consequence } from './consequence.ts';
+import type { Simulation } from './simulate.ts';
 
 export type ManualOutcome = Pick<
   Consequence,

@@ -2,15 +2,16 @@
  * Predicts the failure of a node together with everything on it. A dependency in a protected guest is available again
  * once that guest has recovered, so the guests that need it are then re-evaluated. Pure.
  */
-import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
+
 import { drillHistoryText } from '../../../../model/copies/drill-text.ts';
-import type { Consequence } from './consequence.ts';
+import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
+import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import { lossAdvice, lossText } from '../dependencies/dependency-text.ts';
-import type { DoctorFacts, Machine } from '../facts.ts';
 import { isRestartedByHa, lossesWhile, type Loss } from '../dependencies/locate.ts';
+import type { DoctorFacts, Machine } from '../facts.ts';
+import type { Consequence } from './consequence.ts';
 import { currentCopies, type Simulation } from './simulate.ts';
 import { simulateLosses } from './without-dependencies.ts';
-import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 
 const RANK = { blocked: 0, nothing: 0, 'by-hand': 1, automatic: 2 } as const;
 

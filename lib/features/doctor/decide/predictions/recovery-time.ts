@@ -1,14 +1,15 @@
 /** Estimates each guest's recovery time after a node failure, from durations measured in this installation. Pure. */
+
+import { measuredIntervalMs } from '../../../../decide/health/poll-rate.ts';
+import { byRecoveryOrder } from '../../../../decide/target/boot-order.ts';
+import { createEstimator } from '../../../../decide/times/estimates.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-check.ts';
-import { measuredIntervalMs } from '../../../../decide/health/poll-rate.ts';
-import { createEstimator } from '../../../../decide/times/estimates.ts';
-import { estimateRecoveryTimes, type QueuedFailover } from './queue.ts';
-import type { Consequence } from './consequence.ts';
-import type { DoctorFacts } from '../facts.ts';
 import { addTo } from '../../../../util/lists.ts';
-import { byRecoveryOrder } from '../../../../decide/target/boot-order.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import type { DoctorFacts } from '../facts.ts';
+import type { Consequence } from './consequence.ts';
+import { estimateRecoveryTimes, type QueuedFailover } from './queue.ts';
 
 /**
  * Adds recovery times to the consequences of a node failure. All guests of a node are estimated together, since they

@@ -2,29 +2,30 @@
  * Builds simulated observations: the real one, changed as if a node had failed, a service hung or the network were
  * partitioned. The regular decision functions then run on them. Pure.
  */
-import { passedChecks } from '../../../../decide/health/unproven-checks.ts';
+
 import { checkedAddresses } from '../../../../decide/canaries.ts';
 import { rememberGuest } from '../../../../decide/copies/remember-guest.ts';
 import { mismatchProblem } from '../../../../decide/copies/unsettled.ts';
+import { assess } from '../../../../decide/decide.ts';
+import { isGuestStoppedManually, stoppedCopyKey } from '../../../../decide/health/manual-stop.ts';
+import { passedChecks } from '../../../../decide/health/unproven-checks.ts';
+import { withLastKnownMembers } from '../../../../decide/nodes/unreachable-cluster.ts';
+import { MIN_OFFLINE_MS } from '../../../../decide/proof/proof.ts';
 import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import type { ClusterView, Observation, ProbeResult } from '../../../../model/cluster/observation.ts';
+import { withViews } from '../../../../model/cluster/reading.ts';
+import type { Copy } from '../../../../model/decision.ts';
 import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
 import { type ProbeSpec, probeHost } from '../../../../model/inventory/probe.ts';
 import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-check.ts';
 import { emptyGuestState } from '../../../../model/state/empty-state.ts';
 import type { State } from '../../../../model/state/state.ts';
-import { assess } from '../../../../decide/decide.ts';
-import type { ClusterView, Observation, ProbeResult } from '../../../../model/cluster/observation.ts';
-import type { Copy } from '../../../../model/decision.ts';
-import { isGuestStoppedManually, stoppedCopyKey } from '../../../../decide/health/manual-stop.ts';
-import { MIN_OFFLINE_MS } from '../../../../decide/proof/proof.ts';
-import { withLastKnownMembers } from '../../../../decide/nodes/unreachable-cluster.ts';
+import { withSimulatedWitness } from '../cluster/pair.ts';
+import { addressesOnNode } from '../dependencies/addresses.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { survivorWithout } from './surviving-node.ts';
-import { addressesOnNode } from '../dependencies/addresses.ts';
 import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
-import { withSimulatedWitness } from '../cluster/pair.ts';
-import { withViews } from '../../../../model/cluster/reading.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 export interface Simulation {
   readonly observation: Observation;

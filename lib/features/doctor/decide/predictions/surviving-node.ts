@@ -1,6 +1,7 @@
 /** Determines whether one of two nodes would continue alone if the other failed (`lowerVotes: after-fence`). Pure. */
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
+
 import type { SurvivingNode } from '../../../../model/cluster/two-node.ts';
+import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import type { DoctorFacts } from '../facts.ts';
 
 /** The view with which a run would continue after `other` fails; null: the run would do nothing without quorum. */

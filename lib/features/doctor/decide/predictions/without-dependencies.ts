@@ -1,4 +1,5 @@
 /** Simulates the failure of a node together with the dependencies that it provides. Pure. */
+
 import type { ClusterView, Observation } from '../../../../model/cluster/observation.ts';
 import { fenceName } from '../../../../model/inventory/fence.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';

@@ -1,9 +1,10 @@
 /** Simulates what the other nodes of a cluster see when one is gone, and whether they still have quorum. Pure. */
+
 import { quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
 import { isArmed } from '../../../../decide/nodes/watchdog.ts';
-import type { SurvivingNode } from '../../../../model/cluster/two-node.ts';
-import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import { EMPTY_VIEW } from '../../../../model/cluster/empty-view.ts';
+import type { ClusterView } from '../../../../model/cluster/observation.ts';
+import type { SurvivingNode } from '../../../../model/cluster/two-node.ts';
 import type { ClusterFacts } from '../facts.ts';
 
 /**

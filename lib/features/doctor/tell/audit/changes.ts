@@ -1,4 +1,5 @@
 /** Compares two audits, before and after a change of the inventory. Pure. */
+
 import { plainText } from '../../../../util/text.ts';
 import { OUTCOME_RANK, type AuditedGuest, type NodeAudit } from './model.ts';
 import { OUTCOME_TEXT } from './phrases.ts';

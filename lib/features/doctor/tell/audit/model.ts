@@ -1,15 +1,16 @@
 /** Builds the audit (“If this node fails now”): the findings of `doctor` by node, worst first. Pure. */
-import type { RecoveryTime, Consequence } from '../../decide/predictions/consequence.ts';
+
+import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import type { Observation } from '../../../../model/cluster/observation.ts';
+import { roleInView } from '../../../../model/copies/guest-role.ts';
+import { groupBy } from '../../../../util/lists.ts';
 import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
 import { BOOT_PRICES } from '../../decide/cluster/mutual-boot.ts';
 import type { DoctorFinding } from '../../decide/facts.ts';
-import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
-import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { roleInView } from '../../../../model/copies/guest-role.ts';
-import type { Observation } from '../../../../model/cluster/observation.ts';
+import type { RecoveryTime, Consequence } from '../../decide/predictions/consequence.ts';
 import { blockReason, remedy } from '../consequences.ts';
-import { groupBy } from '../../../../util/lists.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 export interface AuditedGuest {
   readonly container: string;

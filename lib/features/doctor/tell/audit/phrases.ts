@@ -1,11 +1,12 @@
 /** The wording of an audit, shared by all output formats. Pure. */
+
 import { formatRoughDuration } from '../../../../decide/times/estimates.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { groupBy } from '../../../../util/lists.ts';
 import { counted, listed } from '../../../../util/text.ts';
 import { formatDuration, formatSpan } from '../../../../util/units.ts';
 import { commandsOf, UNMEASURED } from '../consequences.ts';
 import { staysDown, type AuditedGuest, type NodeAudit } from './model.ts';
-import { groupBy } from '../../../../util/lists.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** Up to this many guests get one row each. With more, only problems are listed and the rest is counted. */
 const MAX_ROWS = 20;

@@ -1,4 +1,5 @@
 /** Describes the standbys in an audit. Pure. */
+
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatSpan } from '../../../../util/units.ts';

@@ -1,8 +1,9 @@
 /** Writes the output of `audit`. Pure. */
+
+import { code, list, escapeMarkdown, table as markdownTable } from '../../../../tell/formats/markdown.ts';
 import { table } from '../../../../tell/formats/tables.ts';
 import { wrapText, wrapHanging } from '../../../../tell/formats/wrap.ts';
 import { capitalize } from '../../../../util/text.ts';
-import { code, list, escapeMarkdown, table as markdownTable } from '../../../../tell/formats/markdown.ts';
 import type { Advice, NodeAudit } from './model.ts';
 import {
   AUDIT_COLUMNS,

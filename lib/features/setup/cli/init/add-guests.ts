@@ -1,23 +1,24 @@
 /** Writes the new guests of an already known cluster to a separate file, and offers what its guests still lack. */
+
 import { existsSync } from 'node:fs';
-import { InputError } from '../../../../util/errors.ts';
-import { buildDraft } from '../../inventory/draft/build.ts';
-import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
-import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
-import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
-import type { State } from '../../../../model/state/state.ts';
-import { surveyCluster } from '../../observe/survey.ts';
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { connectCluster } from '../../../../cli/connect.ts';
+import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import type { State } from '../../../../model/state/state.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import { openState } from '../../../../state/store.ts';
+import { InputError } from '../../../../util/errors.ts';
+import { lacksPrivileges } from '../../install/privileges/plan.ts';
+import { buildDraft } from '../../inventory/draft/build.ts';
+import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
+import { surveyCluster } from '../../observe/survey.ts';
+import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './access/update-privileges.ts';
 import { chooseAddedStorages } from './backups/added-storages.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
-import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './access/update-privileges.ts';
-import { lacksPrivileges } from '../../install/privileges/plan.ts';
 import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
 import type { InitContext, InitResult } from './types.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** The inventory's cluster to which one of these endpoints belongs; null: there is none. */
 export function findClusterByEndpoint(

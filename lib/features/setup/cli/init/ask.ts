@@ -1,4 +1,5 @@
 /** Asks the yes-or-no questions of `init` that `--yes` must not answer with yes. */
+
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import type { InitContext } from './types.ts';
 

@@ -1,15 +1,16 @@
 /** `init --boot-hold`, and the offer of the boot hold in a first `init`. */
-import { BOOT_RISKS } from '../../../doctor/decide/cluster/boot-hold.ts';
-import type { DoctorFinding } from '../../../doctor/decide/facts.ts';
-import { EXIT, type ExitCode } from '../../../../util/errors.ts';
+
+import { connectCluster } from '../../../../cli/connect.ts';
 import { HOLD_SECONDS } from '../../../../model/cluster/boot-hold.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
+import { EXIT, type ExitCode } from '../../../../util/errors.ts';
 import { capitalize, listed } from '../../../../util/text.ts';
+import { BOOT_RISKS } from '../../../doctor/decide/cluster/boot-hold.ts';
+import type { DoctorFinding } from '../../../doctor/decide/facts.ts';
 import { changeBootHold, manualStepLines, type BootHoldResult } from '../boot-hold.ts';
-import { connectCluster } from '../../../../cli/connect.ts';
-import type { InitContext } from './types.ts';
 import { askOrDecline } from './ask.ts';
+import type { InitContext } from './types.ts';
 
 /** With `print` or `--dry-run` nothing is installed. Exits with 1 if a root shell failed. */
 export async function installBootHold(

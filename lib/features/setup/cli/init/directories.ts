@@ -1,4 +1,5 @@
 /** Chooses the directories in which `init` works. */
+
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Invocation } from '../../../../cli/command.ts';

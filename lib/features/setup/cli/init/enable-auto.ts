@@ -1,10 +1,11 @@
 /** `init --auto` for an existing inventory: enables automatic failover for guests that passed a test restore. */
-import { readRegularText } from '../../../../util/read-file.ts';
-import { InputError } from '../../../../util/errors.ts';
+
+import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
 import { withAutoEnabled } from '../../../../inventory/edit-auto.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import { InputError } from '../../../../util/errors.ts';
+import { readRegularText } from '../../../../util/read-file.ts';
 import { listed } from '../../../../util/text.ts';
-import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
 import { eligibleForAuto, manualFailoverGuests } from '../../../doctor/cli/trial-week.ts';
 import type { InitContext } from './types.ts';
 

@@ -2,26 +2,27 @@
  * Guides the operator from a new inventory to monitored guests: fixes problems, tests a restore, and installs the
  * service.
  */
-import { auditOf, type AuditedGuest } from '../../../doctor/tell/audit/model.ts';
-import { FINDINGS } from '../../../doctor/decide/facts.ts';
-import { EXIT, type ExitCode } from '../../../../util/errors.ts';
+
 import { onThisHost } from '../../../../cli/session.ts';
+import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { loadInventory } from '../../../../inventory/load.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import { findingBlock, groupedFindings } from '../../../doctor/tell/doctor.ts';
+import { EXIT, type ExitCode } from '../../../../util/errors.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { counted, listed } from '../../../../util/text.ts';
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { runDiagnosis } from '../../../doctor/cli/diagnose.ts';
-import { offerAlertTarget } from './devices/alerts.ts';
-import { editInventoryFile } from './inventory-file.ts';
-import { offerPairSetup } from './pair/pair.ts';
-import { offerFrequentJob } from './backups/frequent-backups.ts';
-import { offerPlugs } from './devices/plugs.ts';
-import { offerBootHold } from './boot-hold.ts';
-import type { InitContext, InitResult } from './types.ts';
+import { FINDINGS } from '../../../doctor/decide/facts.ts';
+import { auditOf, type AuditedGuest } from '../../../doctor/tell/audit/model.ts';
+import { findingBlock, groupedFindings } from '../../../doctor/tell/doctor.ts';
 import { remoteOf } from '../../install/git.ts';
 import { pushWarning } from '../../install/sync-schedule.ts';
+import { offerFrequentJob } from './backups/frequent-backups.ts';
+import { offerBootHold } from './boot-hold.ts';
+import { offerAlertTarget } from './devices/alerts.ts';
+import { offerPlugs } from './devices/plugs.ts';
+import { editInventoryFile } from './inventory-file.ts';
+import { offerPairSetup } from './pair/pair.ts';
+import type { InitContext, InitResult } from './types.ts';
 
 export interface GuidedSetup {
   readonly context: InitContext;

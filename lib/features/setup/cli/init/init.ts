@@ -2,15 +2,25 @@
  * Generates an inventory file from a live cluster: prompts or reads the flags, verifies the certificate, surveys the
  * cluster, builds a draft, and writes it.
  */
-import { InputError, InterruptedError } from '../../../../util/errors.ts';
-import { buildDraft, clusterNameOf } from '../../inventory/draft/build.ts';
-import { storagesOfChoice } from '../../inventory/draft/storages.ts';
-import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
-import { isValidName } from '../../inventory/draft/names.ts';
+
+import { INTERRUPTED } from '../../../../cli/terminal/prompt.ts';
+import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../pve/api.ts';
+import { InputError, InterruptedError } from '../../../../util/errors.ts';
 import { plainText } from '../../../../util/text.ts';
-import { INTERRUPTED } from '../../../../cli/terminal/prompt.ts';
+import { buildDraft, clusterNameOf } from '../../inventory/draft/build.ts';
+import { isValidName } from '../../inventory/draft/names.ts';
+import { storagesOfChoice } from '../../inventory/draft/storages.ts';
+import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
+import { withRemoteStorages } from '../../inventory/edit-nodes.ts';
+import { planTokens } from './access/privileges.ts';
+import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
+import { offerBackupJob } from './backups/backup-job.ts';
+import { selectStorage } from './backups/storage.ts';
+import { askForPeer, endpointFromFlag, resolveEndpoints } from './connect/addresses.ts';
+import { draftBasis, makeContact, openClient, surveyContact, type Contact } from './connect/contact.ts';
+import { existingInventory, inventoryFileFor, assertNewEndpoints, writeNewFiles } from './inventory-file.ts';
 import {
   restoreStoragesOf,
   findStandaloneNodes,
@@ -18,17 +28,8 @@ import {
   withStoragesOfOthers,
   type StandaloneNode,
 } from './pair/standalone-nodes.ts';
-import { askForPeer, endpointFromFlag, resolveEndpoints } from './connect/addresses.ts';
-import { offerBackupJob } from './backups/backup-job.ts';
-import { draftBasis, makeContact, openClient, surveyContact, type Contact } from './connect/contact.ts';
-import { existingInventory, inventoryFileFor, assertNewEndpoints, writeNewFiles } from './inventory-file.ts';
-import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
-import { planTokens } from './access/privileges.ts';
-import { selectStorage } from './backups/storage.ts';
 import { initTwoNodes } from './pair/two-nodes.ts';
 import type { InitContext, InitFlags, InitResult } from './types.ts';
-import { withRemoteStorages } from '../../inventory/edit-nodes.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
 
 /** For non-interactive runs. Throws an InputError that lists all missing flags. */
 function requireFlags(flags: InitFlags): void {

@@ -1,16 +1,17 @@
 /** Chooses the path of the new inventory file. Files that existed before this `init` are never modified. */
+
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { errnoOf, FailedError, InputError, messageOf } from '../../../../util/errors.ts';
 import { InventoryError, loadInventory } from '../../../../inventory/load.ts';
 import { inventoryJsonSchema } from '../../../../inventory/schema/file.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import type { ObtainedToken } from './access/token.ts';
-import { writeTokenFile } from './access/token-file.ts';
-import type { InitContext } from './types.ts';
 import { createDirectory } from '../../../../util/directory.ts';
+import { errnoOf, FailedError, InputError, messageOf } from '../../../../util/errors.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
 import { createFile, rewriteFile } from '../../../../util/write-file.ts';
+import { writeTokenFile } from './access/token-file.ts';
+import type { ObtainedToken } from './access/token.ts';
+import type { InitContext } from './types.ts';
 
 /** The inventory in the directory; null if there is none. Throws InputError if it is invalid. */
 export function existingInventory({ dir, invocation }: InitContext): Inventory | null {

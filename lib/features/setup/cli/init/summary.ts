@@ -1,8 +1,9 @@
 /** Reports what `init` has done, as text and as JSON. Pure. */
+
 import { basename, dirname, join } from 'node:path';
+import { toJson } from '../../../../tell/formats/json.ts';
 import { counted as count } from '../../../../util/text.ts';
 import type { InitResult } from './types.ts';
-import { toJson } from '../../../../tell/formats/json.ts';
 
 /** `file`: the display name. `where`: the flag that selects its directory, or empty. `next`: add the next steps. */
 export function initSummary(result: InitResult, file: string, where: string, next: boolean): string {

@@ -1,5 +1,5 @@
-import type { Prompter } from '../../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../../cli/command.ts';
+import type { Prompter } from '../../../../cli/terminal/prompt.ts';
 import type { Draft } from '../../inventory/draft/draft.ts';
 
 export type PairMode = 'automatic' | 'manual' | 'mutual';

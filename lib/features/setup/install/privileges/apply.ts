@@ -1,6 +1,7 @@
 /** Applies a privilege plan to a cluster, as root. Each step can be repeated after an interruption. */
-import type { PveApi } from '../../../../pve/api.ts';
+
 import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
+import type { PveApi } from '../../../../pve/api.ts';
 import type { PrivilegePlan, AccessConfig } from './plan.ts';
 
 type RootApi = Pick<PveApi, 'accounts' | 'permissions'>;

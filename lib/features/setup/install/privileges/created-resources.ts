@@ -2,13 +2,14 @@
  * Reads and writes made.json, which lists what `init` has created in each cluster, so that `uninstall --cluster`
  * removes that and nothing else.
  */
+
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../../../../util/clock.ts';
-import { DurableJson } from '../../../../state/durable.ts';
 import { stateLocation } from '../../../../state/directory/location.ts';
+import { DurableJson } from '../../../../state/durable.ts';
 import { withLockSync } from '../../../../state/lock/lock.ts';
 import { openState } from '../../../../state/store.ts';
+import type { Clock } from '../../../../util/clock.ts';
 import type { PrivilegePlan } from './plan.ts';
 
 const Grant = z.object({ path: z.string(), role: z.string(), who: z.string(), propagate: z.boolean() });

@@ -1,6 +1,6 @@
 /** Plans what a cluster lacks for ProxWarden: its user, roles, pool and ACL entries. Pure. */
+
 import { heldAt, type Privileges } from '../../../../model/cluster/privileges.ts';
-import type { AclEntry } from '../../../../pve/resources/accounts.ts';
 import {
   DRILL_POOL,
   grantsFor,
@@ -9,6 +9,7 @@ import {
   type OptionalRoles,
   type Role,
 } from '../../../../model/cluster/roles.ts';
+import type { AclEntry } from '../../../../pve/resources/accounts.ts';
 
 /** The cluster's current roles, users and privileges. */
 export interface AccessConfig {

@@ -1,14 +1,15 @@
 /** Removes what `init` has created in a cluster, unless remaining ProxWarden resources still need it. */
+
 import { hasGuardComment } from '../../../../decide/copies/ha-guard.ts';
-import { rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
 import { guestCommand, guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import { isDrillVmid } from '../../../../model/copies/drill.ts';
-import type { State } from '../../../../model/state/state.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
+import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
+import { isDrillVmid } from '../../../../model/copies/drill.ts';
 import { parseGuestNotes, roleOf, type GuestRole } from '../../../../model/copies/guest-role.ts';
 import { parseStandby } from '../../../../model/copies/standby.ts';
+import type { State } from '../../../../model/state/state.ts';
 import type { PveApi } from '../../../../pve/api.ts';
-import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
+import { rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
 import { DAY_MS, formatAgo } from '../../../../util/units.ts';
 import type { CreatedResources } from './created-resources.ts';
 

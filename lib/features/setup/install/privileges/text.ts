@@ -1,5 +1,5 @@
 /** Describes what will be created in a cluster and why, as text and as commands to run. Pure. */
-import { groupBy } from '../../../../util/lists.ts';
+
 import {
   aclCommand,
   DRILL_POOL,
@@ -9,6 +9,7 @@ import {
   type OptionalRoles,
   type Role,
 } from '../../../../model/cluster/roles.ts';
+import { groupBy } from '../../../../util/lists.ts';
 import type { PrivilegePlan } from './plan.ts';
 
 /** Column width: the longest privilege name plus a space. */

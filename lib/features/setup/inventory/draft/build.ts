@@ -1,10 +1,10 @@
 /** Turns a surveyed cluster into an inventory file: which guests, which targets, which storages. Pure. */
-import { guestLabel, storedKind } from '../../../../model/cluster/guest-kind.ts';
+
 import { isIP } from 'node:net';
-import { STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
+import { guestLabel, storedKind } from '../../../../model/cluster/guest-kind.ts';
 import { roleOf } from '../../../../model/copies/guest-role.ts';
+import { STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
 import { plainText } from '../../../../util/text.ts';
-import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
 import type {
   Draft,
   DraftGuest,
@@ -13,6 +13,7 @@ import type {
   SurveyedCluster,
   SurveyedGuest,
 } from './draft.ts';
+import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
 
 /** Why a guest is excluded from the file, or null. */
 export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {

@@ -1,7 +1,8 @@
 /** The draft of an inventory file: the findings of `init`, before they become text. Plain data. */
+
 import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
-import type { Lineage } from '../../../../model/copies/lineage.ts';
 import type { BackupJob, StorageView } from '../../../../model/cluster/storage.ts';
+import type { Lineage } from '../../../../model/copies/lineage.ts';
 import type { Tls } from '../../../../model/inventory/inventory.ts';
 
 /** A check as it is written in the file. */

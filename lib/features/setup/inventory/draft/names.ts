@@ -1,7 +1,8 @@
 /** Chooses names and vmids for the guests of a new inventory file. Pure. */
-import { guestLabel, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
-import { clusterName, guestName, nodeName, storageName } from '../../../../inventory/schema/fields.ts';
+
 import { findLiteralSecrets } from '../../../../inventory/read/literal-secrets.ts';
+import { clusterName, guestName, nodeName, storageName } from '../../../../inventory/schema/fields.ts';
+import { guestLabel, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
 import { derivedVmids, POOL_STEP } from '../../../../model/inventory/vmid-pool.ts';
 
 const NAME_SCHEMAS = { cluster: clusterName, container: guestName, node: nodeName, storage: storageName };

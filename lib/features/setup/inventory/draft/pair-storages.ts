@@ -2,6 +2,7 @@
  * Chooses the storages of two stand-alone nodes. Each node needs a backup storage that survives its failure, and that
  * the other node can read. Pure.
  */
+
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
 import type { StorageDefinition, StorageView } from '../../../../model/cluster/storage.ts';
 import { isLocalhost } from '../../../../util/address.ts';

@@ -1,4 +1,5 @@
 /** Chooses the storages of a new inventory by what the guests use today. Free space only breaks ties. Pure. */
+
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
 import type { StorageDefinition, StorageView } from '../../../../model/cluster/storage.ts';
 import { exclusionReason } from './build.ts';

@@ -1,4 +1,5 @@
 /** Renders a draft as an inventory file, with the comments that a new user needs. Pure and deterministic. */
+
 import { Document, isMap, isNode, isScalar, isSeq } from 'yaml';
 import { plainText } from '../../../../util/text.ts';
 import type { Draft, DraftGuest, NodeStorages, ProposedCheck } from './draft.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { pctArguments, restoreByPct } from '../../../../../lib/act/copy/restore/pct.ts';
-import { PveError } from '../../../../../lib/util/errors.ts';
 import type { ShellConfig } from '../../../../../lib/model/inventory/inventory.ts';
-import type { TaskListEntry } from '../../../../../lib/pve/replies/guest.ts';
 import type { ShellResult } from '../../../../../lib/model/runtime.ts';
+import type { TaskListEntry } from '../../../../../lib/pve/replies/guest.ts';
+import { PveError } from '../../../../../lib/util/errors.ts';
 import { configOf } from '../../../../unit/decide/parts.ts';
 import { ActBench } from '../../bench.ts';
 

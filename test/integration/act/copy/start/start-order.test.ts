@@ -1,9 +1,10 @@
 /** Guests that are started together start in order of priority. */
+
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { withHeartbeat } from '../../../../../lib/act/operation/heartbeat.ts';
-import { createOperation } from '../../../../../lib/act/operation/create.ts';
 import { waitForHigherPriority } from '../../../../../lib/act/copy/start/start-order.ts';
+import { createOperation } from '../../../../../lib/act/operation/create.ts';
+import { withHeartbeat } from '../../../../../lib/act/operation/heartbeat.ts';
 import type { Operation } from '../../../../../lib/model/operation.ts';
 import { MINUTE } from '../../../../unit/decide/parts.ts';
 import { ActBench } from '../../bench.ts';

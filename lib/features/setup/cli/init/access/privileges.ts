@@ -2,11 +2,19 @@
  * Creates ProxWarden's dedicated user in a cluster, with its roles, pool and token. Shows the plan, asks for
  * confirmation, and applies it as root.
  */
+
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
+import type { PveApi } from '../../../../../pve/api.ts';
 import { InputError, InterruptedError } from '../../../../../util/errors.ts';
-import { recordCreatedResources } from '../../../install/privileges/created-resources.ts';
+import { groupBy } from '../../../../../util/lists.ts';
+import { registerSecret } from '../../../../../util/redact.ts';
+import { listed, plainText } from '../../../../../util/text.ts';
+import { rewriteFile } from '../../../../../util/write-file.ts';
 import { applyPrivilegePlan, readAccessConfig } from '../../../install/privileges/apply.ts';
+import { recordCreatedResources } from '../../../install/privileges/created-resources.ts';
 import {
   extendsExistingAccess,
   isEmptyPrivilegePlan,
@@ -15,13 +23,9 @@ import {
 } from '../../../install/privileges/plan.ts';
 import { privilegePlanText } from '../../../install/privileges/text.ts';
 import { zonesInUse } from '../../../observe/sdn-zones.ts';
-import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
-import type { PveApi } from '../../../../../pve/api.ts';
-import { registerSecret } from '../../../../../util/redact.ts';
-import { groupBy } from '../../../../../util/lists.ts';
-import { listed, plainText } from '../../../../../util/text.ts';
-import { rewriteFile } from '../../../../../util/write-file.ts';
-import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+import { withSpreadDisks } from '../../../observe/spread-disks.ts';
+import type { InitLogin } from '../connect/login.ts';
+import type { InitContext } from '../types.ts';
 import {
   defaultTokenPath,
   freeTokenPath,
@@ -29,10 +33,7 @@ import {
   resolveTokenPath,
   reserveTokenFile,
 } from './token-file.ts';
-import type { InitLogin } from '../connect/login.ts';
 import { chooseTokenStorage, type ObtainedToken } from './token.ts';
-import type { InitContext } from '../types.ts';
-import { withSpreadDisks } from '../../../observe/spread-disks.ts';
 
 /** ProxWarden's user in the cluster. */
 export const PROXWARDEN_USER = 'proxwarden@pve';

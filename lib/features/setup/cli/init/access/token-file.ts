@@ -1,14 +1,15 @@
 /** Handles the file with a cluster's API token, which is outside of the inventory. */
+
 import { accessSync, constants, existsSync, rmSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
-import { createDirectory } from '../../../../../util/directory.ts';
-import { readSecret } from '../../../../../inventory/secrets.ts';
-import { createFile } from '../../../../../util/write-file.ts';
 import { findLabDir } from '../../../../../cli/lab-directory.ts';
-import type { InitContext } from '../types.ts';
+import { readSecret } from '../../../../../inventory/secrets.ts';
+import { createDirectory } from '../../../../../util/directory.ts';
+import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
+import { createFile } from '../../../../../util/write-file.ts';
 import { keepOutOfGit } from '../../../install/git.ts';
+import type { InitContext } from '../types.ts';
 
 export interface TokenFile {
   readonly path: string;

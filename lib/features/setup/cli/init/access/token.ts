@@ -2,18 +2,19 @@
  * Obtains the API token: from a reference that the inventory will contain, or from a prompt. An entered token can be
  * written to a dedicated file.
  */
+
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, resolve } from 'node:path';
-import { InputError } from '../../../../../util/errors.ts';
-import { secretRef } from '../../../../../inventory/schema/fields.ts';
+import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { resolveInside } from '../../../../../inventory/resolve/programs.ts';
+import { secretRef } from '../../../../../inventory/schema/fields.ts';
 import { readSecret } from '../../../../../inventory/secrets.ts';
 import { isToken } from '../../../../../pve/http/login.ts';
+import { InputError } from '../../../../../util/errors.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
-import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
-import { freeTokenPath, fileContainsToken, resolveTokenPath, type TokenFile } from './token-file.ts';
 import type { InitContext } from '../types.ts';
+import { freeTokenPath, fileContainsToken, resolveTokenPath, type TokenFile } from './token-file.ts';
 
 export interface TokenInput {
   readonly value: string;

@@ -1,19 +1,20 @@
 /** `init --rights`: uses root's password to grant missing privileges to the token of a cluster in the inventory. */
+
+import { connectCluster } from '../../../../../cli/connect.ts';
 import { restoreStoragesIn } from '../../../../../decide/copies/clusters-and-vmids.ts';
 import { mayChangeBridges } from '../../../../../decide/target/bridges.ts';
 import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
-import { InputError, PveError } from '../../../../../util/errors.ts';
-import { privilegeCommands } from '../../../install/privileges/text.ts';
-import { getOwn } from '../../../../../util/lists.ts';
+import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { createPveClient } from '../../../../../pve/client.ts';
 import { isLoginRefused, isSecondFactor } from '../../../../../pve/http/tickets.ts';
-import { connectCluster } from '../../../../../cli/connect.ts';
+import { InputError, PveError } from '../../../../../util/errors.ts';
+import { getOwn } from '../../../../../util/lists.ts';
+import { privilegeCommands } from '../../../install/privileges/text.ts';
 import { ROOT_PAM, obtainRootPassword } from '../../root-password.ts';
-import { grantMissingPrivileges, PROXWARDEN_USER } from './privileges.ts';
 import { existingInventory } from '../inventory-file.ts';
 import type { InitContext } from '../types.ts';
-import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
+import { grantMissingPrivileges, PROXWARDEN_USER } from './privileges.ts';
 
 interface PrintedCommands {
   readonly commands: readonly string[];

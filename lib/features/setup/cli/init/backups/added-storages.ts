@@ -1,4 +1,5 @@
 /** Chooses the storages of guests that a later `init` adds. A token sees only the storages on which it has privileges. */
+
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { listed, plainText } from '../../../../../util/text.ts';
 import type { Draft, SurveyedCluster } from '../../../inventory/draft/draft.ts';
@@ -8,9 +9,9 @@ import {
   unseenStorages,
 } from '../../../inventory/draft/storages.ts';
 import { grantMissingPrivileges } from '../access/privileges.ts';
-import type { InitContext } from '../types.ts';
 import { storagesUsedIn, withRootClient } from '../access/update-privileges.ts';
 import { askOrDecline } from '../ask.ts';
+import type { InitContext } from '../types.ts';
 
 type Choices = Pick<Draft, 'backupStorage' | 'restoreStorage'>;
 

@@ -2,15 +2,16 @@
  * Offers the backup job that guests lack, since a guest without backups can't be failed over. `init` shows the job and
  * its cost, asks, and creates it as root.
  */
+
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import { jobCommand } from '../../../../../decide/backups/job-coverage.ts';
+import type { PveApi } from '../../../../../pve/api.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../../../util/errors.ts';
+import { listed, shellWord } from '../../../../../util/text.ts';
 import { backupJobPlanText } from '../../../install/backup-job-text.ts';
 import { planBackupJob, type PlannedBackupJob } from '../../../install/backup-job.ts';
-import type { PveApi } from '../../../../../pve/api.ts';
-import { listed, shellWord } from '../../../../../util/text.ts';
-import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
-import { surveyForBackupJob, type BackupJobRequest } from './backup-survey.ts';
 import type { InitContext } from '../types.ts';
+import { surveyForBackupJob, type BackupJobRequest } from './backup-survey.ts';
 
 export interface BackupJobOffer extends BackupJobRequest {
   /** Runs `work` as root; null: `init` has no root session and can't prompt for the password. */

@@ -1,11 +1,14 @@
 /** Reads what `init` needs to plan a backup job, and finds the storages on which any job would do harm. */
+
 import pLimit from 'p-limit';
-import {
-  conflictsOf,
-  conflictText,
-  type BackupDirectory,
-} from '../../../../doctor/decide/backups/shared-backup-directory.ts';
+import { connectCluster } from '../../../../../cli/connect.ts';
 import { macMismatch } from '../../../../../decide/backups/identity.ts';
+import { guestLabel } from '../../../../../model/cluster/guest-kind.ts';
+import type { GuestView } from '../../../../../model/cluster/observation.ts';
+import type { BackupView } from '../../../../../model/cluster/storage.ts';
+import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../../../../model/inventory/inventory.ts';
+import type { PveReads } from '../../../../../pve/api.ts';
+import type { CallOptions } from '../../../../../pve/http/transport.ts';
 import {
   InputError,
   messageOf,
@@ -13,6 +16,15 @@ import {
   rethrowUnlessExpected,
   rethrowUnlessRequestFailed,
 } from '../../../../../util/errors.ts';
+import { plainText } from '../../../../../util/text.ts';
+import { DAY_MS } from '../../../../../util/units.ts';
+import {
+  conflictsOf,
+  conflictText,
+  type BackupDirectory,
+} from '../../../../doctor/decide/backups/shared-backup-directory.ts';
+import { backupDirectories } from '../../../../doctor/observe/backup-directories.ts';
+import { machineAt, readGuestAddresses } from '../../../../doctor/observe/network.ts';
 import {
   hasBackupJob,
   hasNoEnabledJob,
@@ -20,18 +32,7 @@ import {
   type BackupJobGuest,
 } from '../../../install/backup-job.ts';
 import { isNodeLocalStorage } from '../../../inventory/draft/storages.ts';
-import { guestLabel } from '../../../../../model/cluster/guest-kind.ts';
-import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../../../../model/inventory/inventory.ts';
-import type { GuestView } from '../../../../../model/cluster/observation.ts';
-import type { BackupView } from '../../../../../model/cluster/storage.ts';
-import { backupDirectories } from '../../../../doctor/observe/backup-directories.ts';
-import { machineAt, readGuestAddresses } from '../../../../doctor/observe/network.ts';
-import type { PveReads } from '../../../../../pve/api.ts';
-import type { CallOptions } from '../../../../../pve/http/transport.ts';
-import { plainText } from '../../../../../util/text.ts';
-import { connectCluster } from '../../../../../cli/connect.ts';
 import type { InitContext } from '../types.ts';
-import { DAY_MS } from '../../../../../util/units.ts';
 
 const MAX_PARALLEL_REQUESTS = 4;
 /** Another machine's job is visible in a guest's newest backups if it runs at least weekly. */

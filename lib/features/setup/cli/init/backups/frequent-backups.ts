@@ -2,8 +2,9 @@
  * `init --frequent-backups`: sets up the five-minute job. The operator creates its namespace and storage entry, since
  * they need the backup server's secrets. `init` does the rest with root's password.
  */
-import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+
 import { printOut } from '../../../../../cli/terminal/print.ts';
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import { jobCommand } from '../../../../../decide/backups/job-coverage.ts';
 import { FREQUENT_NAMESPACE, frequentStorageOf } from '../../../../../model/cluster/frequent-storage.ts';
 import { aclCommand } from '../../../../../model/cluster/roles.ts';
@@ -33,12 +34,12 @@ import {
 } from '../../../../doctor/decide/backups/frequent-plan.ts';
 import { buildDoctorContext } from '../../../../doctor/decide/context.ts';
 import type { DoctorFacts } from '../../../../doctor/decide/facts.ts';
-import { existingInventory } from '../inventory-file.ts';
-import { storageListInstructions, writeStorageLists } from './list-storages.ts';
 import { grantMissingPrivileges, PROXWARDEN_USER } from '../access/privileges.ts';
-import type { InitContext } from '../types.ts';
 import { storagesUsedIn, withRootClient } from '../access/update-privileges.ts';
 import { askOrDecline } from '../ask.ts';
+import { existingInventory } from '../inventory-file.ts';
+import type { InitContext } from '../types.ts';
+import { storageListInstructions, writeStorageLists } from './list-storages.ts';
 
 const LABEL_WIDTH = 12;
 const QUESTION = 'Set up the five-minute job?';

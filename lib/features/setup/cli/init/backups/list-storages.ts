@@ -1,4 +1,5 @@
 /** Adds the storages of the five-minute job to `backup.storage` in the inventory's files. */
+
 import { parseDocument } from 'yaml';
 import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
 import { InventoryError, loadInventory } from '../../../../../inventory/load.ts';

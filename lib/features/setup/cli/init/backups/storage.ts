@@ -1,6 +1,7 @@
 /** Selects the storages for a new inventory. */
-import { chooseStorage, NO_STORAGE, storageCandidates } from '../../../inventory/draft/storages.ts';
+
 import type { Draft, SurveyedCluster } from '../../../inventory/draft/draft.ts';
+import { chooseStorage, NO_STORAGE, storageCandidates } from '../../../inventory/draft/storages.ts';
 import type { InitContext } from '../types.ts';
 
 /** The storage given by a flag, else the operator's choice among several, else the best candidate. */

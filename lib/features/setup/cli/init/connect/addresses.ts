@@ -1,9 +1,10 @@
 /** Obtains the addresses of the nodes to set up, from flags or from prompts. */
+
 import { parseEndpoint } from '../../../../../inventory/addresses.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import { InputError } from '../../../../../util/errors.ts';
-import { localNodeAddress } from './local-node.ts';
 import type { InitContext } from '../types.ts';
+import { localNodeAddress } from './local-node.ts';
 
 const INVALID = 'Invalid address. Enter HOST, HOST:PORT or https://HOST:PORT.';
 

@@ -1,17 +1,18 @@
 /** Connects to a cluster that is in no inventory yet: verifies its certificate, logs in, and surveys it. */
-import { FailedError, PveError } from '../../../../../util/errors.ts';
+
 import type { Tls } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { createPveClient } from '../../../../../pve/client.ts';
-import type { ClusterNames } from '../../../../../pve/resources/survey.ts';
 import { isLoginRefused, isSecondFactor } from '../../../../../pve/http/tickets.ts';
+import type { ClusterNames } from '../../../../../pve/resources/survey.ts';
+import { FailedError, PveError } from '../../../../../util/errors.ts';
 import type { Draft, SurveyedCluster } from '../../../inventory/draft/draft.ts';
 import { surveyCluster, type SurveyDeps } from '../../../observe/survey.ts';
 import { ROOT_PAM } from '../../root-password.ts';
+import type { InitContext } from '../types.ts';
 import { chooseEndpoints, type ChosenEndpoints } from './endpoints.ts';
 import { obtainLogin, type InitLogin } from './login.ts';
 import { establishTrust, type EndpointTrust } from './trust.ts';
-import type { InitContext } from '../types.ts';
 
 export interface Contact {
   readonly login: InitLogin;

@@ -1,12 +1,13 @@
 /** Chooses the endpoints of a new inventory: the given ones, and those of the nodes that the cluster names. */
-import { FailedError, messageOf, rethrowUnlessExpected } from '../../../../../util/errors.ts';
+
 import { joinHostPort, parseEndpoint, parseHost } from '../../../../../inventory/addresses.ts';
-import type { DraftEndpoint } from '../../../inventory/draft/draft.ts';
 import type { Tls } from '../../../../../model/inventory/inventory.ts';
 import type { PeerCertificateInfo } from '../../../../../model/runtime.ts';
 import type { ClusterNames } from '../../../../../pve/resources/survey.ts';
-import { checkEndpointTrust, type EndpointTrust } from './trust.ts';
+import { FailedError, messageOf, rethrowUnlessExpected } from '../../../../../util/errors.ts';
+import type { DraftEndpoint } from '../../../inventory/draft/draft.ts';
 import type { InitContext } from '../types.ts';
+import { checkEndpointTrust, type EndpointTrust } from './trust.ts';
 
 const API_PORT = 8006;
 

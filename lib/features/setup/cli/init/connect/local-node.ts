@@ -1,4 +1,5 @@
 /** Recognizes that `init` runs on a Proxmox VE node. */
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';

@@ -1,6 +1,7 @@
 /** Chooses how `init` logs in to the cluster: with an existing token, or as root to create one. */
-import { InputError } from '../../../../../util/errors.ts';
+
 import type { PveCredentials } from '../../../../../pve/http/login.ts';
+import { InputError } from '../../../../../util/errors.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
 import { readPasswordFile, ROOT_PAM } from '../../root-password.ts';
 import { tokenFromReference, parseTokenInput, type TokenInput } from '../access/token.ts';

@@ -1,13 +1,14 @@
 /** Verifies an endpoint's identity before any request is sent. A missing answer never counts as confirmation. */
+
 import { X509Certificate } from 'node:crypto';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
-import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
-import { readRegularText } from '../../../../../util/read-file.ts';
 import { parseFingerprint } from '../../../../../inventory/addresses.ts';
 import type { Tls } from '../../../../../model/inventory/inventory.ts';
 import type { PeerCertificateInfo } from '../../../../../model/runtime.ts';
-import { isLocalCertificate } from './local-node.ts';
+import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 import type { InitContext } from '../types.ts';
+import { isLocalCertificate } from './local-node.ts';
 
 export interface EndpointTrust {
   /** The client's TLS verification settings. A CA path is absolute. */

@@ -1,4 +1,5 @@
 /** Asks where alerts go, sends a test, and adds the target to the new inventory file. */
+
 import type { Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { notify } from '../../../../../inventory/schema/notify.ts';
 import { deliver } from '../../../../../tell/notify/deliver.ts';
@@ -6,10 +7,10 @@ import { testMessage } from '../../../../../tell/notify/message.ts';
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { getOwn } from '../../../../../util/lists.ts';
 import { withNotify } from '../../../inventory/edit-setup.ts';
-import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
 import { editInventoryFile } from '../inventory-file.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { offerButtons, offerOfflineAccepted } from './buttons.ts';
+import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
 
 type AskTarget = (asker: Prompter) => Promise<DeviceEntry>;
 

@@ -1,4 +1,5 @@
 /** Offers to confirm failovers with buttons in ntfy, and enables them once one has been pressed. */
+
 import { isMap, parseDocument } from 'yaml';
 import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { loadInventory } from '../../../../../inventory/load.ts';
@@ -8,9 +9,9 @@ import { listed } from '../../../../../util/text.ts';
 import { formatDuration } from '../../../../../util/units.ts';
 import { isGeneratedName, phoneTargets, RANDOM_BYTES, siblingUrl } from '../../../../phone/model/channel.ts';
 import { PRESS_WITHIN_MS, testButton, testReplyPath } from '../../../../phone/tell/round-trip.ts';
-import { trialOf, type DeviceEntry } from './device-entry.ts';
 import { editInventoryFile } from '../inventory-file.ts';
 import type { InitContext } from '../types.ts';
+import { trialOf, type DeviceEntry } from './device-entry.ts';
 
 /** The entry of an ntfy topic with buttons; null: they were declined, or do not work. */
 export async function offerButtons(

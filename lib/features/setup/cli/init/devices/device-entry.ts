@@ -2,6 +2,7 @@
  * An inventory entry that `init` tests before writing it: an alert target or a plug. Its secrets stay in memory during
  * the test, and are then written to separate files.
  */
+
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type * as z from 'zod';

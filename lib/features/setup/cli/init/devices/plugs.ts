@@ -1,13 +1,14 @@
 /** Offers to add each node's smart plug as its fence. It only reads the plugs, and never switches one. */
+
 import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { fenceDrivers, readAllPower } from '../../../../../fence/driver.ts';
 import { shelly, tasmota } from '../../../../../inventory/schema/fence-plugs.ts';
 import { InputError } from '../../../../../util/errors.ts';
 import { withFence } from '../../../inventory/edit-setup.ts';
-import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
-import { editInventoryFile } from '../inventory-file.ts';
 import { localHostName } from '../connect/local-node.ts';
+import { editInventoryFile } from '../inventory-file.ts';
 import type { InitContext, InitResult } from '../types.ts';
+import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
 
 interface PlugAddress {
   readonly host: string;

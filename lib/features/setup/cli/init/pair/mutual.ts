@@ -1,23 +1,24 @@
 /** Lets two stand-alone nodes protect each other, and tells how the second one gets its ProxWarden. */
+
+import { connectCluster } from '../../../../../cli/connect.ts';
 import { SYSTEM_DIRS } from '../../../../../cli/directories.ts';
 import { onThisHost } from '../../../../../cli/session.ts';
 import { printOut } from '../../../../../cli/terminal/print.ts';
-import type { Inventory } from '../../../../../model/inventory/inventory.ts';
-import { memberName, ownNode, peerOf } from '../../../../../model/inventory/mutual.ts';
-import { FailedError, InputError } from '../../../../../util/errors.ts';
-import { listed, shellWord } from '../../../../../util/text.ts';
-import { withKeptOnboot, withMutualPair, withOwnAutostart } from '../../../inventory/edit-pair.ts';
-import { findEssentialGuests } from '../../../observe/essential-guests.ts';
-import { connectCluster } from '../../../../../cli/connect.ts';
-import { editInventoryFile, existingInventory } from '../inventory-file.ts';
-import type { StandaloneNode } from './standalone-nodes.ts';
-import type { InitContext } from '../types.ts';
-import { readRegularText } from '../../../../../util/read-file.ts';
 import { copyCommands } from '../../../../../inventory/copy-command.ts';
 import { findClone } from '../../../../../inventory/read/clone.ts';
+import type { Inventory } from '../../../../../model/inventory/inventory.ts';
+import { memberName, ownNode, peerOf } from '../../../../../model/inventory/mutual.ts';
 import { SERVICE_DIRS } from '../../../../../system/service-paths.ts';
+import { FailedError, InputError } from '../../../../../util/errors.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
+import { listed, shellWord } from '../../../../../util/text.ts';
 import { remoteOf } from '../../../install/git.ts';
 import { scheduledInventory } from '../../../install/sync-schedule.ts';
+import { withKeptOnboot, withMutualPair, withOwnAutostart } from '../../../inventory/edit-pair.ts';
+import { findEssentialGuests } from '../../../observe/essential-guests.ts';
+import { editInventoryFile, existingInventory } from '../inventory-file.ts';
+import type { InitContext } from '../types.ts';
+import type { StandaloneNode } from './standalone-nodes.ts';
 
 export const MUTUAL_PRICE =
   "With ProxWarden on both nodes, each protects the other, and you confirm each failover. ProxWarden turns onboot off, and starts a node's guests itself after a boot. If the other node is down then, they wait until you confirm that it is off. If ProxWarden does not run, they stay down, and the other node alerts you with the commands that start them.";

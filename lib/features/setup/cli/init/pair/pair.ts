@@ -3,6 +3,7 @@
  * boots, even after their failover, so the operator chooses how to prevent that. Each option has drawbacks, so
  * `--yes` selects none.
  */
+
 import { connectCluster } from '../../../../../cli/connect.ts';
 import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
 import {
@@ -17,12 +18,12 @@ import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
 import { setOnbootDelay } from '../../../install/onboot-delay.ts';
 import { withOwnAutostart, withPair } from '../../../inventory/edit-pair.ts';
-import { existingInventory } from '../inventory-file.ts';
-import { findStandaloneNodes, type StandaloneNode } from './standalone-nodes.ts';
-import { MUTUAL_PRICE, mutualObstacle, setUpMutual } from './mutual.ts';
-import type { InitContext, PairMode } from '../types.ts';
 import { updateClusterPrivileges, withRootClient } from '../access/update-privileges.ts';
 import { askOrDecline } from '../ask.ts';
+import { existingInventory } from '../inventory-file.ts';
+import type { InitContext, PairMode } from '../types.ts';
+import { MUTUAL_PRICE, mutualObstacle, setUpMutual } from './mutual.ts';
+import { findStandaloneNodes, type StandaloneNode } from './standalone-nodes.ts';
 
 const PRICES: Readonly<Record<PairMode, string>> = {
   automatic: `With a smart plug on each node, failover can be automatic, and onboot stays on. Each node then waits ${ONBOOT_DELAY_SECONDS} s at every boot (${ONBOOT_DELAY_KEY}), which gives ProxWarden time to turn off onboot for old copies. One risk remains (unseen-power-on): if a fenced node is powered on while ProxWarden is down or cannot reach it, the old copies start.`,

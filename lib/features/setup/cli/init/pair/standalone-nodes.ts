@@ -2,16 +2,17 @@
  * Makes stand-alone nodes failover targets for each other's guests. No cluster links them, so `init` does when the
  * second or a later one is added.
  */
-import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../../util/errors.ts';
-import { readRegularText } from '../../../../../util/read-file.ts';
-import { withBackupStorage, withRemoteStorages, withTargetNodes } from '../../../inventory/edit-nodes.ts';
-import type { Draft, StorageChoice, SurveyedCluster } from '../../../inventory/draft/draft.ts';
-import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
-import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
-import { listed } from '../../../../../util/text.ts';
-import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+
 import { connectCluster } from '../../../../../cli/connect.ts';
 import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
+import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
+import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
+import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../../util/errors.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
+import { listed } from '../../../../../util/text.ts';
+import type { Draft, StorageChoice, SurveyedCluster } from '../../../inventory/draft/draft.ts';
+import { withBackupStorage, withRemoteStorages, withTargetNodes } from '../../../inventory/edit-nodes.ts';
 import type { InitContext } from '../types.ts';
 
 /** A stand-alone node of the inventory. */

@@ -1,4 +1,6 @@
 /** Sets up two stand-alone nodes in one run: their backup storages, tokens, backup jobs and inventory files. */
+
+import { nodeKey } from '../../../../../model/cluster/node-key.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { isLocalhost, isLoopback } from '../../../../../util/address.ts';
@@ -18,14 +20,13 @@ import {
 } from '../../../inventory/draft/pair-storages.ts';
 import { chooseStorage, storagesOfChoice } from '../../../inventory/draft/storages.ts';
 import { countReviewMarks, draftText } from '../../../inventory/draft/text.ts';
+import { planTokens } from '../access/privileges.ts';
+import type { ObtainedToken } from '../access/token.ts';
+import { askOrDecline } from '../ask.ts';
 import { offerBackupJob } from '../backups/backup-job.ts';
 import { draftBasis, makeContact, openClient, surveyContact, type Contact } from '../connect/contact.ts';
 import { assertNewEndpoints, inventoryFileFor, writeNewFiles } from '../inventory-file.ts';
-import { planTokens } from '../access/privileges.ts';
-import type { ObtainedToken } from '../access/token.ts';
 import type { InitContext, InitResult } from '../types.ts';
-import { askOrDecline } from '../ask.ts';
-import { nodeKey } from '../../../../../model/cluster/node-key.ts';
 
 interface Connection {
   readonly cluster: string;
