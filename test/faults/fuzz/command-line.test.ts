@@ -99,7 +99,9 @@ fuzz('command lines', { runs: 80 }, line, async (words) => {
   assertReadable(out + err, JSON.stringify(words));
   if (code !== EXIT.ok) assertClearProblem(err);
   if (code === EXIT.usage && out === '') {
-    const lines = err
+    // A dry run is announced before the command starts, and so before its error.
+    const isDryRun = words.some((one) => one.startsWith('--dry-run'));
+    const lines = (isDryRun ? err.replace(/^Dry run: nothing is changed\.\n/, '') : err)
       .trimEnd()
       .split('\n')
       .filter((one) => !one.startsWith('  → ') && !one.startsWith('warning: '));

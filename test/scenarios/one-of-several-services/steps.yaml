@@ -2,7 +2,10 @@
 - at 10.0.0.101:3000 refused
 - 'after /POST .*101.status.(shutdown|stop)/: at 10.0.0.101:3000 lab'
 - 'after /POST .*101.status.start/: at 10.0.0.101:3000 refused'
-- cron 12
+- cron 5
+# A stopped guest refuses no connections, which matters to the advised failover.
+- 'after /POST .*101.status.(shutdown|stop)/: at 10.0.0.101:3000 lab'
+- cron 7
 - expect decision of web is blocked answers
 - expect copies web 1
 - expect 1 calls of /status.start/
