@@ -18,8 +18,8 @@ import {
 import { decideAutostart, missedAutostartGate } from './autostart.ts';
 import { outdatedGate } from './copies/outdated-view.ts';
 import type { GuestCase } from './decision-input.ts';
-import { blockingGate, fail, stopAt } from './gate.ts';
-import { safetyGates } from './gates.ts';
+import { blockingGate, fail, stopAt, tooOldBackup } from './gate.ts';
+import { isNodePoweredOff, safetyGates } from './gates.ts';
 import { startAfterLostConfigReason } from './health/after-boot.ts';
 import { withStandby } from './health/grace.ts';
 import { outageFailoverReason } from './health/outages.ts';
@@ -172,7 +172,7 @@ function decideDown(guestCase: GuestCase): Decision {
     const all =
       ruleOf(failedGate).expires === true
         ? [...gates, ...laterObstacles(guestCase)]
-        : withInPlaceAdvice(guestCase, gates);
+        : withOldBackupAdvice(guestCase, withInPlaceAdvice(guestCase, gates));
     return blocked(guestCase, all, blockingGate(all) ?? failedGate);
   }
   const inPlace = decideInPlace(guestCase);
@@ -183,7 +183,17 @@ function decideDown(guestCase: GuestCase): Decision {
   return moved.kind === 'blocked' ? (start ?? moved) : moved;
 }
 
-/** The gates that would still fail once a rate limit has expired. Nothing is reserved for that move. */
+/** With `auto: false`, the plain `failover` that is advised for a powered-off node would refuse a backup that is too old. */
+function withOldBackupAdvice(guestCase: GuestCase, gates: readonly Gate[]): readonly Gate[] {
+  const auto = blockingGate(gates);
+  if (auto?.gate !== 'auto' || guestCase.guest.failover.auto || !isNodePoweredOff(guestCase)) return gates;
+  const old = laterObstacles(guestCase).find((gate) => tooOldBackup({ gates: [gate] }) !== undefined);
+  if (old === undefined) return gates;
+  const both = fail('auto', `${auto.evidence}; ${old.evidence}`, old.flip);
+  return gates.map((gate) => (gate === auto ? both : gate));
+}
+
+/** The gates that would still fail without the limits on automatic actions. Nothing is reserved for that move. */
 function laterObstacles(guestCase: GuestCase): Gate[] {
   if (decideInPlace(guestCase) !== null) return [];
   const responding = respondingGuestGate(guestCase);

@@ -119,6 +119,10 @@ function possiblyPartitionedNode(input: GuestCase): string | null {
   return fences.some(({ node, power }) => node === current.node && power === 'off') ? null : current.node;
 }
 
+export function isNodePoweredOff(input: GuestCase): boolean {
+  return isNodeOffline(input) && possiblyPartitionedNode(input) === null;
+}
+
 /** Retries failed failovers with an increasing delay, which is shorter if the retry has nothing to stop. */
 function retryGate(input: GuestCase): Gate | null {
   const { guest, record, now } = input;

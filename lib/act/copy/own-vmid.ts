@@ -25,7 +25,7 @@ import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
 import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { dataOf } from '../../model/operation.ts';
-import { BlockedError } from '../../util/errors.ts';
+import { BlockedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
@@ -113,8 +113,7 @@ async function findWayBack(
       own: await overwriteOf(context, replacement),
       how: ' and replaces the older copy, which has no unique data; permissions, pool and jobs are kept',
     };
-  if (consent === null)
-    return kept(unique, `run \`proxwarden failback ${name} --original-vmid\` to archive and replace it`);
+  if (consent === null) return kept(unique, await replaceAdvice(context, replacement, observation));
   const plan = await planArchive(context, replacement, observation);
   if ('obstacle' in plan) return kept(plan.obstacle, plan.fix);
   const { losses, ...where } = plan;
@@ -130,6 +129,25 @@ async function findWayBack(
     own: { ...(await overwriteOf(context, replacement)), archive },
     how: ` once its data is in a protected archive on ${plan.storage}; permissions, pool and jobs are kept${lost}`,
   };
+}
+
+/** The command that replaces the original, with the losses that it would otherwise refuse. */
+async function replaceAdvice(
+  context: ActContext,
+  replacement: Replacement,
+  observation: Observation,
+): Promise<string> {
+  const run = (flags: string): string =>
+    `run \`proxwarden failback ${replacement.guest.name} ${flags}\` to archive and replace it`;
+  try {
+    const plan = await planArchive(context, replacement, observation);
+    if ('losses' in plan && plan.losses.length > 0)
+      return `${run(`--accept-loss ${lossNames(plan.losses)}`)}; that forfeits ${lossText(plan.losses)}`;
+  } catch (error) {
+    // This move needs no archive. The advised command repeats the reads, and reports their failure.
+    rethrowUnlessRequestFailed(error, context.signal);
+  }
+  return run('--original-vmid');
 }
 
 async function overwriteOf(context: ActContext, replacement: Replacement): Promise<OwnVmid> {

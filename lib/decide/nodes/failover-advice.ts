@@ -6,7 +6,7 @@ import type { Gate } from '../../model/decision.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
-import { inspectNodeAdvice } from './power-off-advice.ts';
+import { confirmOffAdvice, inspectNodeAdvice } from './power-off-advice.ts';
 import { fenceDoubt } from './wrong-plug.ts';
 
 type Clusters = Pick<Inventory, 'clusters'>;
@@ -32,11 +32,34 @@ export function plugOffCommand(
     : null;
 }
 
-interface WaitingGuest {
+interface Known {
   readonly inventory: Clusters;
   readonly observation: Observation;
   readonly state: State;
+}
+
+interface WaitingGuest extends Known {
   readonly copies: { readonly current: Target | null };
+}
+
+function isPlugUseless({ observation, state }: Known, target: Target): boolean {
+  const view = observation.clusters[target.cluster];
+  return (
+    state.fenced[nodeKey(target)]?.failed !== undefined ||
+    (view !== undefined && fenceDoubt(state, view, target.node) !== null)
+  );
+}
+
+/** How to prove that a node is off while its plug is on; null: it is not on. */
+export function poweredNodeAdvice(input: Known, target: Target): string | null {
+  const plugOff = plugOffCommand(input.inventory, input.observation, target);
+  if (plugOff === null) return null;
+  return inspectNodeAdvice(
+    target.node,
+    isPlugUseless(input, target)
+      ? `pull the power cord of ${target.node}, then ${confirmOffAdvice(input.inventory, [nodeKey(target)], () => true)}`
+      : `run \`${plugOff}\``,
+  );
 }
 
 /**
@@ -44,18 +67,14 @@ interface WaitingGuest {
  * `failover --node` would find no guest there, so the gate keeps its advice.
  */
 export function awaitingConfirmation(gate: Gate, input: WaitingGuest, target: Target): Gate {
-  const { inventory, observation, state, copies } = input;
+  const { inventory, observation, copies } = input;
   const { cluster, node } = target;
   const confirms = nodeKey({ cluster, node });
   if (copies.current?.cluster !== cluster || copies.current.node !== node) return { ...gate, confirms };
   const command = failoverNodeCommand(inventory, target);
   const plugOff = plugOffCommand(inventory, observation, target);
-  const view = observation.clusters[cluster];
-  const isPlugUseless =
-    state.fenced[confirms]?.failed !== undefined ||
-    (view !== undefined && fenceDoubt(state, view, node) !== null);
   const steps =
-    plugOff !== null && isPlugUseless
+    plugOff !== null && isPlugUseless(input, target)
       ? `pull the power cord of ${node}, then run \`${command} --despite-power\``
       : `${plugOff === null ? '' : `run \`${plugOff}\`, `}make sure that ${node} is powered off, then run \`${command}\``;
   return { ...gate, confirms, flip: inspectNodeAdvice(node, steps) };

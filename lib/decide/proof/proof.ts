@@ -5,6 +5,7 @@ import type { Proof, ProofLevel } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
+import { poweredNodeAdvice } from '../nodes/failover-advice.ts';
 import { inspectNodeAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
@@ -313,13 +314,16 @@ export function proofOf(input: ProofInput): Proof {
   const { row, level, rests, raise, orElse } = found;
   const ways =
     raise === 'confirm'
-      ? [powerOffStep(evidence), ...(orElse === undefined ? [] : [orElse])]
+      ? [powerOffStep(input, evidence), ...(orElse === undefined ? [] : [orElse])]
       : raise(evidence);
   return withFenceDoubt({ row, level, rests: rests(evidence), raise: ways }, input, raise === 'confirm');
 }
 
-function powerOffStep(e: Evidence): string {
-  return inspectNodeAdvice(e.node, `make sure that ${e.node} is powered off, then ${confirmStep(e)}`);
+function powerOffStep(input: ProofInput, e: Evidence): string {
+  const powered = input.confirmCommand === undefined ? poweredNodeAdvice(input, input.copy) : null;
+  return (
+    powered ?? inspectNodeAdvice(e.node, `make sure that ${e.node} is powered off, then ${confirmStep(e)}`)
+  );
 }
 
 /** The command with which an operator confirms that a node is off. */

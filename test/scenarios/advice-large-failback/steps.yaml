@@ -7,7 +7,7 @@
 - wait 40s
 - cron 2
 - run failback web
-- expect said /`proxwarden failback web --original-vmid`/
+- expect said /`proxwarden failback web --accept-loss unverified`.* forfeits the verification/
 - run failback web --original-vmid
 - expect said /`proxwarden failback web --accept-loss unverified`/
 - run failback web --accept-loss unverified
