@@ -50,12 +50,12 @@ function kindOf(text: string): string {
 
 /**
  * The commands to run, without those that have placeholders, or that the advice itself calls blocked. `init` needs root's
- * password, `install` would write to this machine's /etc, and `notify test` needs a target that the reader adds first;
- * test/integration/cli/ and test/e2e/ run those.
+ * password, `install` and `uninstall` would change this machine, and `notify test` needs a target that the reader
+ * adds first; test/integration/cli/ and test/e2e/ run those.
  */
 function commandsIn(text: string): string[] {
   return [...text.matchAll(/`(proxwarden [^`]+)`(?!, which is blocked)/g)].flatMap(([, command = '']) =>
-    /\b[A-Z]{2,}\b|^proxwarden (init|install|notify test)\b/.test(command) ? [] : [command],
+    /\b[A-Z]{2,}\b|^proxwarden (init|install|uninstall|notify test)\b/.test(command) ? [] : [command],
   );
 }
 

@@ -23,8 +23,8 @@ after(() => rmSync(root, { recursive: true, force: true }));
 mkdirSync(join(root, 'inventory'));
 writeFileSync(join(root, 'inventory', 'home.yaml'), `${HEAD}containers:\n${container('dns', 101)}`);
 
-/** These would start a lab, prompt on a terminal, or write into a repository. */
-const LEFT_OUT = new Set(['demo', 'lab', 'init', 'workflows']);
+/** These would start a lab, prompt on a terminal, change this machine, or write into a repository. */
+const LEFT_OUT = new Set(['demo', 'lab', 'init', 'install', 'uninstall', 'workflows']);
 const names = Object.keys(COMMANDS).filter((name) => !LEFT_OUT.has(name));
 const FLAGS =
   `--inventory --state --json --log-level --cluster --dry-run --explain --detach --to --planned --plan --resume
