@@ -11,6 +11,8 @@ export class OwnerRules {
   readonly foreign = new Set<number>();
   /** The vmids that the owner has deleted, and with them their permissions. */
   readonly deleted = new Set<number>();
+  /** The guests whose only copy the owner has overwritten with a restore that failed. */
+  readonly wiped = new Set<string>();
   /** By vmid: when the owner last started that copy, or set its onboot. */
   readonly #enabledAt = new Map<number, number>();
   readonly #labs: Labs;

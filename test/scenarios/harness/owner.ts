@@ -51,7 +51,12 @@ export const OWNER_ACTIONS: Readonly<Record<string, Action>> = {
     if (copy.state === 'running') await s.labs.of(copy.node).stopByHand(copy.vmid, copy.node);
     // The backup may have onboot=1.
     s.rules.owner.enabled(copy.vmid, s.clock.now());
-    await restore(s, copy, copy.vmid, ['force=1']);
+    const isOnly = copiesOf(s, copy.hostname).length === 1;
+    try {
+      await restore(s, copy, copy.vmid, ['force=1']);
+    } finally {
+      if (isOnly && copiesOf(s, copy.hostname).length === 0) s.rules.owner.wiped.add(copy.hostname);
+    }
     if (copy.state === 'running') await start(s, copy);
   },
   // The lab cannot clone. A unique restore has the same result: the notes and tags, with new MAC addresses.
