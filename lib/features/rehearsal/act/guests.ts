@@ -1,9 +1,12 @@
 /** Shuts down the node's other guests for the rehearsal, and starts them again after it. */
 
-import { gatedStart } from '../../../act/copy/start/start-gate.ts';
+import { gatedStart, type StartGateInput } from '../../../act/copy/start/start-gate.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
+import { isSameVmid } from '../../../decide/copies/clusters-and-vmids.ts';
+import { managedGuests } from '../../../decide/decide.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
@@ -15,6 +18,7 @@ import {
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../../util/errors.ts';
+import { oldCopies } from '../decide/old-copies.ts';
 
 /** Windows is slow to shut down. A shutdown is never escalated to a hard stop. */
 const SHUTDOWN_SECONDS = 180;
@@ -125,8 +129,10 @@ export async function restartGuests(
     api,
     guests.filter((guest) => !theirs.includes(guest)),
   );
-  const problems: string[] = [];
-  for (const guest of stopped)
+  const ungated = stopped.filter((guest) => protectedCopy(context, guest) === null);
+  const old = await oldCopiesAmong(context, ungated);
+  const problems = old.map((guest) => `${labelWithName(guest)} stays stopped because it is an old copy`);
+  for (const guest of stopped.filter((one) => !old.includes(one)))
     try {
       await runStep(context, { name: startStepName(guest), run: (c, r) => start(c, r, guest) });
     } catch (error) {
@@ -136,6 +142,22 @@ export async function restartGuests(
         problems.push(`${labelWithName(guest)} could not be started again: ${messageOf(error)}`);
     }
   return { problems, late: slow.filter((guest) => !stopped.includes(guest)) };
+}
+
+/** Reads the copies again, since a guest may have been moved or added to the inventory after the plan was made. */
+async function oldCopiesAmong(
+  context: OperationContext,
+  guests: readonly RunningGuest[],
+): Promise<readonly RunningGuest[]> {
+  if (guests.length === 0) return [];
+  const { inventory, state } = context;
+  const { cluster } = rehearsalDataOf(context.op);
+  const observation = await observeGuestsFresh(context, managedGuests(inventory), {
+    backups: false,
+    services: false,
+  });
+  const old = oldCopies({ inventory, observation, state: state.read() });
+  return guests.filter(({ vmid }) => old.some((copy) => isSameVmid(copy, { cluster, vmid })));
 }
 
 function shutdownStepName(guest: RunningGuest): string {
@@ -170,13 +192,24 @@ async function pendingShutdown(
   return tasks.slice(0, own).some(({ ours }) => !ours) ? 'theirs' : 'slow';
 }
 
+/** What the start gate needs; null if the guest was not protected, or its current copy is unknown. */
+function protectedCopy(
+  { inventory, state }: OperationContext,
+  { container }: RunningGuest,
+): Pick<StartGateInput, 'guest' | 'copy'> | null {
+  const guest = container === null ? undefined : inventory.guests[container];
+  if (guest === undefined) return null;
+  const copy = state.read().containers[guest.name]?.current ?? null;
+  return copy === null ? null : { guest, copy };
+}
+
 async function start(context: OperationContext, record: StepRecord, ref: RunningGuest): Promise<string> {
-  const { inventory, state, signal } = context;
+  const { signal } = context;
   const { cluster } = rehearsalDataOf(context.op);
   const { type, vmid, node, name } = ref;
-  const guest = ref.container === null ? undefined : inventory.guests[ref.container];
-  const current = guest === undefined ? null : (state.read().containers[guest.name]?.current ?? null);
-  if (current !== null && (current.vmid !== vmid || current.node !== node))
+  const gated = protectedCopy(context, ref);
+  const current = gated?.copy;
+  if (current !== undefined && (current.vmid !== vmid || current.node !== node))
     return `${name} was failed over and is running as ${guestLabel(current)} on ${current.node}`;
   // The last attempt may have failed. Retrying is safe: PVE refuses to start a running guest.
   if (record.task?.exitstatus != null) record.task = null;
@@ -187,9 +220,9 @@ async function start(context: OperationContext, record: StepRecord, ref: Running
       vmid,
       type,
       verb: 'start',
-      ...(guest === undefined || current === null
+      ...(gated === null
         ? { issue: (api: PveApi) => api.start(node, vmid, { signal }) }
-        : gatedStart(context, { guest, copy: current, from: null, putBack: () => undefined })),
+        : gatedStart(context, { ...gated, from: null, putBack: () => undefined })),
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);

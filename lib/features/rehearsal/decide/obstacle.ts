@@ -2,16 +2,18 @@
 
 import { findGuard } from '../../../decide/copies/ha-guard.ts';
 import { maintenanceGate } from '../../../decide/suspensions.ts';
-import { haSid, isHaSidOf } from '../../../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel, haSid, isHaSidOf } from '../../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import { fencesOf } from '../../../model/cluster/node-key.ts';
 import { switchesPower } from '../../../model/inventory/fence.ts';
-import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
+import type { Situation } from '../../../model/situation.ts';
 import {
   whyBackgroundWorkWaits,
   whyNodeCannotRestore,
   type BackgroundWorkInput,
 } from '../../drill/decide/background-work.ts';
+import { oldCopies } from './old-copies.ts';
 
 export interface RehearsalObstacle {
   readonly why: string;
@@ -25,7 +27,7 @@ interface NodeRef {
 
 /** Why the node's power must not be cut; null if no reason is known in advance. */
 export function rehearsalObstacle(
-  input: BackgroundWorkInput & { readonly inventory: Inventory },
+  input: BackgroundWorkInput & Omit<Situation, 'now'>,
   place: NodeRef,
 ): RehearsalObstacle | null {
   const { cluster, node } = place;
@@ -70,11 +72,30 @@ export function rehearsalObstacle(
     );
   });
   return managed === undefined
-    ? null
+    ? oldCopyObstacle(input, place)
     : {
         why: `${labelWithName(managed)} is managed by Proxmox VE HA, which would start it on another node`,
         fix: `for the duration of the rehearsal, run \`ha-manager set ${haSid(managed)} --state ignored\``,
       };
+}
+
+/** While an old copy runs, neither it nor the current copy could be started again after a shutdown. */
+function oldCopyObstacle(input: Omit<Situation, 'now'>, place: NodeRef): RehearsalObstacle | null {
+  for (const copy of oldCopies(input)) {
+    const detail = detailOfCopy(input.observation, copy);
+    const subject = `${guestLabel(copy)} on ${copy.node} is not the current copy of ${copy.name}`;
+    if (detail?.status === 'running')
+      return {
+        why: `${subject}, but is running`,
+        fix: `check \`proxwarden status\`; if that copy is not in use, run \`${guestCommand(copy, 'shutdown')}\` on ${copy.node}`,
+      };
+    if (detail?.onboot === true && copy.cluster === place.cluster && copy.node === place.node)
+      return {
+        why: `${subject}, but would start when the node boots`,
+        fix: `run \`${guestCommand(copy, 'set', '--onboot 0')}\` on ${copy.node}`,
+      };
+  }
+  return null;
 }
 
 /** Why one of the cluster's nodes is not ready. While this node is off, all others are needed. */

@@ -1,0 +1,11 @@
+- cron
+- answer pve1
+- answer Ctrl-C
+- run rehearse pve1
+- run maintenance end web
+- inventory protected.yaml
+- run failover web
+- expect running web on pve2
+- run fence on pve1 --yes pve1
+- cron 4
+- expect running web on pve2

@@ -1,0 +1,16 @@
+- cron
+- run failover web --planned --to pve2
+- cron
+- the owner starts copy 1 of web
+- rehearse pve1
+- expect exit 4
+- rehearse pve2
+- expect exit 4
+- the owner stops copy 1 of web
+- the owner toggles onboot of copy 1 of web
+- rehearse pve1
+- expect exit 4
+- the owner toggles onboot of copy 1 of web
+- rehearse pve1
+- expect exit 0
+- expect running web on pve2
