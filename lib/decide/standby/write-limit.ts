@@ -10,7 +10,6 @@ import type { StandbyWrites } from '../../state/standbys.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { restoredVolumes } from '../target/disk-space.ts';
 
-/** Days are those of UTC, so that they have the same length and the same start on every ProxWarden host. */
 /** 18 TiB a year. Small consumer SSDs are rated for 150 TB or more. */
 const DEFAULT_LIMIT_BYTES = 50 * 1024 ** 3;
 
@@ -40,6 +39,7 @@ export function refreshSpacingMs(guest: Limited, bytes: number): number {
   return DAY_MS / Math.floor(dailyLimitBytes(guest, bytes) / bytes);
 }
 
+/** Days are those of UTC, so that they have the same length and the same start on every ProxWarden host. */
 function dayStart(at: number): number {
   return at - (at % DAY_MS);
 }
