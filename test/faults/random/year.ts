@@ -15,8 +15,11 @@ const KEPT_BACKUPS = 3;
 /** The first seven weeks have polls every ten seconds, the others one run a minute. */
 const QUICK_DAYS = 49;
 const LOOKS = ['--for', '55s', '--every', '10s'];
-/** Days of the first month without events, with two containers and with three. */
-const QUIET = [3, 27];
+/**
+ * The days without events that set the cost of a run. A run reads the config of each guest that has ever been moved, and
+ * by day 92 that applies to all three.
+ */
+const QUIET = [27, 92];
 
 const CONTAINERS = [
   { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] },
@@ -155,7 +158,7 @@ export function dayOf(line: string): number {
 
 export class Year {
   readonly stage: Stage;
-  /** API calls of a quiet run: of the first one with the same number of containers, and of the last one. */
+  /** API calls of a quiet run: on the latest day in QUIET, and on the last day. */
   readonly quiet = { first: 0, last: 0 };
   backups = true;
   runner = true;
@@ -164,8 +167,6 @@ export class Year {
   #names: readonly string[] = ['web', 'db'];
   #calls = 0;
   readonly #begun: number;
-  /** API calls of the first quiet run, by number of containers. */
-  readonly #costs = new Map<number, number>();
 
   constructor() {
     const backups = { content: ['backup'], shared: true, export: 'nas' };
@@ -209,19 +210,17 @@ export class Year {
         // Quiet days have two runs.
         if (!this.runner || hour === 6) continue;
         await this.stage.cron(this.#looks);
-        if (hour === 12 && (QUIET.includes(day) || day === days)) await this.#cost();
+        if (hour === 12 && (QUIET.includes(day) || day === days)) await this.#cost(day);
       }
     }
     this.stage.check();
   }
 
   /** Counts the calls of the second of two runs, since the first may have to read older copies. */
-  async #cost(): Promise<void> {
+  async #cost(day: number): Promise<void> {
     this.#calls = 0;
     await this.stage.cron([]);
-    const count = this.#names.length;
-    if (!this.#costs.has(count)) this.#costs.set(count, this.#calls);
-    Object.assign(this.quiet, { first: this.#costs.get(count), last: this.#calls });
+    this.quiet[QUIET.includes(day) ? 'first' : 'last'] = this.#calls;
   }
 
   async #step(step: Happening): Promise<void> {
