@@ -15,7 +15,7 @@ import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.t
 import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
 import { targetIssues } from './node-issues.ts';
 import type { PlacementInput } from './placement-input.ts';
-import { deviceKey, diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
+import { deviceKey, diskKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
 import { layoutOn, requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
 
 export interface Placement {
@@ -105,7 +105,7 @@ function memoryFree(target: Target, { observation, reserved }: PlacementInput): 
   const { memTotal = null, memUsed = null } = node ?? {};
   return memTotal === null || memUsed === null
     ? null
-    : memTotal - memUsed - (reserved.get(memoryKey(target)) ?? 0);
+    : memTotal - memUsed - (reserved.get(nodeKey(target)) ?? 0);
 }
 
 /** Facts that could not be compared. Proxmox VE has the final say, but the operator should know in advance. */
@@ -130,7 +130,7 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
   const view = observation.clusters[cluster];
   if (view === undefined) return [];
   const there = restoreTarget(view, node, {
-    memory: reserved.get(memoryKey({ cluster, node })) ?? 0,
+    memory: reserved.get(nodeKey({ cluster, node })) ?? 0,
     memoryUsed: reserved.get(usedMemoryKey({ cluster, node })) ?? 0,
     devices: (path) => reserved.get(deviceKey({ cluster, node }, path)) ?? 0,
     disk: (storage) => ({

@@ -28,18 +28,14 @@ export function diskNeedKey(cluster: string, storage: StorageView): string {
   return `${diskKey(cluster, storage)} need`;
 }
 
-export function memoryKey({ cluster, node }: Target): string {
-  return nodeKey({ cluster, node });
-}
-
 /** The key of the memory that can't be freed. */
 export function usedMemoryKey(target: Target): string {
-  return `${memoryKey(target)} used`;
+  return `${nodeKey(target)} used`;
 }
 
 /** The key of the number of a node's devices in one mapping. */
 export function deviceKey(target: Target, mappingPath: string): string {
-  return `${memoryKey(target)} ${mappingPath}`;
+  return `${nodeKey(target)} ${mappingPath}`;
 }
 
 /** Reserves the capacity that a copy will use on its target, so that later decisions account for it. */
@@ -49,7 +45,7 @@ export function reserve(
   target: Target,
   takes: Pick<ResourceDemand, 'memory' | 'memoryUsed' | 'disks' | 'needs' | 'devices'>,
 ): void {
-  add(reserved, memoryKey(target), takes.memory ?? 0);
+  add(reserved, nodeKey(target), takes.memory ?? 0);
   add(reserved, usedMemoryKey(target), takes.memoryUsed ?? 0);
   for (const path of takes.devices ?? []) add(reserved, deviceKey(target, path), 1);
   for (const [name, bytes] of Object.entries(takes.disks)) {
@@ -81,15 +77,15 @@ export function existingReservations(
   }
   const counted = new Set(
     pendingCopies.flatMap(({ takes, target, vmid }) =>
-      takes === null ? [] : [`${memoryKey(target)}/${vmid}`],
+      takes === null ? [] : [`${nodeKey(target)}/${vmid}`],
     ),
   );
   for (const view of Object.values(observation.clusters))
     for (const guest of view.guests) {
       const target = { cluster: view.cluster, node: guest.node };
-      const isCounted = counted.has(`${memoryKey(target)}/${guest.vmid}`);
+      const isCounted = counted.has(`${nodeKey(target)}/${guest.vmid}`);
       if (!isCounted && (isRecentCopy(view, guest) || mayBeStarting(view, guest)))
-        add(reserved, memoryKey(target), Math.max((guest.memMax ?? 0) - usedBy(guest), 0));
+        add(reserved, nodeKey(target), Math.max((guest.memMax ?? 0) - usedBy(guest), 0));
     }
   return reserved;
 }
