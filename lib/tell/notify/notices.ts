@@ -128,7 +128,11 @@ function reconciledNotice(
   const notice = (urgency: Urgency, title: string, details: string): Notice =>
     createNotice(at, 'returned', urgency, container, title, details);
   if (oldCopy === undefined)
-    return notice('info', `${container}: fixed automatically`, `Done: ${text}. No action is required.`);
+    return notice(
+      'info',
+      `${container}: automatic change made`,
+      `Done: ${text}. This change requires no action.`,
+    );
   const { label, node, wasAway, wasRunning, isAtHome } = oldCopy;
   const advice = wasAway && isAtHome ? { next: failbackAdvice(container) } : {};
   const old = `the old copy (${label} on ${node})`;

@@ -32,5 +32,8 @@
 - revive pve2
 - cron on pve1 pve2, 3 times
 - join
-- expect running web on pve2
+- expect running web on pve1
+- as pve2
+- cron
+- expect said /`proxwarden adopt web 101`/
 - expect running db on pve1

@@ -23,7 +23,7 @@ test('notifies of transitions, and never of single checks or steps', () => {
     'operation-started: failover warning: dns: failover started | move it',
     'operation-ended: failover urgent: dns: failover FAILED | disk full',
     'answers: failover info: Resolved: dns is up | it runs on pve2 as CT 1000101. Downtime: 28 s.',
-    'reconciled: returned info: dns: fixed automatically | Done: kept down. No action is required.',
+    'reconciled: returned info: dns: automatic change made | Done: kept down. This change requires no action.',
     'brake: brake info: dns: in maintenance | ',
   ]);
 });

@@ -30,7 +30,7 @@ export function checkMutualBoot(context: DoctorContext): DoctorFinding[] {
         finding(
           'boot-waits',
           about,
-          `after a boot, ProxWarden starts ${names} only once the other node responds, or is confirmed to be off (autostart: proxwarden). If that node had taken a guest over, a confirmation starts the older copy, which is stopped again when the node returns`,
+          `after a boot, ProxWarden starts ${names} only once the other node responds, or is confirmed to be off (autostart: proxwarden). If that node had taken a guest over, a confirmation starts the older copy, and you must choose between the two copies when the node returns`,
           'after a confirmation, power the other node on only while the two nodes can reach each other; otherwise two copies could run (split-brain)',
         ),
     ],
