@@ -192,8 +192,8 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     return { operations, problems };
   }
 
-  function recent(): Journals {
-    return list((path) => !isOldJournal(path, clock.now()));
+  function isRecent(path: string): boolean {
+    return !isOldJournal(path, clock.now());
   }
 
   function readOwn(op: Operation): Operation {
@@ -282,8 +282,12 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
 
   return {
     list: () => list(),
-    recent: () => recent(),
-    running: () => recent().operations.filter(isRunning),
+    recent: () => list(isRecent),
+    // Every waiting failover asks this, so the ended journals are not copied.
+    running: () =>
+      list((path) => isRecent(path) && fileAt(path).peek()?.status === 'running').operations.filter(
+        isRunning,
+      ),
     create(draft, admit) {
       if (!OPERATION_ID.test(draft.id)) throw new Error(`bug: ${draft.id} is not an operation id`);
       return withLockSync(dir, { clock }, (assertHeld) => {

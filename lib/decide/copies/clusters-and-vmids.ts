@@ -103,7 +103,7 @@ export function restoreStoragesIn(guest: ProtectedGuest, cluster: string): strin
 /** Whether a vmid belongs to the guest in a cluster, including the original's. False where no copy may be. */
 export function isVmidOfGuest(guest: ProtectedGuest, cluster: string, vmid: number): boolean {
   if (cluster === guest.cluster && vmid === guest.vmid) return true;
-  return clustersOf(guest, undefined).includes(cluster) && isCopyVmid(guest, cluster, vmid);
+  return isCopyVmid(guest, cluster, vmid) && clustersOf(guest, undefined).includes(cluster);
 }
 
 /**
