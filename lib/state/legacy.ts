@@ -35,6 +35,8 @@ export function decodeState(stored: StoredState, kinds: Kinds): State {
     takesDown: {},
     suspectFences: {},
   };
+  // Earlier releases end the file with a digest of its text, which the next write would outdate.
+  Reflect.deleteProperty(state, 'checked');
   for (const [key, text] of Object.entries(stored.told))
     if (key.startsWith(KEPT_ARCHIVES)) state.keptArchives[key.slice(KEPT_ARCHIVES.length)] = text.split('\n');
     else state.told[key] = text;

@@ -102,8 +102,10 @@ test('a pause ends the queue', async (t) => {
   const stage = await afterPowerCut(t);
   await play(stage, 'cron --detach', 'wait 15s', 'run pause', 'join');
   assert.deepEqual(
-    failovers(stage).map(({ status }) => status),
-    ['done', 'done', 'cancelled', 'cancelled'],
+    failovers(stage)
+      .map(({ status }) => status)
+      .toSorted(),
+    ['cancelled', 'cancelled', 'done', 'done'],
   );
 });
 

@@ -16,12 +16,12 @@ test('retiring an online original sets onboot=0, adds a tag and a note, and keep
         { ...bench.context, guest: bench.world.container() },
         bench.api,
         ORIGINAL,
-        'it must not be started.',
+        'superseded by CT 1000101.',
       ),
     );
   const { onboot, tags, description } = bench.pve.config(101);
   assert.deepEqual([onboot, tags], [false, ['net', RETIRED_TAG]]);
-  assert.equal(description, 'ProxWarden: it must not be started.\n\nresolver');
+  assert.equal(description, 'ProxWarden: superseded by CT 1000101.\n\nresolver');
 });
 
 test('a retired copy keeps its lineage line', async (t) => {

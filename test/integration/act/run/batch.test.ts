@@ -108,13 +108,13 @@ test('reports once what a queued guest is waiting for', async (t) => {
   ]);
 });
 
-test('hands over only as many operations as the limits allow, and leaves the rest to the next run', async (t) => {
+test('hands over only as many operations as the limits allow, and reports the rest as queued', async (t) => {
   const { bench, decisions, notes } = batch(t);
   const handed: string[] = [];
   await bench.run(executeDecisions(bench.context, decisions, (op) => void handed.push(op.container)));
   assert.deepEqual(handed, ['a', 'b', 'c', 'd'], 'per slot, one restoring and one queued');
   assert.equal(bench.context.operations.list().operations.length, 4);
-  assert.equal(notes().filter((n) => n.endsWith('the next run retries')).length, 1);
+  assert.equal(notes().filter((n) => n.endsWith('starting when a slot is free')).length, 1);
 });
 
 test('operations of another process count toward the limits', async (t) => {
