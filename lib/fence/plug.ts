@@ -122,8 +122,8 @@ function unauthorizedText({ token, headers }: HttpFence, login: PlugLogin | null
 
 type Send = (authorization: string | null, signal: AbortSignal) => Promise<Dispatcher.ResponseData>;
 
-async function readResponse(request: ReturnType<Send>) {
-  const response = await request;
+async function readResponse(sent: ReturnType<Send>) {
+  const response = await sent;
   let text = '';
   for await (const chunk of response.body) {
     text += String(chunk);
