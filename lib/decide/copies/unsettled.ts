@@ -147,11 +147,15 @@ export function mismatchProblem(
   const otherwise =
     old === undefined
       ? ''
-      : `; otherwise restore a backup under another vmid and adopt that, or go back to the older data of ${copyName(old, guest.cluster)} with ${adoptCommand(guest, old)}`;
+      : `; otherwise restore a backup under another vmid and adopt that, or ${goBackAdvice(subject, old)}`;
   return {
     text: `${whyLeftAlone(subject, current) ?? ''}, so that guest is left alone and ${guest.name} is not protected`,
     next: `if that guest is ${guest.name}, run ${adoptCommand(guest, current)}${otherwise}`,
   };
+}
+
+function goBackAdvice({ guest }: Subject, old: Copy): string {
+  return `go back to the older data of ${copyName(old, guest.cluster)} with ${adoptCommand(guest, old)}`;
 }
 
 /** An old copy with other identifiers is never stopped, so no other copy can start while it runs or has onboot=1. */
@@ -217,8 +221,16 @@ export function successorProblem(
     .toSorted((a, b) => Number(b.status === 'running') - Number(a.status === 'running') || a.vmid - b.vmid);
   if (successor === undefined) return null;
   const name = copyName(successor, guest.cluster);
+  // The guest may be a mere test restore, so the newest copy that is left is offered too.
+  const [old] = found
+    .filter(
+      (copy) =>
+        copy.epoch < was.epoch && copy.phase !== 'restored' && identifyGuest(subject, copy, true) === 'copy',
+    )
+    .toSorted((a, b) => b.epoch - a.epoch);
+  const otherwise = wanted === 'any' && old !== undefined ? `; otherwise ${goBackAdvice(subject, old)}` : '';
   return {
     text: `${copyName(was, guest.cluster)} ${wanted === 'any' ? 'no longer exists' : 'is stopped'}, and ${name} has the MAC address of ${guest.name} but is not one of its copies, so ${guest.name} is not protected`,
-    next: `if ${name} is ${guest.name}, run ${adoptCommand(guest, successor)}`,
+    next: `if ${name} is ${guest.name}, run ${adoptCommand(guest, successor)}${otherwise}`,
   };
 }

@@ -1,0 +1,17 @@
+- cron
+- run failover web --planned
+- cron
+- api POST /nodes/pve3/lxc vmid=120 restore=1 storage=local ostemplate=BACKUP(101,1)
+- wait 1m
+- stop 1000101 by hand
+- wait 30s
+- destroy 1000101 by hand
+- start 101 by hand
+- wait 30s
+- cron
+- expect mail /proxwarden adopt web 120.*proxwarden adopt web 101/
+- run adopt web 101
+- expect exit 0
+- cron
+- expect exit 0
+- expect running web on pve1
