@@ -19,6 +19,7 @@ import { passes } from './routes.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
 
+const FIRST_REHEARSAL_VMID = 999_990_000;
 /** Stops of a copy that neither a node failure nor an operator has caused. */
 const HARM = / by (proxwarden@\S+|itself|lxc-stop -k)$| (to be destroyed|for its backup)$/;
 const FRESH_MS = 10_000;
@@ -251,9 +252,14 @@ export class Rules {
     assert.deepEqual(this.broken, []);
   }
 
-  /** Leaves out test copies, which are temporary and provide no service. */
+  /** Leaves out test copies, which are temporary and provide no service. A standby that took over has such a vmid. */
   #serving(copies: readonly RunningCopy[]): RunningCopy[] {
-    return copies.filter(({ vmid }) => !isDrillVmid(vmid));
+    return copies.filter(
+      (copy) =>
+        !isDrillVmid(copy.vmid) ||
+        (copy.vmid < FIRST_REHEARSAL_VMID &&
+          this.#labs.containers().some((c) => placeOf(c) === placeOf(copy) && c.tags.includes('proxwarden'))),
+    );
   }
 
   /** Records who has ended the last copy of each container. */
