@@ -31,7 +31,10 @@ export const OWNER_ACTIONS: Readonly<Record<string, Action>> = {
     return set(s, copy, `net0=${((await configOf(s, copy))['net0'] ?? '').replace(MAC, mac)}`);
   },
   starts: start,
-  stops: (s, copy) => s.labs.of(copy.node).stopByHand(copy.vmid, copy.node),
+  stops: async (s, copy) => {
+    await s.labs.of(copy.node).stopByHand(copy.vmid, copy.node);
+    s.rules.stopped(copy);
+  },
   migrates: (s, copy) => {
     const target = s.labs
       .of(copy.node)

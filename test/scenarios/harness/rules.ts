@@ -45,6 +45,8 @@ export class Rules {
   readonly #ranUntil = new Map<string, number>();
   /** The last running copy of each container, and how it ended; null: it still runs. */
   readonly #last = new Map<string, { readonly copy: RunningCopy; end: string | null }>();
+  /** By guest: the copy that ran last when the owner stopped it, until that copy or a new one runs. */
+  readonly #keptOff = new Map<string, number>();
   /** Guests that were legitimately deleted. */
   readonly #cleaned = new Set<string>();
   /** When each runner last read the cluster's lists. */
@@ -209,6 +211,12 @@ export class Rules {
     this.#cleaned.add(placeOf(guest));
   }
 
+  /** The owner has stopped a copy, which may have crashed before. A boot that starts an older one does not undo that. */
+  stopped({ hostname, vmid }: { readonly hostname: string; readonly vmid: number }): void {
+    const last = this.#last.get(hostname);
+    if (last?.copy.vmid === vmid && last.end !== null) this.#keptOff.set(hostname, vmid);
+  }
+
   /** Called after every step. Throws with all violations. */
   check(log: string): void {
     const violations = this.#labs.all
@@ -237,7 +245,7 @@ export class Rules {
    */
   harm(): void {
     for (const [name, { copy, end }] of this.#last)
-      if (end !== null && HARM.test(end))
+      if (end !== null && HARM.test(end) && !this.#keptOff.has(name))
         this.#break(`11: ${name} has been down since ${placeOf(copy)} stopped (${end})`);
     assert.deepEqual(this.broken, [], 'a working guest was harmed');
   }
@@ -265,7 +273,11 @@ export class Rules {
   /** Records who has ended the last copy of each container. */
   #whoEnds(): void {
     const running = this.#serving(this.#labs.running());
-    for (const copy of running) this.#last.set(copy.hostname, { copy, end: null });
+    for (const copy of running) {
+      this.#last.set(copy.hostname, { copy, end: null });
+      if (this.#keptOff.get(copy.hostname) === copy.vmid || !this.#everRan.has(placeOf(copy)))
+        this.#keptOff.delete(copy.hostname);
+    }
     for (const [name, one] of this.#last) {
       if (one.end !== null || running.some(({ hostname }) => hostname === name)) continue;
       const { node, vmid } = one.copy;
