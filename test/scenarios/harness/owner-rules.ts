@@ -37,17 +37,21 @@ export class OwnerRules {
     return times.some((since) => !isOurs || Math.abs(at - since) < UNSEEN_MS);
   }
 
-  /** How a writing call of ProxWarden breaks the invariant; null: it does not. `isReconcile`: it moves or restarts nothing. */
+  /** How a writing call of ProxWarden breaks the invariant; null: it does not. `kinds`: the caller's running operations. */
   breach(
     call: string,
     form: URLSearchParams,
-    { now, isReconcile }: { now: number; isReconcile: () => boolean },
+    { now, kinds }: { now: number; kinds: () => readonly string[] },
   ): string | null {
     const [, path] = /\/(?:lxc|qemu)\/(\d+)/.exec(call) ?? [];
     const isCreation = /\/(lxc|qemu)$/.test(call) && form.get('force') !== '1';
     const vmid = Number(path ?? (isCreation ? null : form.get('vmid')) ?? form.get('sid')?.split(':')[1]);
-    if (this.foreign.has(vmid)) return `${call} acts on guest ${vmid}, which ProxWarden does not protect`;
-    if (!/\/status\/(stop|shutdown)$/.test(call) || !isReconcile()) return null;
+    // The owner has confirmed that a rehearsal shuts down every guest of the node, and starts it again.
+    if (this.foreign.has(vmid))
+      return /\/status\/(shutdown|start)$/.test(call) && kinds().includes('rehearsal')
+        ? null
+        : `${call} acts on guest ${vmid}, which ProxWarden does not protect`;
+    if (!/\/status\/(stop|shutdown)$/.test(call) || kinds().some((kind) => kind !== 'reconcile')) return null;
     const running = this.#labs.running();
     const copy = running.find((one) => one.vmid === vmid && call.includes(`/nodes/${one.node}/`));
     if (copy === undefined || running.some((other) => other !== copy && other.hostname === copy.hostname))

@@ -58,6 +58,11 @@ export const OWNER_ACTIONS: Readonly<Record<string, Action>> = {
     try {
       await restore(s, copy, copy.vmid, ['force=1']);
     } finally {
+      // A failed restore deletes the container that it overwrites.
+      if (!s.labs.containers().some(({ vmid }) => vmid === copy.vmid)) {
+        s.rules.destroyed(copy);
+        s.rules.owner.deleted.add(copy.vmid);
+      }
       if (isOnly && copiesOf(s, copy.hostname).length === 0) s.rules.owner.wiped.add(copy.hostname);
     }
     if (copy.state === 'running') await start(s, copy);

@@ -95,8 +95,8 @@ export class Rules {
     if (/\/agent\/ping$|\/qemu\/999\d{6}\/agent\/exec$/.test(call)) return;
     const form = new URLSearchParams(request.body);
     this.data.called(runner.command, call, form, now);
-    const isReconcile = () => this.#journals(runner).every(({ kind }) => kind === 'reconcile');
-    const breach = this.owner.breach(call, form, { now, isReconcile });
+    const kinds = () => this.#journals(runner).map(({ kind }) => kind);
+    const breach = this.owner.breach(call, form, { now, kinds });
     if (breach !== null) this.#break(`14: ${breach}`);
     const at = this.#labs.nodes().find((n) => n.name === node);
     const [, owner = '', vmid] = /^DELETE .*\/nodes\/([^/]+)\/(?:lxc|qemu)\/(\d+)/.exec(call) ?? [];
@@ -275,8 +275,8 @@ export class Rules {
     const running = this.#serving(this.#labs.running());
     for (const copy of running) {
       this.#last.set(copy.hostname, { copy, end: null });
-      if (this.#keptOff.get(copy.hostname) === copy.vmid || !this.#everRan.has(placeOf(copy)))
-        this.#keptOff.delete(copy.hostname);
+      const isNew = !this.#everRan.has(placeOf(copy)) && !this.#originals.has(placeOf(copy));
+      if (isNew || this.#keptOff.get(copy.hostname) === copy.vmid) this.#keptOff.delete(copy.hostname);
     }
     for (const [name, one] of this.#last) {
       if (one.end !== null || running.some(({ hostname }) => hostname === name)) continue;
