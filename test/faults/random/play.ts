@@ -131,7 +131,10 @@ export function meantToRun({ containers }: RandomWorld, stage: Stage, steps: rea
   const isStopped = (name: string): boolean =>
     steps.some((step) => new RegExp(`(stop of ${name} by hand|the owner .* of ${name})$`).test(step)) &&
     stage.state().containers[name]?.verdict?.kind === 'stopped-by-hand';
-  return containers.map(({ name }) => name).filter((name) => !isStopped(name));
+  // Of a guest whose only copy the owner has destroyed, nothing but an alert can be expected.
+  const isGone = (name: string): boolean =>
+    stage.rules.owner.wiped.has(name) && stage.state().needs[`down ${name}`]?.toldAt != null;
+  return containers.map(({ name }) => name).filter((name) => !isStopped(name) && !isGone(name));
 }
 
 /** Checks that every container runs at most once and nothing is left over. */
