@@ -46,6 +46,12 @@ export class OwnerRules {
     const [, path] = /\/(?:lxc|qemu)\/(\d+)/.exec(call) ?? [];
     const isCreation = /\/(lxc|qemu)$/.test(call) && form.get('force') !== '1';
     const vmid = Number(path ?? (isCreation ? null : form.get('vmid')) ?? form.get('sid')?.split(':')[1]);
+    // A guest that could not be read on a failed node was blocked as a possible copy, and that must be undone.
+    const wasBlocked = (): boolean =>
+      this.#labs.all.some(({ events }) =>
+        events.some(({ text }) => text.endsWith(`/${vmid}.conf gets onboot: 0`)),
+      );
+    if (form.get('onboot') === '1' && wasBlocked()) return null;
     // The owner has confirmed that a rehearsal shuts down every guest of the node, and starts it again.
     if (this.foreign.has(vmid))
       return /\/status\/(shutdown|start)$/.test(call) && kinds().includes('rehearsal')

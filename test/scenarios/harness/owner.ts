@@ -80,13 +80,19 @@ export async function ownerActs(stage: Stage, action = '', index = '', name = ''
   const copy = copies[(Number(index) - 1) % copies.length];
   const node = stage.labs.nodes().find((one) => one.name === copy?.node);
   if (copy === undefined || node?.quorate !== true || node.network !== 'up' || !node.api || node.hung) return;
+  const done = new AbortController();
   try {
-    await stage.run(act(stage, copy));
+    // A task never ends if its node fails.
+    await stage.run(
+      Promise.race([act(stage, copy), stage.clock.sleep(3 * TASK_SECONDS * 1_000, done.signal)]),
+    );
   } catch (error) {
     const isRefusal =
       error instanceof Error && /^(GET|PUT|POST|DELETE) \/|^(vz|qm)[a-z]+ /.test(error.message);
     if (!isRefusal && !(error instanceof LabUnreachable)) throw error;
     stage.note('lab', `refused: ${error.message}`);
+  } finally {
+    done.abort();
   }
 }
 
@@ -113,6 +119,8 @@ async function createOwn(
   ...then: string[]
 ): Promise<void> {
   const taken = new Set(stage.labs.containers().map(({ vmid }) => vmid));
+  // On the vmid of a deleted current copy, a test restore counts as that copy (docs/reference/guest-identity.md).
+  if (name === 'test') taken.add(stage.state().containers[like.hostname]?.current?.vmid ?? like.vmid);
   let vmid = 101;
   while (taken.has(vmid) || stage.rules.owner.foreign.has(vmid)) vmid += 1;
   const own = { ...like, vmid };
