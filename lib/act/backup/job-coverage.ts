@@ -142,7 +142,9 @@ async function problemsIn(
     const jobs = await api.inspect.backupJobs({ signal });
     const unused = moved.flatMap(({ guest }) => unusedJobVmids(guest, cluster, jobs));
     const { guests } = unused.length === 0 ? { guests: [] } : await api.resources({ signal });
-    const deleted = unused.filter((vmid) => !guests.some((guest) => guest.vmid === vmid));
+    // A missing current copy has its own alert, and whatever replaces it still needs the job.
+    const needed = [...guests, ...copies.map(({ copy }) => copy)];
+    const deleted = unused.filter((vmid) => !needed.some((guest) => guest.vmid === vmid));
     const advice = [
       ...findUncoveredCopies(copies, jobs, deleted),
       ...moved.flatMap(({ guest }) =>

@@ -12,6 +12,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { parseIdentityNote, withIdentityNote, type IdentityNote } from '../../model/copies/identity-note.ts';
 import { composeDescription, DESCRIPTION_MAX, type Lineage } from '../../model/copies/lineage.ts';
+import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { BlockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
@@ -201,6 +202,10 @@ function foreignBlockFindings(subject: Seen, { current, altered = [] }: Copies):
     home !== null && detail !== undefined && identifyGuest(subject, home, true) === 'unrelated';
   return [
     ...(isUnrelated ? [{ ...current, ...home, type: detail.type }] : []),
-    ...altered.filter((old) => detailOfCopy(observation, old)?.onboot === false),
-  ].map((other) => leftoverBlockFinding(guest, other, observation, `not a copy of ${guest.name}`));
+    // An altered copy may still have the guest's address, so it does not get onboot=1 back.
+    ...altered.filter((old) => {
+      const own = detailOfCopy(observation, old);
+      return own?.onboot === false && parseOnbootNote(own.description)?.was !== true;
+    }),
+  ].map((other) => leftoverBlockFinding(guest, other, observation, { isCurrent: false }));
 }

@@ -15,10 +15,11 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasTakenOver } from '../../model/phase.ts';
+import type { PveApi } from '../../pve/api.ts';
 import { removeUnstarted } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
-import { quorateApi, type Step } from '../operation/steps.ts';
+import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { removeGuard } from './ha-guard.ts';
 import { writeOnboot } from './missing-onboot.ts';
@@ -225,20 +226,21 @@ export function leftoverGuardFinding(
 ): ReconcileFinding | null {
   // While another copy is being restored, the host that restores it may rely on the guard.
   if (current === null || pending.length > 0 || problems.length > 0) return null;
-  return leftoverBlockFinding(guest, current, observation, 'the current copy');
+  return leftoverBlockFinding(guest, current, observation, { isCurrent: true });
 }
 
-/** The autostart block of a guest that must not have one. `role`: what that guest is. */
+/** The autostart block of a guest that must not have one. It is the current copy, or no copy at all. */
 export function leftoverBlockFinding(
   guest: ProtectedGuest,
   at: Copy,
   observation: Observation,
-  role: string,
+  { isCurrent }: { readonly isCurrent: boolean },
 ): ReconcileFinding | null {
+  const role = isCurrent ? 'the current copy' : `not a copy of ${guest.name}`;
   const view = observation.clusters[at.cluster];
   const guard = view === undefined ? null : findGuard(view, at);
   if (!apiResponds(view, at.node)) return null;
-  if (guard === null) return leftoverOnbootFinding(guest, at, observation, role);
+  if (guard === null) return leftoverOnbootFinding(guest, at, observation, { role, isCurrent });
   const key = copyName(at, guest.cluster);
   return {
     container: guest.name,
@@ -248,9 +250,9 @@ export function leftoverBlockFinding(
         name: 'remove guard',
         run: async (c) => {
           const api = await quorateApi(c, at.cluster);
-          return (await removeGuard(c, api, at))
-            ? 'removed'
-            : { note: 'no autostart block', result: 'skipped' };
+          const isRemoved = await removeGuard(c, api, at);
+          if (!isCurrent) await reportMissedStart(c, api, at);
+          return isRemoved ? 'removed' : { note: 'no autostart block', result: 'skipped' };
         },
       },
     ]),
@@ -262,7 +264,7 @@ function leftoverOnbootFinding(
   guest: ProtectedGuest,
   at: Copy,
   observation: Observation,
-  role: string,
+  { role, isCurrent }: { readonly role: string; readonly isCurrent: boolean },
 ): ReconcileFinding | null {
   const detail = detailOfCopy(observation, at);
   const note = detail === undefined ? null : parseOnbootNote(detail.description);
@@ -270,22 +272,32 @@ function leftoverOnbootFinding(
   const key = copyName(at, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} is ${role} but still has onboot=0 from ${note.by.join(', ')}, which did not complete; planned action: restore the previous value`,
+    text: `${key} is ${role} but still has onboot=0 from ${note.by.join(', ')}; planned action: restore the previous value`,
     act: reconcileAction(guest, `restore the onboot setting of ${key}`, [
       {
         name: 'onboot',
         run: async (c, r) => {
           const api = await quorateApi(c, at.cluster);
-          return (
-            (await restoreOnbootByApi(c, r, api, at)) ?? {
-              note: 'onboot is already restored',
-              result: 'skipped',
-            }
-          );
+          const restored = await restoreOnbootByApi(c, r, api, at, { isCurrent });
+          if (!isCurrent) await reportMissedStart(c, api, at);
+          return restored ?? { note: 'onboot is already restored', result: 'skipped' };
         },
       },
     ]),
   };
+}
+
+/** The block has kept another guest from starting at the boot. It is not protected, so only its owner may start it. */
+async function reportMissedStart(
+  { guest, reporter, signal }: OperationContext,
+  api: PveApi,
+  at: Copy,
+): Promise<void> {
+  const { onboot, status } = await api.guestDetail(at.node, at.vmid, { signal });
+  if (!onboot || status !== 'stopped') return;
+  const title = `${guestLabel(at)} was kept from starting`;
+  const text = `${guestLabel(at)} could not be told from an old copy while ${at.node} was down; to start it, run \`${guestCommand(at, 'start')}\` on ${at.node}`;
+  reporter.report({ kind: 'note', level: 'warn', container: guest.name, title, text, urgent: true });
 }
 
 function guardText({ entry, rule, group }: GuardParts): string {

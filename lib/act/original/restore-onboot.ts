@@ -27,7 +27,7 @@ export async function restoreOnbootByShell(
   const { node } = original;
   if (op.data.guard?.group !== BLOCKED_BY_SHELL) return null;
   if (await api.nodeAnswers(node, { signal }))
-    return restoreOnbootByApi(context, record, api, original, op.id);
+    return restoreOnbootByApi(context, record, api, original, { operation: op.id, isCurrent: true });
   try {
     const before = await readOnbootConfig(context, api, original);
     if (before.note?.by.includes(op.id) !== true) return null;
@@ -48,14 +48,14 @@ export async function restoreOnbootByShell(
 
 /**
  * Like `restoreOnbootByShell`, through the API of the original's node, which responds. `operation`: the one to remove
- * from the note; undefined: all, because none relies on it any more. Idempotent.
+ * from the note; undefined: all, because none relies on it any more. Only the current copy is started. Idempotent.
  */
 export async function restoreOnbootByApi(
   context: OperationContext,
   record: StepRecord,
   api: PveApi,
   current: Copy,
-  operation?: string,
+  { operation, isCurrent }: { readonly operation?: string; readonly isCurrent: boolean },
 ): Promise<string | null> {
   const { node, vmid } = current;
   const detail = await api.guestDetail(node, vmid, { signal: context.signal });
@@ -72,6 +72,7 @@ export async function restoreOnbootByApi(
     if (!note.was) return `${guestLabel(current)} on ${node} had onboot=0 before, and keeps it`;
   }
   const message = `${guestLabel(current)} on ${node} has onboot=1 again`;
+  if (!isCurrent) return message;
   try {
     return `${message}; ${await startCurrentCopy(context, record, api, { copy: current, ranHere: false })}`;
   } catch (error) {

@@ -1,0 +1,15 @@
+- cron
+- run failover web --planned
+- cron
+- the owner deletes copy 1 of web
+- api POST /nodes/pve2/lxc vmid=101 restore=1 unique=1 hostname=new storage=local ostemplate=BACKUP(101,1)
+- wait 30s
+- api PUT /nodes/pve2/lxc/101/config onboot=1 net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0E:0E:01,ip=10.0.0.77/24
+- kill pve2
+- cron 4
+- expect running web on pve3
+- plug pve2 on
+- wait 2m
+- cron
+- expect said /`pct start 101` on pve2/
+- expect onboot 101 on
