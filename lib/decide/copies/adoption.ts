@@ -32,10 +32,13 @@ export interface AdoptionInput extends Subject {
   readonly place: Place;
 }
 
+interface Obstacle {
+  readonly why: string;
+  readonly hint?: string;
+}
+
 /** Why the guest cannot be adopted, and what to do; null: it can. */
-export function adoptionObstacle(
-  input: AdoptionInput,
-): { readonly why: string; readonly hint?: string } | null {
+export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
   const { guest, inventory, observation, copies, place, record } = input;
   const what = copyName(place, guest.cluster);
   const detail = detailOfCopy(observation, place);
@@ -90,11 +93,32 @@ export function adoptionObstacle(
       identifyGuest(input, copy, true) === 'copy' && detailOfCopy(observation, copy)?.status === 'running',
   );
   return running === undefined
-    ? null
+    ? addressConflict(input, others)
     : {
         why: `${copyName(running, guest.cluster)} is another copy of ${guest.name}, and is running`,
         hint: `run \`${guestCommand(running, 'shutdown')}\` on ${running.node} first, if ${guestLabel(place)} is to replace it`,
       };
+}
+
+/** A copy with other identifiers becomes a separate guest, which nothing keeps stopped any more. */
+function addressConflict(input: AdoptionInput, others: readonly Copy[]): Obstacle | null {
+  const { guest, observation, place } = input;
+  const addresses = detailOfCopy(observation, place)?.ips ?? [];
+  for (const copy of others.filter((other) => identifyGuest(input, other, true) === 'altered')) {
+    const detail = detailOfCopy(observation, copy);
+    const address = detail?.ips.find((ip) => addresses.includes(ip));
+    const isRunning = detail?.status === 'running';
+    const commands = [
+      ...(detail?.onboot === true ? [guestCommand(copy, 'set', '--onboot 0')] : []),
+      ...(isRunning ? [guestCommand(copy, 'shutdown')] : []),
+    ];
+    if (address !== undefined && commands.length > 0)
+      return {
+        why: `${copyName(copy, guest.cluster)} also has the address ${address}, and ${isRunning ? 'is running' : 'has onboot=1'}`,
+        hint: `give it another address, or run \`${commands.join(' && ')}\` on ${copy.node} first`,
+      };
+  }
+  return null;
 }
 
 function haveAnythingInCommon(a: GuestDetail, b: GuestDetail): boolean {

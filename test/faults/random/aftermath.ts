@@ -25,6 +25,13 @@ export async function settle({ containers }: RandomWorld, stage: Stage, step: St
       assert.ok(command !== undefined, `14: the alert about ${name} only offers to adopt another guest`);
       assert.ok(alerts < ALERTS, `14: \`${command}\` does not settle ${name}`);
       await step(`run ${command}`);
+      // Only the owner may change a copy with another MAC address, so `adopt` asks for that first.
+      const [, first, node] = /another address, or run `([^`]+)` on (\S+)/.exec(stage.log.recent()) ?? [];
+      for (const [, verb, vmid] of first?.matchAll(/pct (set|shutdown) (\d+)/g) ?? [])
+        await step(
+          verb === 'set' ? `api PUT /nodes/${node}/lxc/${vmid}/config onboot=0` : `stop ${vmid} by hand`,
+        );
+      if (first !== undefined) await step(`run ${command}`);
       assert.equal(stage.exit, 0, `14: the advised \`${command}\` has failed`);
       await step('cron 2');
     }

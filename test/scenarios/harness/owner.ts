@@ -119,8 +119,8 @@ async function createOwn(
   ...then: string[]
 ): Promise<void> {
   const taken = new Set(stage.labs.containers().map(({ vmid }) => vmid));
-  // On the vmid of a deleted current copy, a test restore counts as that copy (docs/reference/guest-identity.md).
-  if (name === 'test') taken.add(stage.state().containers[like.hostname]?.current?.vmid ?? like.vmid);
+  // On the vmid of a deleted current copy, a guest with its notes counts as that copy (docs/reference/guest-identity.md).
+  if (name !== 'new') taken.add(stage.state().containers[like.hostname]?.current?.vmid ?? like.vmid);
   let vmid = 101;
   while (taken.has(vmid) || stage.rules.owner.foreign.has(vmid)) vmid += 1;
   const own = { ...like, vmid };

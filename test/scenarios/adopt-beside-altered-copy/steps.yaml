@@ -1,0 +1,13 @@
+- cron
+- run failover web --planned
+- cron
+- the owner replaces the network card of copy 2 of web
+- the owner stops copy 2 of web
+- the owner starts copy 1 of web
+- cron
+- run adopt web 101
+- expect exit 4
+- expect said /`pct set 1000101 --onboot 0` on pve2/
+- the owner toggles onboot of copy 2 of web
+- run adopt web 101
+- expect exit 0
