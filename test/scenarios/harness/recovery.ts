@@ -20,6 +20,10 @@ export async function assertRecovers(stage: Stage, step: Step, names: readonly s
     for (let alerts = 0; ; alerts += 1) {
       for (let polls = 0; polls < POLLS && !isUp(); polls += 1) await step('cron');
       if (isUp()) break;
+      // The commands have brought back a guest that its owner had stopped, and the alert is no longer shown.
+      const { needs, containers } = stage.state();
+      const isSettled = ran.length > 0 && needs[`container ${name}`]?.dormant === true;
+      if (isSettled && containers[name]?.verdict?.kind === 'stopped-by-hand') break;
       assert.ok(alerts < ALERTS, `12: ${name} is still down after ${ran.join(', ')}`);
       for (const command of advisedCommands(stage, name)) {
         if (isUp()) break;
