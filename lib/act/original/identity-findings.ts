@@ -23,7 +23,7 @@ import { setConfig, setTags } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
-import { leftoverBlockFinding } from './leftovers.ts';
+import { leftoverBlockFinding } from './leftover-blocks.ts';
 import { stopSource } from './source.ts';
 
 type Seen = Subject & { readonly observation: Observation };

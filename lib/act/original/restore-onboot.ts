@@ -41,7 +41,7 @@ export async function restoreOnbootByShell(
       : `${guestLabel(original)} on ${node} keeps onboot=0 because of ${after.by.join(', ')}`;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    // `reconcile` finds the note later (leftovers.ts).
+    // `reconcile` finds the note later (leftover-blocks.ts).
     return `the onboot setting of ${guestLabel(original)} will be restored, and the guest started, when ${node} is back online (${messageOf(error)})`;
   }
 }

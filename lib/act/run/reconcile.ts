@@ -30,9 +30,9 @@ import type { ActContext } from '../operation/context.ts';
 import { staleLockFinding } from '../original/backup-lock.ts';
 import type { ReconcileFinding } from '../original/finding.ts';
 import { identityFindings } from '../original/identity-findings.ts';
+import { leftoverGuardFinding } from '../original/leftover-blocks.ts';
 import {
   movedConfigFinding,
-  leftoverGuardFinding,
   wronglyRetiredFinding,
   unwantedOnbootFinding,
   unstartedCopyFinding,

@@ -1,0 +1,109 @@
+/** Finds autostart blocks on guests that must not have one. */
+
+import { type Copies } from '../../decide/copies/find-copies.ts';
+import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { ReconcileFinding } from './finding.ts';
+import { removeGuard } from './ha-guard.ts';
+import { restoreOnbootByApi } from './restore-onboot.ts';
+
+/**
+ * An HA guard that an operation could not remove from the current copy, whose node has recovered. Starting a guarded
+ * guest would put it under the HA manager's control (docs/dev/proxmox.md, “Autostart block”), and
+ * without a start it would stay stopped.
+ */
+export function leftoverGuardFinding(
+  guest: ProtectedGuest,
+  { current, pending, problems }: Copies,
+  observation: Observation,
+): ReconcileFinding | null {
+  // While another copy is being restored, the host that restores it may rely on the guard.
+  if (current === null || pending.length > 0 || problems.length > 0) return null;
+  return leftoverBlockFinding(guest, current, observation, { isCurrent: true });
+}
+
+/** The autostart block of a guest that must not have one. It is the current copy, or no copy at all. */
+export function leftoverBlockFinding(
+  guest: ProtectedGuest,
+  at: Copy,
+  observation: Observation,
+  { isCurrent }: { readonly isCurrent: boolean },
+): ReconcileFinding | null {
+  const role = isCurrent ? 'the current copy' : `not a copy of ${guest.name}`;
+  const view = observation.clusters[at.cluster];
+  const guard = view === undefined ? null : findGuard(view, at);
+  if (!apiResponds(view, at.node)) return null;
+  if (guard === null) return leftoverOnbootFinding(guest, at, observation, { role, isCurrent });
+  const key = copyName(at, guest.cluster);
+  return {
+    container: guest.name,
+    text: `${key} is ${role} but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block`,
+    act: reconcileAction(guest, `remove the autostart block of ${key}`, [
+      {
+        name: 'remove guard',
+        run: async (c) => {
+          const api = await quorateApi(c, at.cluster);
+          const isRemoved = await removeGuard(c, api, at);
+          if (!isCurrent) await reportMissedStart(c, api, at);
+          return isRemoved ? 'removed' : { note: 'no autostart block', result: 'skipped' };
+        },
+      },
+    ]),
+  };
+}
+
+/** Like `leftoverBlockFinding`, for an onboot that was cleared through a root shell and never restored. */
+function leftoverOnbootFinding(
+  guest: ProtectedGuest,
+  at: Copy,
+  observation: Observation,
+  { role, isCurrent }: { readonly role: string; readonly isCurrent: boolean },
+): ReconcileFinding | null {
+  const detail = detailOfCopy(observation, at);
+  const note = detail === undefined ? null : parseOnbootNote(detail.description);
+  if (note === null || detail?.lock !== null) return null;
+  const key = copyName(at, guest.cluster);
+  return {
+    container: guest.name,
+    text: `${key} is ${role} but still has onboot=0 from ${note.by.join(', ')}; planned action: restore the previous value`,
+    act: reconcileAction(guest, `restore the onboot setting of ${key}`, [
+      {
+        name: 'onboot',
+        run: async (c, r) => {
+          const api = await quorateApi(c, at.cluster);
+          const restored = await restoreOnbootByApi(c, r, api, at, { isCurrent });
+          if (!isCurrent) await reportMissedStart(c, api, at);
+          return restored ?? { note: 'onboot is already restored', result: 'skipped' };
+        },
+      },
+    ]),
+  };
+}
+
+/** The block has kept another guest from starting at the boot. It is not protected, so only its owner may start it. */
+async function reportMissedStart(
+  { guest, reporter, signal }: OperationContext,
+  api: PveApi,
+  at: Copy,
+): Promise<void> {
+  const { onboot, status } = await api.guestDetail(at.node, at.vmid, { signal });
+  if (!onboot || status !== 'stopped') return;
+  const title = `${guestLabel(at)} was kept from starting`;
+  const text = `${guestLabel(at)} could not be told from an old copy while ${at.node} was down; to start it, run \`${guestCommand(at, 'start')}\` on ${at.node}`;
+  reporter.report({ kind: 'note', level: 'warn', container: guest.name, title, text, urgent: true });
+}
+
+function guardText({ entry, rule, group }: GuardParts): string {
+  if (entry !== null) return `${entry.sid}, ${entry.state}`;
+  return rule === null ? `group ${group?.group ?? ''}` : `rule ${rule.rule}`;
+}
