@@ -1,0 +1,11 @@
+- cron
+- api PUT /nodes/pve1/lxc/101/config hostname=new net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0E:0E:01,ip=10.0.0.77/24
+- kill pve1
+- cron 4
+- expect running web on pve2
+- plug pve1 on
+- wait 2m
+- cron
+- expect onboot 101 on
+- expect said /`pct start 101` on pve1/
+- expect not said /refusing to start|later run will start/
