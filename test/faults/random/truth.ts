@@ -106,6 +106,11 @@ export class Truth {
     this.#ended.add(op.id);
     const { live, target, verifiedAt } = op.data;
     if (op.kind !== 'failover' || op.status !== 'done' || op.action?.stopped !== undefined) return;
+    // A host that has never seen a check pass cannot tell it from a wrong one, and warns (docs/reference/how-it-works.md).
+    if (
+      op.steps.some(({ result, note }) => result === 'warning' && note?.includes('has never passed') === true)
+    )
+      return;
     const place = `${target?.node ?? '?'}/${live?.vmid ?? 0}`;
     const skew = this.#stage.skewMs;
     const answered = this.#ups.some(
