@@ -22,6 +22,8 @@ import { SECRET } from './world.ts';
 const FIRST_REHEARSAL_VMID = 999_990_000;
 /** Stops of a copy that neither a node failure nor an operator has caused. */
 const HARM = / by (proxwarden@\S+|itself|lxc-stop -k)$| (to be destroyed|for its backup)$/;
+/** The name that Proxmox VE shows while a restore has not written the config. Such a guest provides no service. */
+const NAMELESS = /^(CT|VM )\d+$/;
 const FRESH_MS = 10_000;
 const SEVEN_DAYS_MS = 7 * 24 * 3_600_000;
 
@@ -272,7 +274,7 @@ export class Rules {
 
   /** Records who has ended the last copy of each container. */
   #whoEnds(): void {
-    const running = this.#serving(this.#labs.running());
+    const running = this.#serving(this.#labs.running()).filter(({ hostname }) => !NAMELESS.test(hostname));
     for (const copy of running) {
       this.#last.set(copy.hostname, { copy, end: null });
       const isNew = !this.#everRan.has(placeOf(copy)) && !this.#originals.has(placeOf(copy));
@@ -323,7 +325,7 @@ export class Rules {
     const one = guests.find((c) => placeOf(c) === key);
     const until = this.#ranUntil.get(key) ?? 0;
     // A restore has deleted its disks, and has ended before it wrote a config with a name.
-    if (this.#cleaned.has(key) && /^(CT|VM )\d+$/.test(one?.hostname ?? '')) return true;
+    if (this.#cleaned.has(key) && NAMELESS.test(one?.hostname ?? '')) return true;
     // Its last restore was incomplete, and it has not been started since.
     const life = new RegExp(`^${one?.node}: CT ${vmid} (loses its tar|\\S+ restored from|\\S+ started)`);
     const events = this.#labs.all.flatMap((lab) => lab.events.filter(({ text }) => life.test(text)));
