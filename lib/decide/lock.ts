@@ -7,6 +7,8 @@ import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
 import { HOUR_MS } from '../util/units.ts';
+import { isEmptiedVm } from './copies/half-restored.ts';
+import { goBackAdvice } from './copies/unsettled.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, waitGate, pass } from './gate.ts';
 
@@ -17,17 +19,30 @@ import { fail, waitGate, pass } from './gate.ts';
 const HUNG_BACKUP_MS = HOUR_MS;
 
 export function lockGate({
+  guest,
   observation,
-  copies: { current },
+  copies: { current, superseded },
   record,
   request,
   now,
-}: Pick<GuestCase, 'observation' | 'copies' | 'record' | 'request' | 'now'>): Gate | null {
-  const view = current === null ? undefined : observation.clusters[current.cluster];
-  const lock = current === null ? null : (detailOf(view, current)?.lock ?? null);
-  if (current === null || lock === null) return null;
+}: Pick<GuestCase, 'guest' | 'observation' | 'copies' | 'record' | 'request' | 'now'>): Gate | null {
+  if (current === null) return null;
+  const view = observation.clusters[current.cluster];
+  const detail = detailOf(view, current);
   const { node, vmid } = current;
   const where = `${guestLabel(current)} on ${node}`;
+  // The restore of a VM sets no lock. A failover from a named backup needs nothing of the VM.
+  if (isEmptiedVm(detail) && request?.backup === undefined)
+    return fail(
+      'lock',
+      `${where} has no disks, so it is being restored or its restore has failed`,
+      [
+        'wait for the restore; if it has failed, restore another backup over the VM',
+        ...goBackAdvice({ guest, observation, record }, superseded),
+      ].join(', or '),
+    );
+  const lock = detail?.lock ?? null;
+  if (lock === null) return null;
   // Removing this lock would discard the VM's saved memory.
   if (lock === 'suspended')
     return fail(

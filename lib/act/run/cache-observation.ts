@@ -2,6 +2,7 @@
 
 import { checkedAddresses } from '../../decide/canaries.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
+import { isEmptiedVm } from '../../decide/copies/half-restored.ts';
 import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
 import { rememberGuest } from '../../decide/copies/remember-guest.ts';
 import { mismatchProblem } from '../../decide/copies/unsettled.ts';
@@ -99,6 +100,8 @@ function withCurrentCopyFacts(
   const { current } = copies;
   if (current === null || mismatchProblem({ guest, observation, record }, current) !== null) return record;
   const detail = detailOf(observation.clusters[current.cluster], current);
+  // During a restore the config has none of the guest's settings.
+  if (isEmptiedVm(detail)) return record;
   const moved =
     record.current !== null &&
     (record.current.vmid !== current.vmid || record.current.cluster !== current.cluster);

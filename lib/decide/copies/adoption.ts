@@ -23,6 +23,7 @@ import { copyKey, copyName } from './names.ts';
 import { lowestEpochOf } from './next-copy.ts';
 import { lineOf } from './recorded-copies.ts';
 import { rememberGuest } from './remember-guest.ts';
+import { addressConflictAdvice } from './unsettled.ts';
 
 export interface AdoptionInput extends Subject {
   readonly inventory: Pick<Inventory, 'guests'>;
@@ -108,14 +109,10 @@ function addressConflict(input: AdoptionInput, others: readonly Copy[]): Obstacl
     const detail = detailOfCopy(observation, copy);
     const address = detail?.ips.find((ip) => addresses.includes(ip));
     const isRunning = detail?.status === 'running';
-    const commands = [
-      ...(detail?.onboot === true ? [guestCommand(copy, 'set', '--onboot 0')] : []),
-      ...(isRunning ? [guestCommand(copy, 'shutdown')] : []),
-    ];
-    if (address !== undefined && commands.length > 0)
+    if (address !== undefined && (isRunning || detail?.onboot === true))
       return {
         why: `${copyName(copy, guest.cluster)} also has the address ${address}, and ${isRunning ? 'is running' : 'has onboot=1'}`,
-        hint: `give it another address, or run \`${commands.join(' && ')}\` on ${copy.node} first`,
+        hint: `${addressConflictAdvice(detail)} first`,
       };
   }
   return null;

@@ -203,14 +203,13 @@ function withIdentities(subject: Subject & { readonly observation: Observation }
   const identityOf = (old: Copy) => (old.phase === 'restored' ? 'unread' : identifyGuest(subject, old, true));
   const superseded = copies.superseded.filter((old) => !['unrelated', 'standby'].includes(identityOf(old)));
   const altered = superseded.filter((old) => identityOf(old) === 'altered');
-  const intact = superseded.filter((old) => old.phase !== 'restored' && !altered.includes(old));
   const rival = current === null ? null : findRival(subject, current, superseded);
   const unsettled =
     (current === null || rival === null ? null : rivalProblem(subject, current, rival)) ??
     successorProblem(subject, current, [...allCopies({ ...copies, superseded }), ...copies.kept]) ??
     (current === null
       ? null
-      : (mismatchProblem(subject, current, intact) ??
+      : (mismatchProblem(subject, current, superseded) ??
         altered.flatMap((old) => alteredCopyProblem(subject, current, old) ?? [])[0]));
   return {
     ...copies,

@@ -13,6 +13,11 @@ export function isBareVm(detail: GuestDetail): boolean {
   return detail.type === 'qemu' && isEmpty(detail);
 }
 
+/** Whether a restore has emptied a VM's config. A VM that boots from the network has no disks either, but an identifier. */
+export function isEmptiedVm(detail: GuestDetail | undefined): boolean {
+  return detail !== undefined && isBareVm(detail) && detail.macs.length === 0;
+}
+
 /** Whether the guest is being restored, or its restore was interrupted. An operator may have unlocked it since. */
 export function isHalfRestored(detail: GuestDetail): boolean {
   return detail.lock === 'create' || isEmpty(detail);

@@ -3,16 +3,17 @@
  * command that settles it, and blocks every action on the guest until then. Pure.
  */
 
-import { isSameKind } from '../../model/cluster/guest-kind.ts';
+import { guestCommand, isSameKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { formatStamp, MINUTE_MS } from '../../util/units.ts';
 import { clustersOf, isCopyVmid, isSameVmid } from './clusters-and-vmids.ts';
 import { findGuard, isHaStartRequested } from './ha-guard.ts';
+import { isHalfRestored } from './half-restored.ts';
 import {
   adoptCommand,
   identifiersOf,
@@ -132,30 +133,60 @@ export function rivalProblem({ guest, observation }: Subject, current: Copy, { c
 }
 
 /**
- * The current copy's vmid has a guest that does not match it; null: it matches, or can't be read. `intact`: the old
- * copies that could take its place.
+ * The current copy's vmid has a guest that does not match it; null: it matches, or can't be read. `older`: the old
+ * copies.
  */
 export function mismatchProblem(
   subject: Subject,
   current: Copy,
-  intact: readonly Copy[] = [],
+  older: readonly Copy[] = [],
 ): Unsettled | null {
   const identity = identifyGuest(subject, current, true);
   if (identity !== 'altered' && identity !== 'unrelated') return null;
   const { guest } = subject;
-  const [old] = intact.toSorted((a, b) => b.epoch - a.epoch);
-  const otherwise =
-    old === undefined
-      ? ''
-      : `; otherwise restore a backup under another vmid and adopt that, or ${goBackAdvice(subject, old)}`;
+  const detail = detailOfCopy(subject.observation, current);
+  // A guest of the other kind can only become a new original.
+  const canAdopt =
+    detail === undefined ||
+    (!isHalfRestored(detail) &&
+      (isSameKind(detail, current) || (older.length === 0 && isSameVmid(current, guest))));
+  const replace = [
+    'restore a backup under another vmid and adopt that',
+    ...goBackAdvice(subject, older),
+  ].join(', or ');
   return {
     text: `${whyLeftAlone(subject, current) ?? ''}, so that guest is left alone and ${guest.name} is not protected`,
-    next: `if that guest is ${guest.name}, run ${adoptCommand(guest, current)}${otherwise}`,
+    next: canAdopt
+      ? `if that guest is ${guest.name}, run ${adoptCommand(guest, current)}; otherwise ${replace}`
+      : replace,
   };
 }
 
-function goBackAdvice({ guest }: Subject, old: Copy): string {
-  return `go back to the older data of ${copyName(old, guest.cluster)} with ${adoptCommand(guest, old)}`;
+/** The advice to adopt the newest of these old copies that can take over; empty: none can. */
+export function goBackAdvice(subject: Subject, older: readonly Copy[]): string[] {
+  const { guest, observation } = subject;
+  return older
+    .filter(
+      (old) =>
+        old.phase !== 'restored' &&
+        identifyGuest(subject, old, true) ===
+          (detailOfCopy(observation, old) === undefined ? 'unread' : 'copy'),
+    )
+    .toSorted((a, b) => b.epoch - a.epoch)
+    .slice(0, 1)
+    .map(
+      (old) =>
+        `go back to the older data of ${copyName(old, guest.cluster)} with ${adoptCommand(guest, old)}`,
+    );
+}
+
+/** How an operator ends the address conflict with an altered copy that is running or has onboot=1. */
+export function addressConflictAdvice(detail: GuestDetail): string {
+  const commands = [
+    ...(detail.onboot ? [guestCommand(detail, 'set', '--onboot 0')] : []),
+    ...(detail.status === 'running' ? [guestCommand(detail, 'shutdown')] : []),
+  ];
+  return `give it another address, or run \`${commands.join(' && ')}\` on ${detail.node}`;
 }
 
 /** An old copy with other identifiers is never stopped, so no other copy can start while it runs or has onboot=1. */
@@ -172,7 +203,10 @@ export function alteredCopyProblem(subject: Subject, current: Copy, old: Copy): 
       : '';
   return {
     text: `${conflict}the old copy ${whyLeftAlone(subject, old) ?? ''}, so it is left alone; it ${detail.status === 'running' ? 'is running' : 'has onboot=1'}, which blocks a failover of ${guest.name}`,
-    next: `stop it and set onboot=0, or run ${adoptCommand(guest, current)} if it is a separate guest now`,
+    next:
+      address !== undefined
+        ? addressConflictAdvice(detail)
+        : `stop it and set onboot=0, or run ${adoptCommand(guest, current)} if it is a separate guest now`,
   };
 }
 
@@ -222,13 +256,11 @@ export function successorProblem(
   if (successor === undefined) return null;
   const name = copyName(successor, guest.cluster);
   // The guest may be a mere test restore, so the newest copy that is left is offered too.
-  const [old] = found
-    .filter(
-      (copy) =>
-        copy.epoch < was.epoch && copy.phase !== 'restored' && identifyGuest(subject, copy, true) === 'copy',
-    )
-    .toSorted((a, b) => b.epoch - a.epoch);
-  const otherwise = wanted === 'any' && old !== undefined ? `; otherwise ${goBackAdvice(subject, old)}` : '';
+  const [goBack] = goBackAdvice(
+    subject,
+    found.filter(({ epoch }) => epoch < was.epoch),
+  );
+  const otherwise = wanted === 'any' && goBack !== undefined ? `; otherwise ${goBack}` : '';
   return {
     text: `${copyName(was, guest.cluster)} ${wanted === 'any' ? 'no longer exists' : 'is stopped'}, and ${name} has the MAC address of ${guest.name} but is not one of its copies, so ${guest.name} is not protected`,
     next: `if ${name} is ${guest.name}, run ${adoptCommand(guest, successor)}${otherwise}`,

@@ -16,6 +16,7 @@ import type { Situation } from '../../model/situation.ts';
 import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
 import { copiesOf, isAttempt, isUnstarted } from '../copies/find-copies.ts';
 import { allCopies } from '../copies/find-copies.ts';
+import { isEmptiedVm } from '../copies/half-restored.ts';
 import { copyName } from '../copies/names.ts';
 import { orphansOf } from '../copies/orphans.ts';
 import { claimText, peerClaim } from '../instances.ts';
@@ -199,6 +200,7 @@ export function copyObjections({
   if (detail === undefined) return [missingEvidence(`${guestLabel(copy)} cannot be read on ${copy.node}`)];
   if (detail.status === null) return [missingEvidence(`the state of ${guestLabel(copy)} is unknown`)];
   if (detail.status !== 'stopped') return [definiteObjection(`${guestLabel(copy)} is ${detail.status}`)];
+  if (isEmptiedVm(detail)) return [definiteObjection(`${guestLabel(copy)} is not completely restored`)];
   // A device that an operator adds to a copy after its first start is meant to be there.
   const isNew = parseLineage(detail.description)?.phase === 'restored';
   const device = detail.config.devices.find((found) => isDeletedFromCopy(found, guest.failover.acceptLoss));

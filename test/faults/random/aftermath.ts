@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
+import type { State } from '../../../lib/model/state/state.ts';
 import type { Stage } from '../../scenarios/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';
 
@@ -10,28 +11,28 @@ type Step = (text: string) => Promise<void>;
 /** One command may uncover the next change. */
 const ALERTS = 3;
 const SETTLES = /`proxwarden (adopt [^`]+|ack \S+ --forget-copy)`/g;
+const CONFLICT = /another address, or run `([^`]+)` on (\w+)/;
 
 /** Invariant 14: runs the command that each alert names, until ProxWarden has followed the owner's changes. */
 export async function settle({ containers }: RandomWorld, stage: Stage, step: Step): Promise<void> {
   for (const { name } of containers) {
     for (let alerts = 0; ; alerts += 1) {
-      const need = stage.state().needs[`container ${name}`];
+      const need = openAlert(stage, name);
       const advice = `${need?.next ?? ''} ${need?.text ?? ''}`;
       const commands = [...advice.matchAll(SETTLES)].map(([, text = '']) => text);
-      // A dormant alert's condition has ended. It stays on record until the guest has recovered.
-      if (commands.length === 0 || need?.dormant === true) break;
+      if (commands.length === 0 && !CONFLICT.test(advice)) break;
+      assert.ok(alerts < ALERTS, `14: this advice does not settle ${name}: ${advice}`);
+      if (await endConflict(advice, step)) {
+        await step('cron 2');
+        continue;
+      }
       // The alert asks whether a guest is the protected one, and the owner knows which ones are not.
       const command = commands.find((text) => !stage.rules.owner.foreign.has(Number(text.split(' ')[2])));
+      // No copy is left that could be adopted.
+      if (command === undefined && stage.rules.owner.wiped.has(name)) break;
       assert.ok(command !== undefined, `14: the alert about ${name} only offers to adopt another guest`);
-      assert.ok(alerts < ALERTS, `14: \`${command}\` does not settle ${name}`);
       await step(`run ${command}`);
-      // Only the owner may change a copy with another MAC address, so `adopt` asks for that first.
-      const [, first, node] = /another address, or run `([^`]+)` on (\S+)/.exec(stage.log.recent()) ?? [];
-      for (const [, verb, vmid] of first?.matchAll(/pct (set|shutdown) (\d+)/g) ?? [])
-        await step(
-          verb === 'set' ? `api PUT /nodes/${node}/lxc/${vmid}/config onboot=0` : `stop ${vmid} by hand`,
-        );
-      if (first !== undefined) await step(`run ${command}`);
+      if (await endConflict(stage.log.recent(), step)) await step(`run ${command}`);
       assert.equal(stage.exit, 0, `14: the advised \`${command}\` has failed`);
       await step('cron 2');
     }
@@ -42,13 +43,28 @@ export async function settle({ containers }: RandomWorld, stage: Stage, step: St
         running.vmid,
         `14: ${name} is not followed`,
       );
-    const gates = stage.state().needs[`container ${name}`]?.text ?? '';
     assert.doesNotMatch(
-      gates,
+      openAlert(stage, name)?.text ?? '',
       /lineage|notes of|generation/,
       `14: no command settles the alert about ${name}`,
     );
   }
+}
+
+/** A dormant alert's condition has ended. It stays on record until the guest has recovered. */
+function openAlert(stage: Stage, name: string): State['needs'][string] | undefined {
+  const need = stage.state().needs[`container ${name}`];
+  return need?.dormant === true ? undefined : need;
+}
+
+/** Only the owner may change a copy with another MAC address. Returns whether the advice asks for that. */
+async function endConflict(advice: string, step: Step): Promise<boolean> {
+  const [, commands, node] = CONFLICT.exec(advice) ?? [];
+  for (const [, verb, vmid] of commands?.matchAll(/pct (set|shutdown) (\d+)/g) ?? [])
+    await step(
+      verb === 'set' ? `api PUT /nodes/${node}/lxc/${vmid}/config onboot=0` : `stop ${vmid} by hand`,
+    );
+  return commands !== undefined;
 }
 
 /** By vmid: the permissions, the pool, the firewall rules and the jobs of each original. */

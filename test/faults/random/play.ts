@@ -133,7 +133,11 @@ export function meantToRun({ containers }: RandomWorld, stage: Stage, steps: rea
     stage.state().containers[name]?.verdict?.kind === 'stopped-by-hand';
   // Of a guest whose only copy the owner has destroyed, nothing but an alert can be expected.
   const isGone = (name: string): boolean =>
-    stage.rules.owner.wiped.has(name) && stage.state().needs[`down ${name}`]?.toldAt != null;
+    stage.rules.owner.wiped.has(name) &&
+    ['down', 'container'].some((kind) => {
+      const need = stage.state().needs[`${kind} ${name}`];
+      return need?.toldAt != null && need.dormant !== true;
+    });
   return containers.map(({ name }) => name).filter((name) => !isStopped(name) && !isGone(name));
 }
 

@@ -1,0 +1,11 @@
+- cron
+- run failover web --planned
+- cron
+- the owner replaces the network card of copy 1 of web
+- the owner toggles onboot of copy 1 of web
+- cron
+- expect not said /proxwarden adopt/
+- expect mail /`pct set 101 --onboot 0` on pve1/
+- the owner toggles onboot of copy 1 of web
+- cron
+- expect exit 0

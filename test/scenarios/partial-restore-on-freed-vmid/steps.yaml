@@ -1,0 +1,16 @@
+- cron
+- stop 101 by hand
+- wait 30s
+- destroy 101 by hand
+- wait 30s
+- api POST /nodes/pve1/qemu vmid=101 storage=local archive=BACKUP(201,1)
+- cron 6
+- expect not said /adopt web 101/
+- expect mail /restore a backup under another vmid/
+- api POST /nodes/pve2/lxc vmid=120 restore=1 storage=local ostemplate=BACKUP(101,1)
+- cron
+- expect said /proxwarden adopt web 120/
+- run adopt web 120
+- expect exit 0
+- cron 5
+- expect running web on pve2

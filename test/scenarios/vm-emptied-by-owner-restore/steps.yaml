@@ -1,0 +1,13 @@
+- cron
+- crash 101
+- pve1 reads archives wrongly
+- the owner restores a backup over copy 1 of web
+- cron 6
+- expect no calls
+- expect decision of web is blocked lock
+- expect mail /VM 101 on pve1 has no disks/
+- pve1 reads archives rightly
+- api POST /nodes/pve1/qemu vmid=101 force=1 storage=local archive=BACKUP(101,1)
+- cron 2
+- expect running web on pve1
+- expect no error of web
