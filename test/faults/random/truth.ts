@@ -38,7 +38,14 @@ export class Truth {
   after(step: string, seen: ReadonlyMap<string, Operation>, canariesLost: boolean): void {
     const now = this.journals();
     const begun = [...now.values()].filter((op) => !seen.has(op.id));
-    const automatic = begun.filter((op) => op.kind === 'failover' && op.action?.mode === 'automatic');
+    // All guests of one fenced node count as one, and these worlds move nothing from a failed node without that proof.
+    const automatic = new Set(
+      begun.flatMap(({ id, kind, action }) =>
+        kind === 'failover' && action?.mode === 'automatic'
+          ? [action.sourceAlive ? id : action.from.node]
+          : [],
+      ),
+    );
     if (
       canariesLost &&
       this.canariesLost() &&
@@ -48,8 +55,8 @@ export class Truth {
     )
       this.#break(`3: ${begun.map((op) => `${op.kind} of ${op.container}`).join(', ')} without canaries`);
     const limit = /failoversPerRun: (\d+)/.exec(this.#world.inventory)?.[1];
-    if (step === 'cron' && automatic.length > Number(limit))
-      this.#break(`5: ${automatic.length} failovers in a run, ${limit ?? '?'} are allowed`);
+    if (step === 'cron' && automatic.size > Number(limit))
+      this.#break(`5: ${automatic.size} failovers in a run, ${limit ?? '?'} are allowed`);
     this.#restores();
     for (const op of now.values()) this.#success(op);
   }
