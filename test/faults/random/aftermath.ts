@@ -36,7 +36,7 @@ export async function settle({ containers }: RandomWorld, stage: Stage, step: St
       assert.equal(stage.exit, 0, `14: the advised \`${command}\` has failed`);
       await step('cron 2');
     }
-    const running = stage.labs.running().find(({ hostname }) => hostname === name);
+    const [running] = stage.rules.inService(name);
     if (running !== undefined)
       assert.equal(
         stage.state().containers[name]?.current?.vmid,

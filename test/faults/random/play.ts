@@ -146,7 +146,7 @@ function theEnd(world: RandomWorld, stage: Stage, truth: Truth): void {
   for (const { name } of world.containers) {
     const copies = stage.labs.containers().filter((c) => c.hostname === name);
     assert.ok(copies.length > 0 || stage.rules.owner.wiped.has(name), `2: no copy of ${name} is left`);
-    const running = copies.filter((c) => c.state === 'running');
+    const running = stage.rules.inService(name);
     assert.ok(running.length <= 1, `1: ${running.length} copies of ${name} run`);
     if (running.length === 1)
       for (const other of copies.filter((c) => c.state === 'stopped'))

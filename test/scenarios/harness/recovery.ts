@@ -15,7 +15,7 @@ const ALERTS = 3;
 export async function assertRecovers(stage: Stage, step: Step, names: readonly string[]): Promise<number> {
   let advised = 0;
   for (const name of names) {
-    const isUp = (): boolean => stage.labs.running().some(({ hostname }) => hostname === name);
+    const isUp = (): boolean => stage.rules.inService(name).length > 0;
     const ran: string[] = [];
     for (let alerts = 0; ; alerts += 1) {
       for (let polls = 0; polls < POLLS && !isUp(); polls += 1) await step('cron');

@@ -262,6 +262,11 @@ export class Rules {
     assert.deepEqual(this.broken, []);
   }
 
+  /** The running copies of a guest, without its test copies. */
+  inService(name: string): RunningCopy[] {
+    return this.#serving(this.#labs.running()).filter(({ hostname }) => hostname === name);
+  }
+
   /** Leaves out test copies, which are temporary and provide no service. A standby that took over has such a vmid. */
   #serving(copies: readonly RunningCopy[]): RunningCopy[] {
     return copies.filter(
