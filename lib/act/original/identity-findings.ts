@@ -7,6 +7,7 @@ import { missingLine } from '../../decide/copies/lineage-repair.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { listedPlace } from '../../decide/copies/recorded-copies.ts';
 import { otherVmids } from '../../decide/copies/remember-guest.ts';
+import { isCutOff } from '../../decide/copies/unsettled.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
@@ -42,7 +43,7 @@ function rivalFinding(subject: Seen, { current, rival }: Copies): ReconcileFindi
   const { guest, observation } = subject;
   if (current === null || rival?.isCertain !== true || whyLeftAlone(subject, current) !== null) return null;
   const detail = detailOfCopy(observation, current);
-  if (detail?.lock !== null) return null;
+  if (detail?.lock !== null || isCutOff(subject, current, rival.copy)) return null;
   const [key, serving] = [copyName(current, guest.cluster), copyName(rival.copy, guest.cluster)];
   const steps: Step[] = detail.onboot ? [{ name: 'onboot off', run: (c) => withholdOnboot(c, current) }] : [];
   if (detail.status === 'running')

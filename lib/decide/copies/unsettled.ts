@@ -41,9 +41,22 @@ export interface Rival {
   readonly isCertain: boolean;
 }
 
-/** Whether the current copy is running, or its node is online and does not report otherwise. */
-export function isInService(subject: Subject, current: Copy): boolean {
-  if (identifyGuest(subject, current, true) === 'unrelated') return false;
+/** Whether all of a guest's links are down, as in an operator's test restore. */
+function isDisconnected(detail: GuestDetail | undefined): boolean {
+  const nets = detail?.config.nets ?? [];
+  return nets.length > 0 && nets.every(({ isDown }) => isDown === true);
+}
+
+/** Whether clients can reach only the old copy. If both are disconnected, the guest may use a device of its node. */
+export function isCutOff({ observation }: Subject, current: Copy, old: Copy): boolean {
+  return (
+    isDisconnected(detailOfCopy(observation, current)) && !isDisconnected(detailOfCopy(observation, old))
+  );
+}
+
+/** Whether the current copy competes with `old`: it is running, or its node is online and does not report otherwise. */
+export function isInService(subject: Subject, current: Copy, old: Copy): boolean {
+  if (identifyGuest(subject, current, true) === 'unrelated' || isCutOff(subject, current, old)) return false;
   const view = subject.observation.clusters[current.cluster];
   const detail = detailOfCopy(subject.observation, current);
   if (detail?.status != null) return detail.status !== 'stopped' || detail.starting !== undefined;
@@ -95,7 +108,7 @@ export function findRival(subject: Seen, current: Copy, superseded: readonly Cop
   const older = superseded.filter(
     (old) =>
       old.epoch < current.epoch &&
-      (!isInService(subject, current) ||
+      (!isInService(subject, current, old) ||
         (own?.start?.by !== 'operator' && ranBeforeBoot(subject, old, current))),
   );
   const intact = older.filter((old) => identifyGuest(subject, old, true) === 'copy');
@@ -109,7 +122,8 @@ export function findRival(subject: Seen, current: Copy, superseded: readonly Cop
 }
 
 /** States which data each of the two copies has. The times are absolute, so that the alert is sent only once. */
-export function rivalProblem({ guest, observation }: Subject, current: Copy, { copy }: Rival): Unsettled {
+export function rivalProblem(subject: Subject, current: Copy, { copy }: Rival): Unsettled {
+  const { guest, observation } = subject;
   const [old, newer] = [copyName(copy, guest.cluster), copyName(current, guest.cluster)];
   const detail = detailOfCopy(observation, current);
   const startedAt = detailOfCopy(observation, copy)?.start?.at;
@@ -120,6 +134,8 @@ export function rivalProblem({ guest, observation }: Subject, current: Copy, { c
     startedAt !== undefined && stoppedAt !== undefined && startedAt < stoppedAt
       ? `. Both copies ran from ${time(startedAt)} to ${time(stoppedAt)} (split-brain)`
       : '';
+  const runsCutOff = detail?.status === 'running' && isCutOff(subject, current, copy);
+  const first = runsCutOff ? `\`${guestCommand(current, 'shutdown')}\` on ${current.node}, then ` : '';
   const state =
     detail?.status === 'stopped'
       ? 'is stopped'
@@ -127,8 +143,8 @@ export function rivalProblem({ guest, observation }: Subject, current: Copy, { c
         ? 'has started with its node (split-brain)'
         : 'is not known to be running';
   return {
-    text: `the old copy ${old} was started again, and the current copy ${newer} ${state}${overlap}. Only ${newer} has the data written from ${time(current.since)}${until}. ${old} has the data from before it was replaced, and what was written since ${startedAt === undefined ? 'its start' : time(startedAt)}. ${guest.name} is not protected until one of them is the current copy again`,
-    next: `to keep ${old}, run ${adoptCommand(guest, copy)}; otherwise stop it and start ${newer}`,
+    text: `the old copy ${old} was started again, and the current copy ${newer} ${runsCutOff ? 'is disconnected' : state}${overlap}. Only ${newer} has the data written from ${time(current.since)}${until}. ${old} has the data from before it was replaced, and what was written since ${startedAt === undefined ? 'its start' : time(startedAt)}. ${guest.name} is not protected until one of them is the current copy again`,
+    next: `to keep ${old}, run ${first}${adoptCommand(guest, copy)}; otherwise stop it and ${runsCutOff ? 'connect' : 'start'} ${newer}`,
   };
 }
 
@@ -243,7 +259,7 @@ export function successorProblem(
     )
     .filter(
       (other) =>
-        (wanted === 'any' || other.status === 'running') &&
+        (wanted === 'any' || (other.status === 'running' && !isDisconnected(other))) &&
         isSameKind(other, was) &&
         !isDrillVmid(other.vmid) &&
         listedPlace(subject, other) !== null &&

@@ -41,6 +41,8 @@ export const Net = z.object({
   tag: z.number().int().nullable(),
   /** Allowed VLANs, as written (`2;4;10`); null: none. */
   trunks: z.string().nullable(),
+  /** It has `link_down=1`. */
+  isDown: z.literal(true).optional(),
 });
 export type Net = Immutable<z.infer<typeof Net>>;
 

@@ -41,7 +41,8 @@ export async function withOperatorChanges(
     if (current !== null && running.length > 0) {
       await inCluster(current.cluster, (view, d) => withGuestDetails(view, [current], d));
       const hasBooted = running.some((old) => ranBeforeBoot(subject(), old, current));
-      for (const copy of !isInService(subject(), current) ? running : hasBooted ? [...running, current] : [])
+      const isReplaced = running.some((old) => !isInService(subject(), current, old));
+      for (const copy of isReplaced ? running : hasBooted ? [...running, current] : [])
         await inCluster(copy.cluster, (view, d) => withStart(view, copy, d));
     }
     const wanted = successorsToSeek(subject(), current);

@@ -39,11 +39,12 @@ export function memoryBytes(values: Values): number | null {
 }
 
 export function netOf(key: string, value: string): Net {
-  const { bridge, tag, trunks } = parsePropertyString(value);
+  const { bridge, tag, trunks, link_down: down } = parsePropertyString(value);
   return {
     key,
     bridge: bridge ?? null,
     tag: tag === undefined || !/^\d{1,4}$/.test(tag) ? null : Number(tag),
     trunks: trunks ?? null,
+    ...(down === '1' ? { isDown: true } : {}),
   };
 }

@@ -1,0 +1,15 @@
+- cron
+- the owner restores for a test copy 1 of web
+- the owner replaces the network card of copy 1 of web
+- as b
+- cron
+- run failover web --planned
+- as a
+- cron
+- expect not said /adopt web 102/
+- expect said /proxwarden adopt web 101/
+- run adopt web 101
+- expect exit 0
+- cron 2
+- expect exit 0
+- expect running web on pve2

@@ -1,0 +1,17 @@
+- cron
+- run failover web --planned
+- cron
+- the owner deletes copy 2 of web
+- api POST /nodes/pve2/lxc vmid=1000101 restore=1 storage=local ostemplate=BACKUP(1000101,1) hostname=test
+- wait 30s
+- api PUT /nodes/pve2/lxc/1000101/config net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:65,link_down=1
+- start 1000101 by hand
+- start 101 by hand
+- cron 2
+- expect running web on pve1
+- expect running test on pve2
+- expect mail /is disconnected.*`pct shutdown 1000101` on pve2.*proxwarden adopt web 101/
+- stop 1000101 by hand
+- wait 30s
+- run adopt web 101
+- expect exit 0
