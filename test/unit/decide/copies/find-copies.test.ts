@@ -63,7 +63,8 @@ test('a guest of the other kind on the original’s vmid is left alone until it 
       current: copyOf(),
     };
   });
-  const problem = /^dns was CT 101, but that vmid now belongs to VM 101 on pve2.*`proxwarden adopt dns 101`$/;
+  const problem =
+    /^dns was CT 101, but that vmid now belongs to VM 101 on pve2.*`proxwarden adopt dns 101`; otherwise restore/;
   assert.match(of(w).problems.join(), problem);
   assert.match(of(w.but((x) => x.view.nodes.splice(0, 1))).problems.join(), problem);
 });

@@ -140,7 +140,7 @@ test('reads every setting that can break a restore', () => {
     unused: [{ ...mount, key: 'unused0', source: 'local:1/old.raw', path: '', bytes: null, backup: false }],
     nets: [
       { key: 'net0', bridge: 'vmbr1', tag: 50, trunks: '2;4' },
-      { key: 'net1', bridge: null, tag: null, trunks: null },
+      { key: 'net1', bridge: null, tag: null, trunks: null, isDown: true },
     ],
   });
 });
