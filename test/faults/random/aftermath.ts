@@ -49,6 +49,9 @@ export async function settle({ containers }: RandomWorld, stage: Stage, step: St
       `14: no command settles the alert about ${name}`,
     );
   }
+  const entries = await stage.run(stage.lab.admin('GET', '/cluster/ha/resources', []));
+  for (const vmid of stage.rules.owner.foreign)
+    assert.ok(!entries.includes(`:${vmid}"`), `14: the owner's guest ${vmid} still has an autostart block`);
 }
 
 /** A dormant alert's condition has ended. It stays on record until the guest has recovered. */

@@ -52,6 +52,8 @@ export class OwnerRules {
         events.some(({ text }) => text.endsWith(`/${vmid}.conf gets onboot: 0`)),
       );
     if (form.get('onboot') === '1' && wasBlocked()) return null;
+    if (call.endsWith('/cluster/ha/resources') && this.deleted.has(vmid) && this.#isUnreadable(vmid))
+      return null;
     // The owner has confirmed that a rehearsal shuts down every guest of the node, and starts it again.
     if (this.foreign.has(vmid))
       return /\/status\/(shutdown|start)$/.test(call) && kinds().includes('rehearsal')
@@ -72,5 +74,10 @@ export class OwnerRules {
     return start?.text.endsWith('started by hand') === true && !hasJustFailed
       ? `${call} stops the only running copy, which an operator started`
       : null;
+  }
+
+  #isUnreadable(vmid: number): boolean {
+    const at = this.#labs.containers().find((guest) => guest.vmid === vmid)?.node;
+    return this.#labs.nodes().some(({ name, api, network }) => name === at && (!api || network !== 'up'));
   }
 }
