@@ -108,7 +108,12 @@ export class Rules {
     if (volid !== undefined && /^backup prune|^cleanup .*--backups/.test(runner.command))
       this.pruned(decodeURIComponent(volid));
     // A node that fails at this very moment is no violation.
-    if (at?.power === 'on' && at.network === 'up' && !at.quorate)
+    if (
+      at?.power === 'on' &&
+      at.network === 'up' &&
+      !at.quorate &&
+      !this.#hasJustLostQuorum(node, runner, askedAt)
+    )
       this.#break(`4: ${call} was sent through ${node}, which has no quorum`);
     if (form.get('force') === '1') {
       const [, on = ''] = /\/nodes\/([^/]+)\/(?:lxc|qemu)$/.exec(call) ?? [];
@@ -127,6 +132,13 @@ export class Rules {
     const type = taskOf(call, form);
     if (type !== null && !isJournalled(this.#journals(runner), type))
       this.#break(`6: ${call} is not in any journal`);
+  }
+
+  /** Whether the quorum was lost after the runner's last poll, and too recently for any fresh read to have to show it. */
+  #hasJustLostQuorum(node: string, runner: Runner, askedAt: number): boolean {
+    const lostAt =
+      this.#labs.of(node).events.findLast(({ text }) => text === 'cluster: quorum lost')?.at ?? 0;
+    return lostAt >= (this.#readAt.get(runner) ?? Infinity) && askedAt - lostAt < FRESH_MS;
   }
 
   /** Checks a change by a root shell before it is made for a runner. */
