@@ -53,7 +53,7 @@ async function confirmEntry(
   const { copy } = entry;
   if (entry.cause === 'missed' || !apiResponds(view, copy.node)) return [entry];
   try {
-    if (await wasDestroyed(copy, deps)) return [];
+    if (await wasDestroyed(view, copy, deps)) return [];
     const disks = await disksOf(view, copy, deps);
     if (disks !== null && disks.length > 0) return [{ ...entry, disks }];
     // An older config at the copy's vmid must never be mistaken for the copy's own.
@@ -88,8 +88,18 @@ async function disksOf(
 }
 
 /** Whether the guest at the copy's vmid was destroyed, or overwritten by an operator's restore, since the copy took over. */
-async function wasDestroyed({ node, vmid, since }: Copy, { api, signal }: ViewDeps): Promise<boolean> {
-  const tasks = await api.tasks(node, { vmid, since }, { signal, timeoutMs: NODE_DEADLINE_MS });
+async function wasDestroyed(
+  view: ClusterView,
+  { node, vmid, since }: Copy,
+  { api, signal }: ViewDeps,
+): Promise<boolean> {
+  const read = (on: string) => api.tasks(on, { vmid, since }, { signal, timeoutMs: NODE_DEADLINE_MS });
+  const own = await read(node);
+  // A node lists only its own tasks, and the copy may have left since the last poll.
+  const others = own.some(({ type }) => type.endsWith('migrate'))
+    ? view.nodes.filter(({ name }) => name !== node && apiResponds(view, name))
+    : [];
+  const tasks = [own, ...(await Promise.all(others.map(({ name }) => read(name))))].flat();
   const isReplaced = (task: TaskListEntry): boolean => !task.ours && isTask(task, 'restore');
   return tasks.some(
     (task) => (isReplaced(task) || isTask(task, 'destroy')) && isSuccessStatus(task.exitstatus),

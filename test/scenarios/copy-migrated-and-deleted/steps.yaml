@@ -1,0 +1,11 @@
+- cron
+- run failover web --planned
+- cron
+- migrate 1000101 to pve3
+- the owner deletes copy 2 of web
+- start 101 by hand
+- always /GET .*storage.local.content/ answers 500 oops
+- cron
+- expect said /proxwarden ack web --forget-copy/
+- run ack web --forget-copy
+- expect exit 0
