@@ -41,7 +41,9 @@ function tooEarly(
   // A future time was recorded before the clock was set back, so its age is unknown.
   const within = (then: number | null, ms: number): then is number =>
     then !== null && then <= now && now - then < ms;
-  const manual = `run \`proxwarden failover ${guest.name} --planned --to ${node}\` to move the guest anyway`;
+  // A planned move does not start a guest that has stopped, nor offer an older backup if its disks are lost.
+  const planned = record.failures === 0 ? ' --planned' : '';
+  const manual = `run \`proxwarden failover ${guest.name}${planned} --to ${node}\` to move the guest anyway`;
   if (sourceAlive && within(outageAt, MIN_STABLE_MS))
     return {
       what: `the home node recovered from an outage ${formatAgo(outageAt, now)}, and for one day guests are not moved back from an online node`,

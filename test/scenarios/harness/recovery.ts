@@ -50,6 +50,10 @@ function advisedCommands(stage: Stage, name: string): string[] {
 async function runAsPrinted(stage: Stage, step: Step, command: string): Promise<void> {
   if (command.startsWith('proxwarden ')) {
     await step(`run ${command.slice('proxwarden '.length)}`);
+    // Only the attempt shows that the source cannot be backed up, and an older backup needs a confirmation.
+    const reason = stage.state().containers[command.split(' ')[2] ?? '']?.error?.reason ?? '';
+    const [, older] = /To use it, run `proxwarden (failover [^`]+)`/.exec(reason) ?? [];
+    if (stage.exit !== 0 && older !== undefined) await step(`run ${older}`);
     // These commands only report, and their exit code is the guest's health.
     if (!/^proxwarden (status|check|decide)\b/.test(command))
       assert.equal(stage.exit, 0, `12: the advised \`${command}\` has failed`);

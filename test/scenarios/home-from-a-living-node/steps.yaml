@@ -12,7 +12,8 @@
 - cron 6
 - expect exit 4
 - expect running web on pve2
-- run failover web --planned --to pve1 --dry-run
+- expect said /proxwarden failover web --to pve1/
+- run failover web --to pve1 --dry-run
 - expect exit 3
 - wait 21h
 - 'after /POST .nodes.pve2.vzdump/: fix web'
