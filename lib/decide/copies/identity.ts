@@ -5,7 +5,14 @@
  */
 
 import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
-import { detailOf, detailOfCopy, detailsAt, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
+import {
+  detailOf,
+  detailOfCopy,
+  detailsAt,
+  detailsInVmidFamily,
+  guestsAt,
+  listedAt,
+} from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import {
   NO_IDENTITY_NOTE,
@@ -18,7 +25,7 @@ import { isRetired, lineageMatchesGuest, parseLineage, PROXWARDEN_TAG } from '..
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
+import { entriesOnCopyVmids, isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
 import { isHalfRestored } from './half-restored.ts';
 import { copyName } from './names.ts';
 
@@ -160,7 +167,26 @@ function referenceConfig(subject: Subject): GuestDetail | undefined {
       }),
   );
   const [newest] = copies.toSorted((a, b) => b.epoch - a.epoch);
-  return newest === undefined ? home && detailsAt(home, last.vmid)[0] : newest.detail;
+  if (newest !== undefined || home === undefined) return newest?.detail;
+  const [own] = detailsAt(home, last.vmid);
+  if (own === undefined || recorded.macs.length > 0 || isTagged(own)) return own;
+  // A copy whose notes were replaced still has its vmid and its tag, while the original's vmid may have been reused.
+  const reserved = entriesOnCopyVmids(guest, home.cluster, home, {
+    at: detailsAt,
+    like: detailsInVmidFamily,
+  });
+  return (
+    reserved.find(
+      (other) =>
+        isTagged(other) &&
+        parseLineage(other.description)?.vmid !== other.vmid &&
+        other.standby === undefined,
+    ) ?? own
+  );
+}
+
+function isTagged(detail: GuestDetail): boolean {
+  return isRetired(detail) || detail.tags.includes(PROXWARDEN_TAG);
 }
 
 export function identityNoteOf(subject: Subject): IdentityNote {
@@ -208,9 +234,7 @@ function bearsMarks(subject: Subject, detail: GuestDetail): boolean {
   const line = parseLineage(detail.description);
   if (line !== null) return line.container === guest.name;
   const ips = (record?.identity ?? referenceConfig(subject))?.ips ?? [];
-  return (
-    isRetired(detail) || detail.tags.includes(PROXWARDEN_TAG) || detail.ips.some((ip) => ips.includes(ip))
-  );
+  return isTagged(detail) || detail.ips.some((ip) => ips.includes(ip));
 }
 
 /** The command with which an operator declares that the guest at this place is the protected one. */

@@ -253,6 +253,7 @@ export function successorProblem(
   if (wanted === null || identifiersOf(subject).macs.length === 0) return null;
   const was = (wanted === 'any' ? record?.current : null) ?? current;
   if (was === null) return null;
+  const isReused = current !== null && identifyGuest(subject, current, true) === 'unrelated';
   const [successor] = clustersOf(guest, record)
     .flatMap((cluster) =>
       (observation.clusters[cluster]?.details ?? []).map((detail) => ({ ...detail, cluster })),
@@ -263,8 +264,8 @@ export function successorProblem(
         isSameKind(other, was) &&
         !isDrillVmid(other.vmid) &&
         listedPlace(subject, other) !== null &&
-        // Guests on these vmids are reported as possible copies.
-        !isCopyVmid(guest, other.cluster, other.vmid) &&
+        // Guests on these vmids are reported as possible copies, but a mismatch would take the place of that report.
+        (isReused || !isCopyVmid(guest, other.cluster, other.vmid)) &&
         !found.some((copy) => isSameVmid(copy, other)) &&
         identifyGuest(subject, other satisfies Place, false) === 'lookalike',
     )
