@@ -4,7 +4,7 @@ import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { hasDrillLine } from '../../model/copies/drill.ts';
-import type { KnownGuest, Mismatch } from '../../model/copies/known-guest.ts';
+import type { KnownGuest } from '../../model/copies/known-guest.ts';
 import { lineageMatchesGuest, parseLineage, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -23,7 +23,7 @@ import { copyKey, copyName } from './names.ts';
 import { lowestEpochOf } from './next-copy.ts';
 import { lineOf } from './recorded-copies.ts';
 import { rememberGuest } from './remember-guest.ts';
-import { addressConflictAdvice } from './unsettled.ts';
+import { addressConflictAdvice, isDisconnected } from './unsettled.ts';
 
 export interface AdoptionInput extends Subject {
   readonly inventory: Pick<Inventory, 'guests'>;
@@ -101,17 +101,26 @@ export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
       };
 }
 
-/** A copy with other identifiers becomes a separate guest, which nothing keeps stopped any more. */
+/** Altered copies and stray guests become separate guests, which nothing keeps stopped or reports any more. */
 function addressConflict(input: AdoptionInput, others: readonly Copy[]): Obstacle | null {
   const { guest, observation, place } = input;
-  const addresses = detailOfCopy(observation, place)?.ips ?? [];
-  for (const copy of others.filter((other) => identifyGuest(input, other, true) === 'altered')) {
-    const detail = detailOfCopy(observation, copy);
-    const address = detail?.ips.find((ip) => addresses.includes(ip));
-    const isRunning = detail?.status === 'running';
-    if (address !== undefined && (isRunning || detail?.onboot === true))
+  const own = detailOfCopy(observation, place);
+  if (own === undefined) return null;
+  const altered = others.filter((other) => identifyGuest(input, other, true) === 'altered');
+  // A line that is not trusted for its MAC address will be, once that address is adopted.
+  const strays = strayGuests(input).filter(
+    (stray) => parseLineage(stray.description)?.vmid !== stray.vmid || !matchesIdentifiers(stray, own),
+  );
+  for (const other of [...altered, ...strays]) {
+    const detail = detailOfCopy(observation, other);
+    if (detail === undefined || isSameVmid(other, place) || isDisconnected(detail)) continue;
+    const address =
+      detail.ips.find((ip) => own.ips.includes(ip)) ??
+      detail.macs.find((mac) => identifiersOf(input).macs.includes(mac));
+    const isRunning = detail.status === 'running';
+    if (address !== undefined && (isRunning || detail.onboot))
       return {
-        why: `${copyName(copy, guest.cluster)} also has the address ${address}, and ${isRunning ? 'is running' : 'has onboot=1'}`,
+        why: `${copyName(other, guest.cluster)} also has the address ${address}, and ${isRunning ? 'is running' : 'has onboot=1'}`,
         hint: `${addressConflictAdvice(detail)} first`,
       };
   }
@@ -225,25 +234,26 @@ export function knownAfterAdoption(input: AdoptionInput): KnownGuest {
     macs: detailOfCopy(observation, copy)?.macs ?? [],
     readAt: observation.at,
   }));
+  const strays = strayGuests(input)
+    .filter((stray) => !known.mismatches.some((other) => isSameVmid(other, stray)))
+    .map(({ cluster, vmid, macs, readAt }) => ({ cluster, vmid, macs, readAt }));
   const earlier = identifiersOf(input).macs.filter((mac) => !released.some(({ macs }) => macs.includes(mac)));
   return {
     ...known,
     copies: known.copies.filter((copy) => !released.some((other) => isSameVmid(other, copy))),
     macs: [...new Set([...found.macs, ...(isSameGuest ? earlier : [])])],
     ...(uuid === undefined ? {} : { uuid }),
-    mismatches: [...known.mismatches, ...strayGuests(input, known), ...released]
+    mismatches: [...known.mismatches, ...strays, ...released]
       .filter((other) => !isSameVmid(other, place))
       .map((other) => ({ ...other, isDismissed: true })),
   };
 }
 
-/** The guests on vmids for copies that are neither copies nor on record as partial matches. */
-function strayGuests({ guest, observation, copies }: AdoptionInput, { mismatches }: KnownGuest): Mismatch[] {
-  const counted = [...allCopies(copies), ...copies.kept, ...mismatches];
+/** The guests on vmids for copies that are not copies. */
+function strayGuests({ guest, observation, copies }: AdoptionInput): (GuestDetail & Place)[] {
+  const counted = [...allCopies(copies), ...copies.kept];
   return Object.values(observation.clusters)
-    .flatMap(({ cluster, details }) =>
-      details.map(({ vmid, macs, readAt }) => ({ cluster, vmid, macs, readAt })),
-    )
+    .flatMap(({ cluster, details }) => details.map((detail) => ({ ...detail, cluster })))
     .filter(
       (other) =>
         isCopyVmid(guest, other.cluster, other.vmid) && !counted.some((one) => isSameVmid(one, other)),

@@ -42,7 +42,7 @@ export interface Rival {
 }
 
 /** Whether all of a guest's links are down, as in an operator's test restore. */
-function isDisconnected(detail: GuestDetail | undefined): boolean {
+export function isDisconnected(detail: GuestDetail | undefined): boolean {
   const nets = detail?.config.nets ?? [];
   return nets.length > 0 && nets.every(({ isDown }) => isDown === true);
 }
@@ -196,7 +196,7 @@ export function goBackAdvice(subject: Subject, older: readonly Copy[]): string[]
     );
 }
 
-/** How an operator ends the address conflict with an altered copy that is running or has onboot=1. */
+/** How an operator ends the address conflict with a guest that is running or has onboot=1. */
 export function addressConflictAdvice(detail: GuestDetail): string {
   const commands = [
     ...(detail.onboot ? [guestCommand(detail, 'set', '--onboot 0')] : []),

@@ -60,12 +60,14 @@ function openAlert(stage: Stage, name: string): State['needs'][string] | undefin
   return need?.dormant === true ? undefined : need;
 }
 
-/** Only the owner may change a copy with another MAC address. Returns whether the advice asks for that. */
+/** Only the owner may change a guest that is not a proven copy. Returns whether the advice asks for that. */
 async function endConflict(advice: string, step: Step): Promise<boolean> {
   const [, commands, node] = CONFLICT.exec(advice) ?? [];
-  for (const [, verb, vmid] of commands?.matchAll(/pct (set|shutdown) (\d+)/g) ?? [])
+  for (const [, tool, verb, vmid] of commands?.matchAll(/(pct|qm) (set|shutdown) (\d+)/g) ?? [])
     await step(
-      verb === 'set' ? `api PUT /nodes/${node}/lxc/${vmid}/config onboot=0` : `stop ${vmid} by hand`,
+      verb === 'set'
+        ? `api PUT /nodes/${node}/${tool === 'qm' ? 'qemu' : 'lxc'}/${vmid}/config onboot=0`
+        : `stop ${vmid} by hand`,
     );
   return commands !== undefined;
 }

@@ -1,0 +1,13 @@
+- cron
+- two copies may run
+- api POST /nodes/pve2/lxc vmid=1000101 restore=1 storage=local onboot=0 ostemplate=BACKUP(101,1)
+- wait 30s
+- start 1000101 by hand
+- cron
+- run adopt web 101
+- expect exit 4
+- expect said /`pct shutdown 1000101` on pve2/
+- stop 1000101 by hand
+- wait 30s
+- run adopt web 101
+- expect exit 0
