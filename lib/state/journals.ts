@@ -1,17 +1,80 @@
 /** Reads the journal files, one per operation. */
 
 import { readdirSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { Operation } from '../model/operation.ts';
+import type { Clock } from '../util/clock.ts';
 import { createSubdirectory } from '../util/directory.ts';
-import { errnoOf, StateError } from '../util/errors.ts';
+import { errnoOf, messageOf, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { WEEK_MS } from '../util/units.ts';
-import { DurableJson, fileFailure, readText } from './durable.ts';
+import { deepFreeze, DurableJson, fileFailure, readText } from './durable.ts';
 
-export type JournalFile = DurableJson<Operation>;
+type JournalFile = DurableJson<Operation>;
 
-export function journalFile(path: string): JournalFile {
+/** A journal that can't be read. Its guest is not touched until an operator has fixed it. */
+interface OperationProblem {
+  readonly path: string;
+  /** The journal's guest, if that can be determined; null: it may belong to any guest. */
+  readonly container: string | null;
+  /** A sentence that names the file. */
+  readonly message: string;
+}
+
+export interface Journals {
+  readonly operations: readonly Operation[];
+  readonly problems: readonly OperationProblem[];
+}
+
+interface JournalFolder extends Readonly<Record<'list' | 'recent' | 'unfinished', () => Journals>> {
+  readonly fileOf: (name: string) => JournalFile;
+}
+
+/** The reading half of `OperationStore`, which describes the three lists. */
+export function openJournalFolder(folder: string, clock: Clock): JournalFolder {
+  const files = new Map<string, JournalFile>();
+  /** An ended operation never runs again, so the many failovers of one process need not read each other's history. */
+  const ended = new Set<JournalFile>();
+
+  /** Reuses each file's adapter, which knows the content that it has already validated. */
+  function fileOf(name: string): JournalFile {
+    const file = files.get(name) ?? journalFile(join(folder, name));
+    files.set(name, file);
+    return file;
+  }
+
+  function list(isWanted: (file: JournalFile) => boolean): Journals {
+    const operations: Operation[] = [];
+    const problems: OperationProblem[] = [];
+    for (const file of journalNames(folder).map(fileOf))
+      try {
+        const op = isWanted(file) ? withMatchingId(file, ended.has(file) ? file.peek() : file.read()) : null;
+        if (op === null) continue;
+        if (op.status !== 'running') ended.add(file);
+        operations.push(op.status === 'running' ? op : deepFreeze(op));
+      } catch (error) {
+        if (!(error instanceof StateError)) throw error;
+        const { path } = file;
+        problems.push({ path, container: guestNameInJournal(path), message: messageOf(error) });
+      }
+    // Ids from the same second have no order.
+    operations.sort((a, b) => a.createdAt - b.createdAt || (a.container < b.container ? -1 : 1));
+    return { operations, problems };
+  }
+
+  return {
+    fileOf,
+    list: () => list(() => true),
+    recent: () => list(recentFilter(clock.now())),
+    unfinished() {
+      const isRecent = recentFilter(clock.now());
+      const { operations, problems } = list((file) => !ended.has(file) && isRecent(file));
+      return { operations: operations.filter(({ status }) => status === 'running'), problems };
+    },
+  };
+}
+
+function journalFile(path: string): JournalFile {
   return new DurableJson(path, {
     schema: Operation,
     version: 2,
@@ -23,8 +86,10 @@ export function journalFile(path: string): JournalFile {
 }
 
 export function readJournal(file: JournalFile): Operation | null {
-  const { path } = file;
-  const found = file.read();
+  return withMatchingId(file, file.read());
+}
+
+function withMatchingId({ path }: JournalFile, found: Operation | null): Operation | null {
   if (found !== null && !path.endsWith(`/${found.id}.json`))
     throw new StateError(
       `operation journal ${path} belongs to another operation (${plainText(found.id, 80)}) and was left unchanged; move the file away`,
@@ -44,12 +109,13 @@ export function readEndedJournal(file: JournalFile): Operation | null {
 }
 
 /**
- * Whether the operation started more than a week ago and has ended. Uses only the file name and one line of the text,
+ * Rejects operations that started more than a week ago and have ended. Uses only the file name and one line of the text,
  * since validating the whole file takes much longer.
  */
-export function isOldJournal(path: string, now: number): boolean {
+function recentFilter(now: number): (file: JournalFile) => boolean {
   const day = new Date(now - WEEK_MS).toISOString().slice(0, 10).replaceAll('-', '');
-  return basename(path) < `op-${day}` && /^ {2}"status": "(?!running")\w+",?$/m.test(readText(path) ?? '');
+  return ({ path }) =>
+    basename(path) >= `op-${day}` || !/^ {2}"status": "(?!running")\w+",?$/m.test(readText(path) ?? '');
 }
 
 export function journalNames(folder: string): string[] {
@@ -72,7 +138,7 @@ export function createJournalDirectory(folder: string): void {
 }
 
 /** The guest name in a corrupt journal. The name is in the first lines, which may be intact. */
-export function guestNameInJournal(path: string): string | null {
+function guestNameInJournal(path: string): string | null {
   let text: string | null;
   try {
     text = readText(path);

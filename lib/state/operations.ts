@@ -7,28 +7,18 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Operation } from '../model/operation.ts';
 import type { Clock } from '../util/clock.ts';
-import {
-  BlockedError,
-  errnoOf,
-  FailedError,
-  InputError,
-  LockedError,
-  messageOf,
-  StateError,
-} from '../util/errors.ts';
+import { BlockedError, errnoOf, FailedError, InputError, LockedError, StateError } from '../util/errors.ts';
 import { stateLocation } from './directory/location.ts';
 import { isOffline } from './directory/members.ts';
 import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { fileFailure } from './durable.ts';
 import {
-  journalFile,
   readJournal,
   readEndedJournal,
-  isOldJournal,
   journalNames,
   createJournalDirectory,
-  guestNameInJournal,
-  type JournalFile,
+  openJournalFolder,
+  type Journals,
 } from './journals.ts';
 import { withLockSync } from './lock/lock.ts';
 import {
@@ -50,20 +40,6 @@ const OPERATION_ID = /^op-\d{8}T\d{6}-[0-9a-f]{6}$/;
 /** An operation before it has an owner. */
 export type OperationDraft = Omit<Operation, 'lease'>;
 
-/** A journal that can't be read. Its guest is not touched until an operator has fixed it. */
-interface OperationProblem {
-  readonly path: string;
-  /** The journal's guest, if that can be determined; null: it may belong to any guest. */
-  readonly container: string | null;
-  /** A sentence that names the file. */
-  readonly message: string;
-}
-
-interface Journals {
-  readonly operations: readonly Operation[];
-  readonly problems: readonly OperationProblem[];
-}
-
 export interface OperationStore {
   /**
    * Creates a journal with a lease for this process. Throws LockedError when another process is executing an operation
@@ -82,7 +58,7 @@ export interface OperationStore {
   renew(op: Operation): void;
   /** Throws InputError for an id that isn't known, StateError for a journal that can't be read. */
   load(id: string): Operation;
-  /** All journals, oldest first, and the files that can't be read. */
+  /** All journals, oldest first, and the files that can't be read. Ended operations are frozen. */
   list(): Journals;
   /**
    * Like `list`, without ended operations that started more than a week ago. A run needs no more, and this stays fast
@@ -91,6 +67,10 @@ export interface OperationStore {
   recent(): Journals;
   /** The operations that have not ended, oldest first. */
   running(): readonly Operation[];
+  /** The same, and the files that can't be read. */
+  unfinished(): Journals;
+  /** Whether the owner of a running operation is alive, as far as this host can tell. */
+  hasOwner(op: Operation): boolean;
   /**
    * Whether the only ground for a takeover is that the owner, which is not visible from here, has sent no heartbeat for
    * a long time. Clocks may be wrong, so the heartbeat must be watched between reading `op` and claiming it.
@@ -156,14 +136,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   const { dir } = stateLocation(stateDir);
   const onCluster = isOnClusterFs(dir);
   const folder = join(dir, deps.folder ?? 'operations');
-  const files = new Map<string, JournalFile>();
-
-  /** Reuses each file's adapter, which knows the content that it has already validated. */
-  function fileAt(path: string): JournalFile {
-    const file = files.get(path) ?? journalFile(path);
-    files.set(path, file);
-    return file;
-  }
+  const { fileOf, list, recent, unfinished } = openJournalFolder(folder, clock);
 
   function liveness(owner: Operation['lease']): Liveness {
     const seen = (deps.liveness ?? livenessOf)(owner);
@@ -174,30 +147,8 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     return { ...self, heartbeatAt: clock.now() };
   }
 
-  function list(wanted: (path: string) => boolean = () => true): Journals {
-    const operations: Operation[] = [];
-    const problems: OperationProblem[] = [];
-    for (const name of journalNames(folder)) {
-      const path = join(folder, name);
-      try {
-        const operation = wanted(path) ? readJournal(fileAt(path)) : null;
-        if (operation !== null) operations.push(operation);
-      } catch (error) {
-        if (!(error instanceof StateError)) throw error;
-        problems.push({ path, container: guestNameInJournal(path), message: messageOf(error) });
-      }
-    }
-    // Ids from the same second have no order.
-    operations.sort((a, b) => a.createdAt - b.createdAt || (a.container < b.container ? -1 : 1));
-    return { operations, problems };
-  }
-
-  function isRecent(path: string): boolean {
-    return !isOldJournal(path, clock.now());
-  }
-
   function readOwn(op: Operation): Operation {
-    const found = readJournal(fileAt(join(folder, `${op.id}.json`)));
+    const found = readJournal(fileOf(`${op.id}.json`));
     if (found === null)
       throw new StateError(
         `the journal of operation ${op.id} of ${op.container} has disappeared from ${folder}, so this run stops; check in the cluster how far the operation got`,
@@ -219,23 +170,18 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   function renew(op: Operation): void {
     withLockSync(dir, { clock }, (assertHeld) => {
       const renewed: Operation = { ...readOwnRunning(op), lease: ownLease() };
-      fileAt(join(folder, `${op.id}.json`)).write(renewed, assertHeld);
+      fileOf(`${op.id}.json`).write(renewed, assertHeld);
       op.lease = renewed.lease;
     });
   }
 
-  /**
-   * Refuses a second operation, and returns the running ones. Reading all journals takes most of the time under the
-   * lock, so it is done once.
-   */
+  /** Refuses a second operation, and returns the running ones. */
   function refuseSecond(draft: OperationDraft): readonly Operation[] {
-    const { operations, problems } = list();
+    const { operations, problems } = unfinished();
     const problem = problems.find((p) => p.container === null || p.container === draft.container);
     if (problem !== undefined)
       throw new BlockedError(`cannot start an operation on ${draft.container}: ${problem.message}`);
-    const running = operations.find(
-      (o) => o.container === draft.container && o.status === 'running' && !mayRunConcurrently(draft, o),
-    );
+    const running = operations.find((o) => o.container === draft.container && !mayRunConcurrently(draft, o));
     if (running !== undefined && isLeaseValid(running.lease, clock.now(), liveness))
       throw new LockedError(
         `operation ${running.id} of ${draft.container} is being executed by ${describeOwner(running.lease)}`,
@@ -245,9 +191,9 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       throw new BlockedError(
         `operation ${running.id} of ${draft.container} was interrupted and must be resumed before another can start; run \`proxwarden failover ${draft.container} --resume ${running.id}\``,
       );
-    if (operations.some((o) => o.id === draft.id))
+    if (fileOf(`${draft.id}.json`).peek() !== null)
       throw new FailedError(`operation ${draft.id} already exists`);
-    return operations.filter(isRunning);
+    return operations;
   }
 
   /**
@@ -264,7 +210,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       for (const wanted of [(op: Operation) => op.kind === 'reconcile', () => true])
         for (const name of others) {
           if (surplus <= 0) return;
-          const op = readEndedJournal(fileAt(join(folder, name)));
+          const op = readEndedJournal(fileOf(name));
           if (op === null || !wanted(op)) continue;
           rmSync(join(folder, name), { force: true });
           surplus -= 1;
@@ -281,13 +227,11 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   }
 
   return {
-    list: () => list(),
-    recent: () => list(isRecent),
-    // Every waiting failover asks this, so the ended journals are not copied.
-    running: () =>
-      list((path) => isRecent(path) && fileAt(path).peek()?.status === 'running').operations.filter(
-        isRunning,
-      ),
+    list,
+    recent,
+    unfinished,
+    running: () => unfinished().operations,
+    hasOwner: ({ lease }) => isLeaseValid(lease, clock.now(), liveness),
     create(draft, admit) {
       if (!OPERATION_ID.test(draft.id)) throw new Error(`bug: ${draft.id} is not an operation id`);
       return withLockSync(dir, { clock }, (assertHeld) => {
@@ -295,18 +239,18 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         const running = refuseSecond(draft);
         admit?.(running);
         const operation: Operation = { ...draft, lease: ownLease() };
-        fileAt(join(folder, `${draft.id}.json`)).write(operation, assertHeld);
+        fileOf(`${draft.id}.json`).write(operation, assertHeld);
         return operation;
       });
     },
     save(op, admit) {
       withLockSync(dir, { clock }, (assertHeld) => {
         const before = readOwn(op);
-        admit?.(list().operations.filter(isRunning));
+        admit?.(unfinished().operations);
         if (before.status !== 'running' && op.status === 'running')
           throw new Error(`bug: attempt to restart the ended operation ${op.id}`);
         const lease = ownLease();
-        fileAt(join(folder, `${op.id}.json`)).write({ ...op, lease }, assertHeld);
+        fileOf(`${op.id}.json`).write({ ...op, lease }, assertHeld);
         op.lease = lease;
         if (op.status !== 'running') pruneEnded(op.id);
       });
@@ -317,7 +261,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         throw new InputError(
           `"${id.slice(0, 80)}" is not an operation id; \`proxwarden status\` lists recent operations`,
         );
-      const found = readJournal(fileAt(join(folder, `${id}.json`)));
+      const found = readJournal(fileOf(`${id}.json`));
       if (found === null)
         throw new InputError(
           `operation ${id} was not found in ${folder}; \`proxwarden status\` lists recent operations`,
@@ -328,12 +272,12 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       liveness(lease) === 'unknown' && !sameOwner(lease, self) && !isLeaseValid(lease, clock.now(), liveness),
     claim(op) {
       // Check without the lock first, so that a process that waits for a running owner doesn't contend for it.
-      const seen = readJournal(fileAt(join(folder, `${op.id}.json`)));
+      const seen = readJournal(fileOf(`${op.id}.json`));
       if (seen === null || seen.status !== 'running') return false;
       if (!sameOwner(seen.lease, self) && isLeaseValid(seen.lease, clock.now(), liveness)) return false;
       return withLockSync(dir, { clock }, (assertHeld) => {
-        const path = join(folder, `${op.id}.json`);
-        const found = readJournal(fileAt(path));
+        const file = fileOf(`${op.id}.json`);
+        const found = readJournal(file);
         if (found === null || found.status !== 'running') return false;
         if (!sameOwner(found.lease, self)) {
           if (isLeaseValid(found.lease, clock.now(), liveness)) return false;
@@ -341,17 +285,16 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
             return false;
         }
         const claimed: Operation = { ...found, lease: ownLease() };
-        fileAt(path).write(claimed, assertHeld);
+        file.write(claimed, assertHeld);
         Object.assign(op, claimed);
         return true;
       });
     },
     seize(id, change) {
       withLockSync(dir, { clock }, (assertHeld) => {
-        const path = join(folder, `${id}.json`);
-        const found = readJournal(fileAt(path));
-        if (found?.status === 'running')
-          fileAt(path).write({ ...change(found), lease: ownLease() }, assertHeld);
+        const file = fileOf(`${id}.json`);
+        const found = readJournal(file);
+        if (found?.status === 'running') file.write({ ...change(found), lease: ownLease() }, assertHeld);
       });
     },
     assertLease(op) {
@@ -360,8 +303,4 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       renew(op);
     },
   };
-}
-
-function isRunning({ status }: Operation): boolean {
-  return status === 'running';
 }

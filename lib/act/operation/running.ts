@@ -20,11 +20,10 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
   /** Guests that a planned move has stopped, or is about to stop. */
   moving: Set<string>;
   pendingCopies: PendingCopy[];
-  cut: Operation[];
+  cut: readonly Operation[];
   problems: string[];
 } {
-  const { operations, problems } = context.operations.recent();
-  const running = operations.filter((op) => op.status === 'running');
+  const { operations: running, problems } = context.operations.unfinished();
   const busy = new Map(running.map((op) => [op.container, op.id]));
   for (const problem of problems)
     for (const name of problem.container === null
