@@ -320,8 +320,8 @@ export class Lab implements LabControl {
     return here.map((disk) => disk.volid);
   }
 
-  running(): readonly RunningCopy[] {
-    return this.#world.guests.running();
+  running(host?: string): readonly RunningCopy[] {
+    return this.#world.guests.running(host);
   }
 
   onChange(listener: () => void): void {

@@ -121,8 +121,8 @@ class MultiLab implements LabControl {
   shell(...asked: Parameters<LabControl['shell']>): ReturnType<LabControl['shell']> {
     return this.#of(asked[0]).shell(...asked);
   }
-  running(): readonly RunningCopy[] {
-    return this.#labs.flatMap((lab) => lab.running());
+  running(host?: string): readonly RunningCopy[] {
+    return this.#labs.flatMap((lab) => lab.running(host));
   }
   onChange(listener: () => void): void {
     for (const lab of this.#labs) lab.onChange(listener);

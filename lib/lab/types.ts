@@ -171,7 +171,8 @@ export interface LabControl {
   pct(node: string, args: readonly string[]): Promise<{ readonly exitCode: number; readonly output: string }>;
   /** Runs a `QuickOrder` as root in a node's shell. Rejects with LabUnreachable. */
   shell(node: string, order: QuickOrder): Promise<QuickResult>;
-  running(): readonly RunningCopy[];
+  /** With `host`, only the copies that have a service at that address. */
+  running(host?: string): readonly RunningCopy[];
   /** Calls the listener whenever the running copies, their services or their reachability change. */
   onChange(listener: () => void): void;
   status(): LabStatus;

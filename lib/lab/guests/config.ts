@@ -26,8 +26,19 @@ const ENVIRONMENT = 'lxc.environment.runtime';
 
 const PENDING = '[PENDING]';
 
+/** Every list of guests parses all configs, which rarely change. */
+const parsedConfigs = new Map<string, GuestConfig>();
+const MAX_PARSED_CONFIGS = 5_000;
+
 /** Parses the text of a config. */
 export function parseConfig(text: string): GuestConfig {
+  if (parsedConfigs.size >= MAX_PARSED_CONFIGS) parsedConfigs.clear();
+  const config = parsedConfigs.get(text) ?? parseSections(text);
+  parsedConfigs.set(text, config);
+  return config;
+}
+
+function parseSections(text: string): GuestConfig {
   const [own = '', ...sections] = text.split(/^(?=\[)/m);
   const snapshots = new Map<string, GuestConfig>();
   let config = parseSection(own);

@@ -250,8 +250,12 @@ export class Guests {
     this.#world.core.changed();
   }
 
-  running(): RunningCopy[] {
-    const guests = this.copies().filter(({ state }) => state !== 'prelaunch');
+  running(host?: string): RunningCopy[] {
+    const guests = this.copies().filter(
+      ({ state, disk }) =>
+        state !== 'prelaunch' &&
+        (host === undefined || disk?.content.services.some((service) => service.host === host) === true),
+    );
     return guests.map((copy) => {
       const reachable = this.#world.nodes.get(copy.node).network === 'up' && !copy.linkDown;
       const up = reachable && this.isBooted(copy) && !this.#broken.has(copy.hostname);

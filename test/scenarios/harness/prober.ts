@@ -118,11 +118,8 @@ function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, fr
   if (node !== undefined) return spec.kind === 'ping' && reaches({ what: 'ping', node }) ? 'ok' : 'nothing';
   // A running copy refuses connections where no service listens. Without a running copy, the address is silent.
   const copy = labs
-    .flatMap((lab) => lab.running())
-    .filter(
-      ({ linkDown, services }) => linkDown !== true && services.some((service) => service.host === host),
-    )
-    .find(({ node: on }) => reaches({ what: 'guests', node: on }));
+    .flatMap((lab) => lab.running(host))
+    .find(({ linkDown, node: on }) => linkDown !== true && reaches({ what: 'guests', node: on }));
   if (copy === undefined) return 'nothing';
   if (spec.kind === 'ping') return 'ok';
   return copy.services.some((service) => service.port === port && service.up) ? (forced ?? 'ok') : 'refused';

@@ -39,12 +39,12 @@ export function topologyOf({ router, nameServer, names, others, ...first }: Worl
 export function routeTo(host: string, { router, nameServer, names, guestsAt }: Topology): HostRoute {
   const isName = isIP(host) === 0;
   const address = isName ? (names?.[host] ?? (host.endsWith('.lab') ? LAB_SERVER : null)) : host;
-  const routerAddress = [...(guestsAt ?? [])].find(([, { name }]) => name === router)?.[0] ?? null;
+  const isRouted = router !== undefined && address !== null && isPublic(address);
   return {
     address,
     mac: guestsAt?.get(address ?? '')?.mac ?? null,
     nameServers: isName && nameServer !== undefined ? [nameServer] : [],
-    gateway: address !== null && isPublic(address) ? routerAddress : null,
+    gateway: isRouted ? ([...(guestsAt ?? [])].find(([, { name }]) => name === router)?.[0] ?? null) : null,
   };
 }
 
