@@ -1,6 +1,6 @@
 /** Repeats the reads of an observation that have become too old for a proof. Read-only. */
 
-import type { Assessment } from '../decide/decision-input.ts';
+import { assess } from '../decide/decide.ts';
 import { isFresh } from '../decide/proof/evidence.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import { withReadings } from '../model/cluster/reading.ts';
@@ -93,7 +93,7 @@ async function refresh(
   const polled = withFailedStorages({ ...observation, probes, clusters });
   const plan = planDetailReads(input, polled);
   const [rechecked, detailed] = await Promise.all([
-    recheckOnOfflineNodes(input, polled, plan.assessments),
+    recheckOnOfflineNodes(input, polled),
     mapViews(polled, prefetched, async (view, d) =>
       view.via === null
         ? view
@@ -110,8 +110,8 @@ async function refresh(
 async function recheckOnOfflineNodes(
   input: ResolvedInput,
   observation: Observation,
-  assessments: readonly Assessment[],
 ): Promise<Observation['probes']> {
+  const assessments = assess(input.inventory, observation, input.state);
   const toRecheck = assessments.flatMap(({ guest, copies: { current } }) => {
     const answered = observation.probes[guest.name]?.some((p) => p.answered) === true;
     const view = current === null ? undefined : observation.clusters[current.cluster];

@@ -152,7 +152,7 @@ const HEAD = /^\s*\{\s*"version"\s*:\s*(\d{1,9})\b/;
 const HEAD_BYTES = 64;
 
 /** Longer files are not indented: nobody reads them, and indentation would add 50% to their size. */
-const READABLE_LENGTH = 500_000;
+const READABLE_LENGTH = 100_000;
 
 export interface JsonFile<T> {
   readonly schema: z.ZodType<T>;

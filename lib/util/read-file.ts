@@ -37,7 +37,11 @@ export function readRegularFile(
       parts.push(part.subarray(0, bytesRead));
       remaining -= bytesRead;
     }
-    return { bytes: Buffer.concat(parts), mode: status.mode };
+    const [only] = parts;
+    return {
+      bytes: only !== undefined && parts.length === 1 ? only : Buffer.concat(parts),
+      mode: status.mode,
+    };
   } finally {
     closeSync(file);
   }

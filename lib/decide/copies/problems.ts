@@ -38,9 +38,13 @@ export function driftProblems(
   const copies = found.filter((i) => i.epoch > 0);
   const taken = found.some((i) => i.cluster === home && i.vmid === guest.vmid);
   const originals = new Set<number>();
+  const ownVmid = String(guest.vmid);
   for (const { cluster, lineages } of Object.values(observation.clusters))
     for (const { node, vmid, line, type } of lineages) {
-      if (!lineageMatchesGuest(line, { cluster, node, vmid })) continue;
+      // Every guest passes over all lines, so those that cannot concern it are not parsed.
+      const mayConcern =
+        line.container === name || line.supersedes.includes(ownVmid) || isVmidOfGuest(guest, cluster, vmid);
+      if (!mayConcern || !lineageMatchesGuest(line, { cluster, node, vmid })) continue;
       const before = copyOfKey(line.supersedes, cluster);
       if (line.container === name) {
         if (before?.epoch === 0) originals.add(before.vmid);

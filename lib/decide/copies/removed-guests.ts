@@ -119,8 +119,8 @@ function isTrackable(inventory: Pick<Inventory, 'guests'>, name: string): boolea
 /** The entries that the state keeps of failed-over guests that this inventory omits or ignores. */
 export function storedGuests(inventory: Pick<Inventory, 'guests'>, state: TrackingState): ProtectedGuest[] {
   return Object.entries(state.followed).flatMap(([name, entry]) => {
-    const read = StoredGuest.safeParse(entry);
-    return read.success && isTrackable(inventory, name) ? [read.data] : [];
+    if (!isTrackable(inventory, name)) return [];
+    return StoredGuest.safeParse(entry).data ?? [];
   });
 }
 

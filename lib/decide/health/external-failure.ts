@@ -5,6 +5,7 @@ import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { State } from '../../model/state/state.ts';
+import { once } from '../../util/once.ts';
 import { hostIn } from '../../util/url.ts';
 
 type InventoryPart = Pick<Inventory, 'clusters' | 'guests'>;
@@ -23,9 +24,9 @@ export function externalFailure(
   const bad = probes.filter(({ ok }) => !ok);
   if (bad.length === 0) return null;
   const own = state.containers[name]?.identity?.ips ?? [];
-  const others = hostsOfOthers(name, inventory, state);
+  const others = once(() => hostsOfOthers(name, inventory, state));
   const isElsewhere = (host: string): boolean =>
-    !own.includes(host) && (others.has(host) || (own.length > 0 && isIP(host) !== 0));
+    !own.includes(host) && (others().has(host) || (own.length > 0 && isIP(host) !== 0));
   const isOk = (check: ProbeSpec): boolean => probes.some((p) => p.ok && p.probe === check.label);
   const pages = checks.flatMap((check) =>
     check.kind === 'http' && isOk(check) && !isElsewhere(hostOf(check) ?? '') ? [new URL(check.url)] : [],

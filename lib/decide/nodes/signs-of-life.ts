@@ -39,9 +39,10 @@ export function respondingGuestOn(
     const probes = observation.probes[guest.name] ?? [];
     const first = probes.find((p) => p.answered);
     if (first === undefined || !clustersOf(guest, undefined).includes(view.cluster)) continue;
+    const ofStandbys = standbyVmids(guest.vmid);
     const epochs = guests
       .map((ref) => {
-        const wasStandby = standbyVmids(guest.vmid).includes(ref.vmid) && roleInView(view, ref) === 'copy';
+        const wasStandby = ofStandbys.includes(ref.vmid) && roleInView(view, ref) === 'copy';
         return lowestEpochOf(guest, view.cluster, ref.vmid) ?? (wasStandby ? 1 : null);
       })
       .filter((epoch) => epoch !== null);

@@ -55,6 +55,7 @@ export function poolSize(guest: Owner): number {
 /** The index of a vmid in the guest's pool, from 0; null: no copy of the guest takes it. */
 export function poolIndex(guest: Owner, vmid: number): number | null {
   const { vmids, othersVmids = [] } = guest.failover;
+  if (vmid % POOL_STEP !== guest.vmid && !vmids.includes(vmid)) return null;
   const first = explicitVmidCount(guest);
   const place = vmids.slice(0, first).indexOf(vmid);
   if (place !== -1) return place;

@@ -84,13 +84,13 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     troubled.set(cluster, (troubled.get(cluster) ?? new Set()).add(node));
   const failing = new Map<string, Set<string>>();
   const moving = new Map<string, Set<string>>();
-  const assessments = assess(inventory, observation, state);
+  // For guests outside the focus, only the check results are needed.
+  const wanted = Object.entries(inventory.guests).filter(([name]) => focus?.has(name) ?? true);
+  const assessments = assess({ ...inventory, guests: Object.fromEntries(wanted) }, observation, state);
+  const isFocused = focus !== undefined;
   for (const { guest, verdict, copies } of assessments) {
     if (observation.probes[guest.name] === undefined) continue;
     const record = state.containers[guest.name] ?? emptyGuestState();
-    const isFocused = focus?.has(guest.name) ?? false;
-    // For guests outside the focus, only the check results are needed.
-    if (focus !== undefined && !isFocused) continue;
     const trouble = verdict.kind !== 'healthy' || isFocused;
     const all = allCopies(copies);
     const { current } = copies;
