@@ -5,14 +5,12 @@ import { openOperations } from '../../lib/state/operations.ts';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
-import { ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
+import { median, ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
 import { cutPower } from './outage.ts';
 
 /** The default limits allow one restore on each of the two remaining nodes. */
 const SLOTS = 2;
 const MAX_MINUTES = 60;
-const CPU_LIMIT =
-  'The service keeps checking all guests every 10 s, and a larger outage lasts longer. Each failover also reads all journals and checks all guests.';
 
 type NodeSetup = Omit<Setup, 'sizeMiB'> & { readonly guests: number };
 
@@ -114,21 +112,20 @@ export const batch: Bench = async ({ quick }) => {
   // These come first, so that neither CPU time includes the compiler's warm-up.
   const ofSome = await recover({ guests: some });
   const confirmed = await recover({ guests: some, isManual: true });
-  const ofFew = await recover({ guests: few });
+  // A short run varies more.
+  const ofFew: Recovery[] = [];
+  while (ofFew.length < (quick ? 1 : 3)) ofFew.push(await recover({ guests: few }));
   const ofMany = await recover({ guests: many });
   return [
     await againstAttached(some, ofSome),
     await againstAttached(many, ofMany),
     againstBest(`power cut: ${many} restores`, ofMany),
-    {
-      ...ratio(
-        `power cut: CPU time for ${many} containers`,
-        ofMany.cpuMs,
-        [`${few} containers`, ofFew.cpuMs],
-        16,
-      ),
-      limit: CPU_LIMIT,
-    },
+    ratio(
+      `power cut: CPU time for ${many} containers`,
+      ofMany.cpuMs,
+      [`${few} containers`, median(ofFew.map(({ cpuMs }) => cpuMs))],
+      16,
+    ),
     figure(
       `confirmed failover: from the command until the last of ${some} containers responds`,
       confirmed.lastMs,
