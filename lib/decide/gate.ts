@@ -61,3 +61,8 @@ export function plainEvidence(gate: Gate): string {
 export function tooOldBackup({ gates }: Pick<Decision, 'gates'>): FailoverRequest['backup'] {
   return gates.find((gate) => gate[INTERNAL]?.isTooOld === true)?.[INTERNAL]?.acceptable;
 }
+
+/** Whether a failover waits only because running operations have all restore slots. */
+export function isQueued({ kind, gates }: Decision): boolean {
+  return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
+}

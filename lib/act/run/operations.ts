@@ -1,7 +1,6 @@
 /** The operations of one run: resumes the interrupted ones, and executes each or sets it aside for the hand-over. */
 
 import { internalProblem, type PollProblem } from '../../decide/view-problems.ts';
-import type { Decision } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import {
   DeferredError,
@@ -76,11 +75,6 @@ export async function tryTakeOver(context: ActContext, op: Operation): Promise<b
     if (error instanceof LockedError) return false;
     throw error;
   }
-}
-
-/** Whether a failover waits only because running operations have all restore slots. */
-export function isQueued({ kind, gates }: Decision): boolean {
-  return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
 }
 
 function problemOf({ container }: Operation, error: ProxwardenError): PollProblem {

@@ -84,7 +84,7 @@ async function pollAndReport(
   const folder = stateLocation(runDirsOf(args, given).state).local;
   const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
   const look = async (): Promise<IterationResult> => {
-    const still = await quickPolls?.pollIfHealthy();
+    const still = await quickPolls?.pollIfUnchanged();
     if (still != null) return still;
     const options = { steps: true, despiteBroken: true, quiet: args.quiet };
     return withSession(args, invocation, options, async (session) => {
@@ -233,7 +233,7 @@ async function runAndPrint(
     last: result.hasHandedOver,
     soonMs: nextUsefulPollMs(session.inventory, result, now),
   };
-  quickPolls?.recordFullRun(begun, run, session.inventory, result);
+  quickPolls?.recordFullRun(begun, run, session, result);
   return run;
 }
 

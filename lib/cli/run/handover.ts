@@ -2,8 +2,9 @@
 
 import * as z from 'zod';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
-import { isQueued, tryTakeOver } from '../../act/run/operations.ts';
+import { tryTakeOver } from '../../act/run/operations.ts';
 import { workThroughQueue } from '../../act/run/queue.ts';
+import { isQueued } from '../../decide/gate.ts';
 import type { Decision } from '../../model/decision.ts';
 import { Lease, type Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';

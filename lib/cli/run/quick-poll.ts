@@ -1,27 +1,29 @@
 /**
  * Performs quick polls between the runs of one command (`--for 55s --every 10s`). While all is healthy, checking the
- * services and the old copies is enough. A full run follows once a minute, and as soon as either changes.
+ * services and the old copies is enough. While the guests of a failed node queue for restores, the nodes and the
+ * failovers are watched too. A full run follows once a minute, and as soon as any of these changes.
  */
 
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsWithOldCopies, staysStopped } from '../../decide/copies/old-copies.ts';
-import { guestsIfAllHealthy } from '../../decide/health/next-poll.ts';
+import { planQuickPolls, type QuickPollPlan } from '../../decide/health/next-poll.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { allStayStopped, allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { areNodesUnchanged, allStayStopped, allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
 import { openCheckSchedule } from '../../observe/checks/schedule.ts';
 import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import type { Invocation } from '../command.ts';
 import { connectClusters } from '../connect.ts';
+import type { Session } from '../session.ts';
 import type { RepeatSchedule, IterationResult } from './repeat.ts';
 
-interface FullRun {
+type RunContext = Pick<Session, 'inventory' | 'operations'>;
+
+interface FullRun extends RunContext, QuickPollPlan, Pick<RunResult, 'state' | 'observation'> {
   readonly at: number;
   readonly run: IterationResult;
-  readonly inventory: Inventory;
-  readonly state: RunResult['state'];
-  readonly guests: readonly ProtectedGuest[];
   readonly oldCopies: readonly Copy[];
 }
 
@@ -39,37 +41,74 @@ export class QuickPoller {
   }
 
   /** The result of the last run if it is still valid; null if a full run is needed. */
-  async pollIfHealthy(): Promise<IterationResult | null> {
+  async pollIfUnchanged(): Promise<IterationResult | null> {
     const { runtime, signal } = this.#invocation;
     const startedAt = runtime.clock.now();
     const last = this.#last;
     if (last === null || startedAt + this.#pace.everyMs > last.at + QUICK_POLL_WINDOW_MS) return null;
+    const recovered = recoveredSince(last);
+    if (recovered === null) return null;
     const schedule = openCheckSchedule(this.#folder, last, { now: startedAt, everyMs: this.#pace.everyMs });
-    if (!(await allChecksPassQuickly(last.guests, runtime, signal, schedule))) return null;
-    if (!(await this.#oldCopiesStayStopped(last))) return null;
+    if (!(await allChecksPassQuickly([...last.healthy, ...recovered], runtime, signal, schedule)))
+      return null;
+    if (!(await this.#areClustersUnchanged(last))) return null;
     recordQuickPoll(this.#folder, startedAt);
     return last.run;
   }
 
   /** Records a full run that started at `at`. */
-  recordFullRun(at: number, run: IterationResult, inventory: Inventory, result: RunResult): void {
+  recordFullRun(
+    at: number,
+    run: IterationResult,
+    { inventory, operations }: RunContext,
+    result: RunResult,
+  ): void {
     this.#last = null;
+    const { state, observation } = result;
     const isQuiet = result.outcomes.length + result.findings.length + result.problems.length === 0;
-    const guests = isQuiet ? guestsIfAllHealthy(inventory, result) : null;
-    if (guests === null) return;
-    const oldCopies = guestsWithOldCopies({ ...result, inventory }).flatMap(({ old }) => old);
-    if (oldCopies.every((copy) => staysStopped(detailOfCopy(result.observation, copy))))
-      this.#last = { at, run, inventory, state: result.state, guests, oldCopies };
+    const plan = isQuiet ? planQuickPolls(inventory, result, operations.running()) : null;
+    if (plan === null) return;
+    const oldCopies = guestsWithOldCopies({ ...result, inventory })
+      .flatMap(({ old }) => old)
+      // A failed node is watched instead of its copies.
+      .filter(
+        ({ cluster, node }) =>
+          plan.recovering.length === 0 || apiResponds(observation.clusters[cluster], node),
+      );
+    if (oldCopies.every((copy) => staysStopped(detailOfCopy(observation, copy))))
+      this.#last = { ...plan, at, run, inventory, operations, state, observation, oldCopies };
   }
 
   /** No check reveals that an old copy was started, because either copy passes it. */
-  async #oldCopiesStayStopped({ inventory, oldCopies }: FullRun): Promise<boolean> {
-    if (oldCopies.length === 0) return true;
+  async #areClustersUnchanged({ inventory, observation, oldCopies, recovering }: FullRun): Promise<boolean> {
+    if (oldCopies.length + recovering.length === 0) return true;
+    const { runtime, signal } = this.#invocation;
     const apis = await connectClusters(inventory, this.#invocation, { lenient: true });
     try {
-      return await allStayStopped(oldCopies, apis, this.#invocation.signal);
+      for (const view of recovering.length === 0 ? [] : Object.values(observation.clusters)) {
+        const [api, cluster] = [apis.get(view.cluster), inventory.clusters[view.cluster]];
+        if (api === undefined || cluster === undefined) return false;
+        if (!(await areNodesUnchanged(view, { api, cluster, runtime, signal }))) return false;
+      }
+      return await allStayStopped(oldCopies, apis, signal);
     } finally {
       await Promise.all([...apis.values()].map((api) => api.close()));
     }
   }
+}
+
+/** The recovering guests whose copies have passed their checks. Null: an operation has failed, or the queue stands still. */
+function recoveredSince({ at, recovering, operations }: FullRun): ProtectedGuest[] | null {
+  if (recovering.length === 0) return [];
+  const journals = operations.recent();
+  const running = journals.operations.filter(({ status }) => status === 'running');
+  const ended = journals.operations.filter(({ endedAt }) => (endedAt ?? 0) >= at);
+  const isOnCourse =
+    journals.problems.length === 0 &&
+    running.some(({ kind }) => kind === 'failover') &&
+    running.every((op) => operations.hasOwner(op)) &&
+    ended.every(({ status }) => status === 'done');
+  if (!isOnCourse) return null;
+  const verified = [...running, ...ended].filter(({ data }) => data.verifiedAt !== null);
+  return recovering.filter(({ name }) => verified.some(({ container }) => container === name));
 }

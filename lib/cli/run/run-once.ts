@@ -9,7 +9,8 @@ import {
   type RunOptions,
   type RunResult,
 } from '../../act/check-and-failover.ts';
-import { isQueued, trackOperations, whileResuming } from '../../act/run/operations.ts';
+import { trackOperations, whileResuming } from '../../act/run/operations.ts';
+import { isQueued } from '../../decide/gate.ts';
 import { internalProblem } from '../../decide/view-problems.ts';
 import { inventoryAlerts } from '../../tell/notify/broken-inventory.ts';
 import {

@@ -1,31 +1,54 @@
 /** Decides when the next poll is due, and how thorough it must be. Pure. */
 
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
+import { isQueued } from '../gate.ts';
+import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { graceLeftMs, graceOverlapMs } from './grace.ts';
 
+export interface QuickPollPlan {
+  readonly healthy: readonly ProtectedGuest[];
+  /** Guests whose failovers are running or queued. Empty unless some are queued. */
+  readonly recovering: readonly ProtectedGuest[];
+}
+
 /**
- * The healthy guests. Null: a problem exists, is being counted or has not ended yet, which requires full runs. Manually
- * stopped guests are no problem.
+ * What quick polls have to watch. Null: a problem exists, is being counted or has not ended yet, which requires full
+ * runs. Manually stopped guests are no problem. Neither is a failed node while its guests queue for restores, which may
+ * take hours: the process that executes `running` decides on each of them itself.
  */
-export function guestsIfAllHealthy(
+export function planQuickPolls(
   { guests }: Pick<Inventory, 'guests'>,
   { observation, state, decisions }: NextPollInput,
-): ProtectedGuest[] | null {
-  const views = Object.values(observation.clusters);
-  if (!views.every((view) => view.quorate && view.nodes.every((n) => n.online && n.apiAnswers === true)))
+  running: readonly Pick<Operation, 'kind' | 'container'>[],
+): QuickPollPlan | null {
+  const moving = new Set(running.flatMap(({ kind, container }) => (kind === 'failover' ? [container] : [])));
+  const hasQueue = moving.size > 0 && decisions.some(isQueued);
+  const isSettled = (node: NodeView): boolean =>
+    (node.online && node.apiAnswers === true) || (hasQueue && !showsSignOfLife(node));
+  if (!Object.values(observation.clusters).every((view) => view.quorate && view.nodes.every(isSettled)))
     return null;
   const healthy: ProtectedGuest[] = [];
-  for (const { container: name, kind, verdict } of decisions) {
+  const recovering: ProtectedGuest[] = [];
+  for (const decision of decisions) {
+    const { container: name, kind, verdict } = decision;
     const [guest, record] = [guests[name], state.containers[name]];
-    if (kind !== 'none' || guest === undefined || record === undefined || record.down) return null;
-    if (verdict.kind === 'stopped-by-hand' && verdict.until === undefined) continue;
-    if (verdict.kind !== 'healthy' || record.successes < guest.recoveryThreshold) return null;
+    if (guest === undefined || record === undefined) return null;
+    if (hasQueue && (moving.has(name) || isQueued(decision))) {
+      recovering.push(guest);
+      continue;
+    }
+    if (kind !== 'none') return null;
+    if (verdict.kind === 'stopped-by-hand' && verdict.until === undefined && !record.down) continue;
+    // A queue always has a guest that has just recovered. Its successes are then counted once a minute.
+    const isCounting = !hasQueue && (record.down || record.successes < guest.recoveryThreshold);
+    if (verdict.kind !== 'healthy' || isCounting) return null;
     healthy.push(guest);
   }
-  return healthy;
+  return { healthy, recovering };
 }
 
 interface NextPollInput {

@@ -1,18 +1,22 @@
-/** Polls only the services and the old copies, which is enough between two full runs. */
+/** Polls only the services, the old copies and the nodes, which is enough between two full runs. */
 
+import { isDeepStrictEqual } from 'node:util';
 import pLimit from 'p-limit';
 import { staysStopped } from '../../decide/copies/old-copies.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { PveReads } from '../../pve/api.ts';
+import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { clusterView, type ViewDeps } from '../cluster/view.ts';
 import { probeAll } from './probe-pool.ts';
 import { completeResults, type CheckSchedule } from './schedule.ts';
 
-/** If a service takes longer than this, a full run checks it. */
+/** If a service or a cluster takes longer than this, a full run checks it. */
 const QUICK_TIMEOUT_MS = 1_000;
 const READ_TIMEOUT_MS = 3_000;
 const PARALLEL_READS = 4;
@@ -61,4 +65,26 @@ export async function allStayStopped(
     }
   });
   return isUnchanged;
+}
+
+/** Whether the same nodes and endpoints respond as in `before`. Like a full poll, it does not wait for failed nodes. */
+export async function areNodesUnchanged(before: ClusterView, deps: ViewDeps): Promise<boolean> {
+  const failed = before.nodes.filter(({ online }) => !online);
+  const quiet = new Map(failed.map(({ name, ip }) => [name, ip ?? null]));
+  try {
+    const now = await withDeadline(deps.runtime.clock, QUICK_TIMEOUT_MS, deps.signal, (signal) =>
+      clusterView({ ...deps, signal, quiet, cachedLineage: () => null }),
+    );
+    return isDeepStrictEqual(responsesIn(now), responsesIn(before));
+  } catch (error) {
+    if (error instanceof DeadlineError) return false;
+    throw error;
+  }
+}
+
+function responsesIn({ nodes, endpoints }: ClusterView): ReadonlySet<string> {
+  return new Set([
+    ...nodes.map((node) => [node.name, node.online, node.apiAnswers, node.pingAnswers === true].join()),
+    ...endpoints.map(({ endpoint, ok, quorate }) => [endpoint, ok, quorate].join()),
+  ]);
 }

@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { genuineStage, inventoryOf, type Setup } from '../../bench/genuine.ts';
+import { SERVICE_FLAGS } from '../../bench/measure.ts';
 import { here } from '../../scenarios/harness/programs.ts';
 import type { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
@@ -155,3 +156,33 @@ test('a poll that is killed while it protects the backups of several guests leav
   );
   assert.deepEqual(entries(), []);
 });
+
+/**
+ * Plays one minute of the service while guests are queued, with `steps` at 25 s. Returns the seconds of its full polls.
+ * The first two copies respond at 4 s, and `web-8` runs on another node.
+ */
+async function fullPollsBesideQueue(t: TestContext, steps: string[] = []): Promise<number[]> {
+  const stage = await afterPowerCut(t, { ...SETUP, sizeMiB: 4096, others: 1 });
+  await play(stage, 'cron --detach');
+  const before = stage.clock.now();
+  const minute = Math.ceil(before / 60_000) * 60_000;
+  for (const step of steps) await play(stage, `in ${Math.round((minute - before) / 1000) + 25}s: ${step}`);
+  await play(stage, `cron ${SERVICE_FLAGS}`);
+  return stage.state().recentRuns.flatMap((at) => (at < minute ? [] : [Math.floor((at - minute) / 1000)]));
+}
+
+test('the service makes one full poll a minute while the queue moves', async (t) => {
+  assert.deepEqual(await fullPollsBesideQueue(t), [0]);
+});
+
+for (const [what, ...steps] of [
+  ['a guest on another node fails', 'break web-8'],
+  ['a guest that has just recovered fails', 'break web', 'break web-2', 'break web-3', 'break web-5'],
+  ['the failed node returns', 'plug pve1 on'],
+  ['the API of another node hangs', 'hang pve2'],
+  ['the background process is killed', 'systemd ends what is left'],
+])
+  test(`the next poll is a full one if ${what} while guests are queued`, async (t) => {
+    const [, second = Infinity] = await fullPollsBesideQueue(t, steps);
+    assert.ok(second >= 30 && second < 40, String(second));
+  });

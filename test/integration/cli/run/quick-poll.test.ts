@@ -29,7 +29,8 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
   const w = world().record('dns', { successes: 2 });
   const { inventory, observation, state } = w;
   const calm = { observation, state, decisions: w.decisions(), outcomes: [], findings: [], problems: [] };
-  const note = (): void => quickPolls.recordFullRun(NOW, RUN, inventory, { ...calm, ...found });
+  const note = (): void =>
+    quickPolls.recordFullRun(NOW, RUN, { ...context, inventory }, { ...calm, ...found });
   note();
   return { clock, quickPolls, service, note, folder };
 }
@@ -37,21 +38,21 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
 test('the result of the last run stays valid for up to a minute while all checks pass', async (t) => {
   const { clock, quickPolls } = ran(t);
   await clock.advance(50 * SECOND);
-  assert.equal(await quickPolls.pollIfHealthy(), RUN);
+  assert.equal(await quickPolls.pollIfUnchanged(), RUN);
   // The next poll would come too late.
   await clock.advance(1);
-  assert.equal(await quickPolls.pollIfHealthy(), null);
+  assert.equal(await quickPolls.pollIfUnchanged(), null);
 });
 
 test('the time of the last poll advances only with polls that pass', async (t) => {
   const { clock, quickPolls, service, folder } = ran(t);
   assert.equal(lastPollAt(folder, NOW), NOW);
   await clock.advance(40 * SECOND);
-  await quickPolls.pollIfHealthy();
+  await quickPolls.pollIfUnchanged();
   assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  await quickPolls.pollIfHealthy();
+  await quickPolls.pollIfUnchanged();
   assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   // The file belongs to a directory that was copied since, or to an older run.
   assert.equal(lastPollAt(folder, NOW - 30 * SECOND), NOW - 30 * SECOND);
@@ -62,7 +63,7 @@ test('a failed check triggers a full run', async (t) => {
   const { clock, quickPolls, service } = ran(t);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  assert.equal(await quickPolls.pollIfHealthy(), null);
+  assert.equal(await quickPolls.pollIfUnchanged(), null);
 });
 
 test('a run with an operation, a finding or a problem is followed by another full run', async (t) => {
@@ -72,5 +73,5 @@ test('a run with an operation, a finding or a problem is followed by another ful
     { findings: [{ container: 'dns', text: 'two of them', act: null }] },
     { problems: [{ kind: 'sight', text: 'cluster home: pve3 does not answer' }] },
   ] as const)
-    assert.equal(await ran(t, found).quickPolls.pollIfHealthy(), null);
+    assert.equal(await ran(t, found).quickPolls.pollIfUnchanged(), null);
 });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nextUsefulPollMs, guestsIfAllHealthy } from '../../../../lib/decide/health/next-poll.ts';
+import { nextUsefulPollMs, planQuickPolls } from '../../../../lib/decide/health/next-poll.ts';
 import { NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
 
@@ -10,8 +10,8 @@ const settled = (): World => world().record('dns', { successes: 2 });
 
 function asked(w: World): string[] | null {
   const { inventory, observation, state } = w;
-  const found = guestsIfAllHealthy(inventory, { observation, state, decisions: w.decisions() });
-  return found === null ? null : found.map(({ name }) => name);
+  const found = planQuickPolls(inventory, { observation, state, decisions: w.decisions() }, []);
+  return found === null ? null : found.healthy.map(({ name }) => name);
 }
 
 test('checks only the services when everything is healthy', () => {
