@@ -23,7 +23,14 @@ import {
   isSameLocation,
 } from './clusters-and-vmids.ts';
 import { deletionAdvice, isHalfRestored } from './half-restored.ts';
-import { adoptCommand, identifiersOf, matchesIdentifiers, isDismissed, type Subject } from './identity.ts';
+import {
+  adoptCommand,
+  identifiersOf,
+  identifyGuest,
+  matchesIdentifiers,
+  isDismissed,
+  type Subject,
+} from './identity.ts';
 import { copyOfKey } from './names.ts';
 import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 
@@ -179,7 +186,9 @@ export function missingLineageProblems(
     if (isDismissed(subject, { cluster, vmid })) return [];
     const [newest] = found.filter(({ phase }) => phase !== 'restored').toSorted((a, b) => b.epoch - a.epoch);
     const next =
-      newest !== undefined && detailOfCopy(observation, newest)?.status === 'running'
+      newest !== undefined &&
+      detailOfCopy(observation, newest)?.status === 'running' &&
+      identifyGuest(subject, newest, true) !== 'unrelated'
         ? `delete it, or run ${adoptCommand(guest, newest)} to have it left alone`
         : `if it is the current copy, run ${adoptCommand(guest, { cluster, vmid })}`;
     const what = home

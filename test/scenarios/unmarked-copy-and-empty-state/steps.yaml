@@ -7,6 +7,7 @@
 - wipe state
 - cron 2
 - expect exit 4
+- expect not said /delete it/
 - expect mail /proxwarden adopt web 1000101/
 - run adopt web 1000101
 - expect exit 0
