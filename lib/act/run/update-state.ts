@@ -137,7 +137,13 @@ export async function applyObservation(
       s.everyMs = everyMs;
       forgetRemovedGuests(s, inventory, now);
       recordHostHeartbeat(s, (runtime.runner?.self ?? thisProcess()).host, now);
-      const lost = assessments.length > 0 && assessments.every((a) => a.verdict.kind === 'inconclusive');
+      // A guest that its cluster no longer lists casts no doubt on this host's network, and has its own alert.
+      const isGone = ({ guest, copies }: Assessment): boolean =>
+        copies.current === null &&
+        s.containers[guest.name]?.current != null &&
+        observation.clusters[guest.cluster]?.quorate === true &&
+        hasConnectivity(observation);
+      const lost = assessments.every((a) => a.verdict.kind === 'inconclusive') && !assessments.every(isGone);
       s.inconclusive = lost ? (s.inconclusive ?? { since: now, told: false }) : null;
     }
   });
