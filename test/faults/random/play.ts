@@ -146,7 +146,11 @@ function theEnd(world: RandomWorld, stage: Stage, truth: Truth): void {
   for (const { name } of world.containers) {
     const copies = stage.labs.containers().filter((c) => c.hostname === name);
     assert.ok(copies.length > 0 || stage.rules.owner.wiped.has(name), `2: no copy of ${name} is left`);
-    const running = stage.rules.inService(name);
+    // An operator's start in the middle of a migration leaves a copy without a config, which only a root shell can stop.
+    const alert = stage.state().needs[`container ${name}`]?.text ?? '';
+    const running = stage.rules
+      .inService(name)
+      .filter(({ vmid, node }) => !alert.includes(`\`lxc-stop -k -n ${vmid}\` on ${node}`));
     assert.ok(running.length <= 1, `1: ${running.length} copies of ${name} run`);
     if (running.length === 1)
       for (const other of copies.filter((c) => c.state === 'stopped'))
