@@ -1,7 +1,13 @@
 /** Follows what an operator has done to a guest: replaced its notes, started an old copy, or reused its vmid. */
 
 import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
-import { copiesOf, copyOfClaim, type Copies } from '../../decide/copies/find-copies.ts';
+import {
+  allCopies,
+  isTestRestore,
+  copiesOf,
+  copyOfClaim,
+  type Copies,
+} from '../../decide/copies/find-copies.ts';
 import { identifyGuest, whyLeftAlone, type Place, type Subject } from '../../decide/copies/identity.ts';
 import { missingLine } from '../../decide/copies/lineage-repair.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -151,7 +157,15 @@ async function repairLine(context: OperationContext): Promise<StepNote> {
   const isUnread = copies.superseded.some((old) => detailOfCopy(observation, old) === undefined);
   if (line === null || detail === undefined || isUnread)
     return { note: 'left for a later run', result: 'skipped' };
-  await makeCurrent(context, line, detail);
+  // The identity note was lost with the line, and other hosts act as soon as they see the line.
+  const note = {
+    ...parseIdentityNote(detail.description, guest.name),
+    others: otherVmids({ guest, observation, record }, copies),
+  };
+  await makeCurrent(context, line, {
+    ...detail,
+    description: withIdentityNote(detail.description, guest.name, note),
+  });
   return `${copyName(detail)} is generation ${line.epoch} of ${guest.name}`;
 }
 
@@ -194,13 +208,16 @@ export async function makeCurrent(
  * An autostart block that was set while a guest could not be read, and that guest has turned out not to match. An
  * altered copy keeps its block until it has onboot=0.
  */
-function foreignBlockFindings(subject: Seen, { current, altered = [] }: Copies): (ReconcileFinding | null)[] {
+function foreignBlockFindings(subject: Seen, copies: Copies): (ReconcileFinding | null)[] {
+  const { current, altered = [] } = copies;
   const { guest, observation } = subject;
   if (current === null) return [];
   const home = isSameVmid(current, guest) ? null : listedPlace(subject, { ...guest, type: current.type });
   const detail = home === null ? undefined : detailOfCopy(observation, home);
   const isUnrelated =
-    home !== null && detail !== undefined && identifyGuest(subject, home, true) === 'unrelated';
+    home !== null &&
+    detail !== undefined &&
+    (identifyGuest(subject, home, true) === 'unrelated' || isTestRestore(subject, home, allCopies(copies)));
   return [
     ...(isUnrelated ? [{ ...current, ...home, type: detail.type }] : []),
     // An altered copy may still have the guest's address, so it does not get onboot=1 back.

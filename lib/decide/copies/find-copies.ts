@@ -12,7 +12,15 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
 import { findGuard } from './ha-guard.ts';
-import { identifiersOf, identifyGuest, isNotedAsOther, isRecordOf, type Subject } from './identity.ts';
+import {
+  hasInheritedLine,
+  identifiersOf,
+  identifyGuest,
+  isNotedAsOther,
+  isRecordOf,
+  type Place,
+  type Subject,
+} from './identity.ts';
 import { migratedCopies, locateKnownCopy } from './migrated.ts';
 import { copyKey, copyName, copyOfKey } from './names.ts';
 import { identifyOwnVmidOccupant, type OwnVmidOccupant } from './own-vmid.ts';
@@ -27,6 +35,7 @@ import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import {
   alteredCopyProblem,
   findRival,
+  isDisconnected,
   mismatchProblem,
   rivalProblem,
   successorProblem,
@@ -179,6 +188,7 @@ function ownVmidOccupant(
   { copies, named }: { readonly copies: readonly Copy[]; readonly named: readonly Copy[] },
 ): OwnVmidOccupant | null {
   const { guest, observation, record } = subject;
+  if (isTestRestore(subject, place, copies)) return null;
   const highest = Math.max(0, ...copies.map(({ epoch }) => epoch));
   const macs = new Set(identifiersOf(subject).macs);
   const own = identifyOwnVmidOccupant({ guest, observation, occupant: place, highest, named, macs });
@@ -192,6 +202,21 @@ function ownVmidOccupant(
     (view !== undefined && findGuard(view, place) !== null);
   const identity = identifyGuest(subject, place, isRecorded);
   return identity === 'lookalike' || identity === 'unrelated' ? null : own;
+}
+
+/**
+ * Whether an operator has restored another copy's backup here with its links down. No poll may have seen the original's
+ * deletion. Links that are down mean nothing if a known copy has them too.
+ */
+export function isTestRestore({ observation }: Subject, place: Place, copies: readonly Copy[]): boolean {
+  const detail = detailOfCopy(observation, place);
+  return (
+    detail !== undefined &&
+    isDisconnected(detail) &&
+    hasInheritedLine(detail) &&
+    !isRetired(detail) &&
+    !copies.some((copy) => isSameVmid(copy, place) || isDisconnected(detailOfCopy(observation, copy)))
+  );
 }
 
 /** Applies the rule of identity.ts to the copies that are on record. */

@@ -169,7 +169,7 @@ function referenceConfig(subject: Subject): GuestDetail | undefined {
   const [newest] = copies.toSorted((a, b) => b.epoch - a.epoch);
   if (newest !== undefined || home === undefined) return newest?.detail;
   const [own] = detailsAt(home, last.vmid);
-  if (own === undefined || recorded.macs.length > 0 || isTagged(own)) return own;
+  if (own === undefined || recorded.macs.length > 0 || (isTagged(own) && !hasInheritedLine(own))) return own;
   // A copy whose notes were replaced still has its vmid and its tag, while the original's vmid may have been reused.
   const reserved = entriesOnCopyVmids(guest, home.cluster, home, {
     at: detailsAt,
@@ -183,6 +183,11 @@ function referenceConfig(subject: Subject): GuestDetail | undefined {
         other.standby === undefined,
     ) ?? own
   );
+}
+
+/** Whether the guest is a clone of a copy on another vmid, or was restored from its backup. */
+export function hasInheritedLine({ description, vmid }: GuestDetail): boolean {
+  return (parseLineage(description)?.vmid ?? vmid) !== vmid;
 }
 
 function isTagged(detail: GuestDetail): boolean {

@@ -1,0 +1,13 @@
+- cron
+- run failover web --planned
+- cron
+- the owner deletes copy 1 of web
+- the owner clones copy 1 of web
+- the owner replaces the notes of copy 1 of web
+- wipe state
+- cron 2
+- expect mail /proxwarden adopt web 1000101/
+- run adopt web 1000101
+- expect exit 0
+- cron 2
+- expect exit 0

@@ -1,0 +1,14 @@
+- cron
+- run failover web --planned
+- cron
+- the owner deletes copy 1 of web
+- cron
+- the owner restores for a test copy 1 of web
+- kill pve2
+- cron 4
+- expect answers web
+- plug pve2 on
+- revive pve2
+- cron 2
+- expect 1 calls of /DELETE .*ha.resources.ct.{1,3}101\b/
+- expect onboot 101 on

@@ -1,0 +1,13 @@
+- cron
+- run failover web --planned
+- cron
+- the owner deletes copy 1 of web
+- the owner restores for a test copy 1 of web
+- cron
+- expect running test on pve2
+- the owner replaces the notes of copy 1 of web
+- cron
+- expect notes of guest 1000101 /others=home.*101/
+- wipe state
+- cron
+- expect running test on pve2
