@@ -9,6 +9,7 @@ import { outdatedAt } from '../model/cluster/outdated-view.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, pass } from './gate.ts';
+import { isGuestStoppedManually, manualStopReason } from './health/manual-stop.ts';
 import { powerOffAdvice } from './nodes/power-off-advice.ts';
 
 /**
@@ -35,10 +36,11 @@ export function sourceGate(
   };
 }
 
-function onlineSourceGate({ guest, request, verdict }: GuestCase, view: ClusterView, current: Copy): Gate {
+function onlineSourceGate(input: GuestCase, view: ClusterView, current: Copy): Gate {
+  const { guest, request, verdict } = input;
   const { name } = guest;
   const where = `${guestLabel(current)} on ${current.node}`;
-  if (sourceStoppedBy({ request, verdict }, view, current) !== undefined)
+  if (sourceStoppedBy(input, view, current) !== undefined)
     return pass('source', `${where} is stopped; it will be backed up, and its copy kept stopped`);
   if (request?.mode === 'by-hand' && verdict.kind === 'healthy')
     return fail(
@@ -60,13 +62,19 @@ function onlineSourceGate({ guest, request, verdict }: GuestCase, view: ClusterV
 
 /** How the guest was stopped, if a planned move finds it stopped and leaves it so. Undefined: the copy is started. */
 export function sourceStoppedBy(
-  { request, verdict }: Pick<GuestCase, 'request' | 'verdict'>,
+  { request, verdict, observation, state, record }: GuestCase,
   view: ClusterView,
   current: Copy,
 ): FailoverAction['stopped'] {
   const detail = detailOf(view, current);
   if (request?.mode !== 'planned' || detail?.status !== 'stopped') return undefined;
-  return verdict.kind === 'stopped-by-hand' ? 'by-hand' : 'by-itself';
+  if (verdict.kind !== 'stopped-by-hand') return 'by-itself';
+  // The grace period after a reboot has this health too, whether or not an operator has stopped the guest itself.
+  const stop = manualStopReason(observation, current, null, {
+    kept: state,
+    lastHealthyAt: record.lastHealthyAt,
+  });
+  return isGuestStoppedManually(verdict) || stop !== null ? 'by-hand' : 'by-itself';
 }
 
 function unreachableSourceGate(
