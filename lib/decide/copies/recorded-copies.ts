@@ -18,7 +18,10 @@ export function olderRecordedCopies(
   lines: readonly Lineage[],
 ): Copy[] {
   const { guest, observation, record } = subject;
-  const [newest] = found.filter(({ phase }) => phase === 'live').toSorted((a, b) => b.epoch - a.epoch);
+  // The current copy may have been deleted, which takes no other copy off the record.
+  const [newest] = [...found, ...(record?.current == null ? [] : [record.current])]
+    .filter(({ phase }) => phase === 'live')
+    .toSorted((a, b) => b.epoch - a.epoch);
   if (newest === undefined) return [];
   const recorded = record?.known?.copies ?? [];
   const named = lines.flatMap(({ cluster, supersedes, epoch }): Copy[] => {

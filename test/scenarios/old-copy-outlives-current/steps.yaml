@@ -1,0 +1,15 @@
+- cron
+- run failover web --planned
+- run failover web --planned --to pve3
+- cron
+- the owner replaces the notes of copy 2 of web
+- the owner deletes copy 3 of web
+- start 1000101 by hand
+- cron 2
+- run adopt web 101
+- expect said /CT 1000101 on pve2 is another copy of web/
+- stop 1000101 by hand
+- wait 30s
+- run adopt web 101
+- expect exit 0
+- expect notes of guest 1000101 /superseded by CT 101/
