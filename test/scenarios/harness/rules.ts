@@ -200,7 +200,7 @@ export class Rules {
     if (turn === 'on') this.#break(`5: ${node} was powered on`);
     const status = this.#labs.nodes().find((n) => n.name === node);
     if (status?.power !== 'on') return;
-    for (const copy of this.#labs.running().filter((c) => c.node === node))
+    for (const copy of this.#serving(this.#labs.running()).filter((c) => c.node === node))
       for (const service of copy.services) {
         const forced = this.#network.forced.get(`${service.host}:${service.port}`);
         const isReached = passes(
