@@ -18,12 +18,12 @@ export function olderRecordedCopies(
   lines: readonly Lineage[],
 ): Copy[] {
   const { guest, observation, record } = subject;
-  // The current copy may have been deleted, which takes no other copy off the record.
-  const [newest] = [...found, ...(record?.current == null ? [] : [record.current])]
+  const recorded = record?.known?.copies ?? [];
+  // The current copy may have been deleted or forgotten, which takes no other copy off the record.
+  const [newest] = [...found, ...(record?.current == null ? recorded : [record.current])]
     .filter(({ phase }) => phase === 'live')
     .toSorted((a, b) => b.epoch - a.epoch);
   if (newest === undefined) return [];
-  const recorded = record?.known?.copies ?? [];
   const named = lines.flatMap(({ cluster, supersedes, epoch }): Copy[] => {
     const key = epoch > (record?.known?.line?.epoch ?? 0) ? copyOfKey(supersedes, cluster) : null;
     if (key === null || key.epoch === 0) return [];
@@ -35,8 +35,8 @@ export function olderRecordedCopies(
   });
   const older: Copy[] = [];
   for (const copy of [...recorded, ...named]) {
-    if (copy.epoch >= newest.epoch || [guest, ...found, ...older].some((other) => isSameVmid(other, copy)))
-      continue;
+    const isOlder = copy.epoch < newest.epoch || (record?.current === null && copy === newest);
+    if (!isOlder || [guest, ...found, ...older].some((other) => isSameVmid(other, copy))) continue;
     const place = listedPlace(subject, copy);
     // A restore onto its vmid shows that the copy was deleted.
     if (place !== null && detailOfCopy(observation, place)?.lock !== 'create')

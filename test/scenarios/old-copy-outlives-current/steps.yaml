@@ -6,6 +6,8 @@
 - the owner deletes copy 3 of web
 - start 1000101 by hand
 - cron 2
+- run ack web --forget-copy
+- cron
 - run adopt web 101
 - expect said /CT 1000101 on pve2 is another copy of web/
 - stop 1000101 by hand
