@@ -114,9 +114,7 @@ export class Truth {
     const { live, target, verifiedAt } = op.data;
     if (op.kind !== 'failover' || op.status !== 'done' || op.action?.stopped !== undefined) return;
     // A host that has never seen a check pass cannot tell it from a wrong one, and warns (docs/reference/how-it-works.md).
-    if (
-      op.steps.some(({ result, note }) => result === 'warning' && note?.includes('has never passed') === true)
-    )
+    if (op.steps.some(({ result, note }) => result === 'warning' && note.includes('has never passed')))
       return;
     const place = `${target?.node ?? '?'}/${live?.vmid ?? 0}`;
     const skew = this.#stage.skewMs;

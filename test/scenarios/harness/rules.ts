@@ -322,7 +322,7 @@ export class Rules {
   /** Invariant 2: whether a cleanup may delete a copy, because another one has run for seven days and has its own backup. */
   #isOld(runner: Runner, vmid: number): boolean {
     const one = this.#labs.containers().find((c) => c.vmid === vmid);
-    const others = this.#labs.running().filter((c) => c.hostname === one?.hostname && c.vmid !== vmid);
+    const others = this.inService(one?.hostname ?? '').filter((c) => c.vmid !== vmid);
     return (
       this.#journals(runner).some((op) => op.kind === 'cleanup') &&
       others.length === 1 &&
