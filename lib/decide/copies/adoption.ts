@@ -237,13 +237,17 @@ export function knownAfterAdoption(input: AdoptionInput): KnownGuest {
   const strays = strayGuests(input)
     .filter((stray) => !known.mismatches.some((other) => isSameVmid(other, stray)))
     .map(({ cluster, vmid, macs, readAt }) => ({ cluster, vmid, macs, readAt }));
+  // An altered copy with the adopted MAC address matches again.
+  const mismatches = known.mismatches.filter(
+    ({ isAltered, macs }) => isAltered !== true || !macs.some((mac) => found.macs.includes(mac)),
+  );
   const earlier = identifiersOf(input).macs.filter((mac) => !released.some(({ macs }) => macs.includes(mac)));
   return {
     ...known,
     copies: known.copies.filter((copy) => !released.some((other) => isSameVmid(other, copy))),
     macs: [...new Set([...found.macs, ...(isSameGuest ? earlier : [])])],
     ...(uuid === undefined ? {} : { uuid }),
-    mismatches: [...known.mismatches, ...strays, ...released]
+    mismatches: [...mismatches, ...strays, ...released]
       .filter((other) => !isSameVmid(other, place))
       .map((other) => ({ ...other, isDismissed: true })),
   };

@@ -1,0 +1,11 @@
+- cron
+- run failover web --planned
+- cron
+- api PUT /nodes/pve1/lxc/101/config net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0E:0E:01,ip=10.0.0.101/24
+- api PUT /nodes/pve2/lxc/1000101/config net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0E:0E:01,ip=10.0.0.101/24
+- cron
+- run adopt web 1000101
+- expect exit 0
+- the owner starts copy 1 of web
+- cron
+- expect running web on pve2
