@@ -31,7 +31,13 @@ export async function stopOf(stage: Stage, name = ''): Promise<void> {
   const copy = running(stage, name);
   if (copy === undefined) return;
   const locked = stage.labs.containers().some((c) => c.vmid === copy.vmid && c.node === copy.node);
-  if (locked) await tried(stage.labs.of(copy.node).stopByHand(copy.vmid));
+  if (locked)
+    await tried(
+      stage.labs
+        .of(copy.node)
+        .stopByHand(copy.vmid)
+        .then(() => stage.rules.stopped(copy)),
+    );
 }
 
 /** Starts a container that has only one copy, if that is on a node with quorum. */
