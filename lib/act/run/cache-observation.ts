@@ -33,6 +33,8 @@ export function cacheCopyFacts(
     const lost = outdated.cause === 'lost' ? { configLostAt: observation.at } : {};
     return { ...before, onbootOwed, ...lost, ...(saved === undefined ? {} : { savedConfig: saved }) };
   }
+  // The original's vmid may have been reused, which only the unreadable copy could show.
+  if (before.current === null && copies.current?.epoch === 0 && copies.unread.length > 0) return before;
   const { onbootBefore: _, ...record } = dropDeletedAttempts(
     withCurrentCopyFacts(before, assessment, observation),
     observation,

@@ -1,0 +1,14 @@
+- cron
+- run failover web --planned
+- cron
+- the owner deletes copy 1 of web
+- the owner creates a guest beside copy 1 of web
+- migrate 101 to pve1
+- kill pve2
+- as b
+- cron
+- revive pve2
+- cron 3
+- expect exit 0
+- run failover web --planned --to pve3
+- expect running web on pve3
