@@ -33,8 +33,8 @@ interface JournalFolder extends Readonly<Record<'list' | 'recent' | 'unfinished'
 /** The reading half of `OperationStore`, which describes the three lists. */
 export function openJournalFolder(folder: string, clock: Clock): JournalFolder {
   const files = new Map<string, JournalFile>();
-  /** An ended operation never runs again, so the many failovers of one process need not read each other's history. */
-  const ended = new Set<JournalFile>();
+  /** The journal of an ended operation is final, so the many failovers of one process read it only once. */
+  const ended = new Map<JournalFile, Operation>();
 
   /** Reuses each file's adapter, which knows the content that it has already validated. */
   function fileOf(name: string): JournalFile {
@@ -48,10 +48,10 @@ export function openJournalFolder(folder: string, clock: Clock): JournalFolder {
     const problems: OperationProblem[] = [];
     for (const file of journalNames(folder).map(fileOf))
       try {
-        const op = isWanted(file) ? withMatchingId(file, ended.has(file) ? file.peek() : file.read()) : null;
+        const op = isWanted(file) ? (ended.get(file) ?? readJournal(file)) : null;
         if (op === null) continue;
-        if (op.status !== 'running') ended.add(file);
-        operations.push(op.status === 'running' ? op : deepFreeze(op));
+        if (op.status !== 'running') ended.set(file, deepFreeze(op));
+        operations.push(op);
       } catch (error) {
         if (!(error instanceof StateError)) throw error;
         const { path } = file;
@@ -86,10 +86,8 @@ function journalFile(path: string): JournalFile {
 }
 
 export function readJournal(file: JournalFile): Operation | null {
-  return withMatchingId(file, file.read());
-}
-
-function withMatchingId({ path }: JournalFile, found: Operation | null): Operation | null {
+  const { path } = file;
+  const found = file.read();
   if (found !== null && !path.endsWith(`/${found.id}.json`))
     throw new StateError(
       `operation journal ${path} belongs to another operation (${plainText(found.id, 80)}) and was left unchanged; move the file away`,

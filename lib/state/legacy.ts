@@ -13,7 +13,8 @@ import type { Kinds } from './kinds.ts';
  * they must tolerate being outdated.
  */
 export const StateFile: z.ZodType<StoredState> = StoredState.extend({
-  containers: z.record(z.string(), StoredGuestState.loose()),
+  // Compiled, because each write validates the records of all guests.
+  containers: z.record(z.string(), z.compile(StoredGuestState.loose())),
 }).loose();
 
 /** Prefixes of a guest's name in `told`. The values are lists, with one entry per line. */

@@ -91,6 +91,15 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
     database.read();
     return database;
   };
+  const read = (): State => {
+    const stored = file.peek();
+    if (stored === null) return missingState();
+    seen = true;
+    const guests = kinds.peek()?.guests;
+    if (last?.stored !== stored || last.guests !== guests)
+      last = { stored, guests, state: deepFreeze(decodeState(stored, guests ?? {})) };
+    return last.state;
+  };
   return {
     dir: folder,
     local,
@@ -99,24 +108,15 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
       assertSupportedFileSystem(folder);
       if (isOnClusterFs(folder)) assertQuorum();
     },
-    read() {
-      const stored = file.peek();
-      if (stored === null) return missingState();
-      seen = true;
-      const guests = kinds.peek()?.guests;
-      if (last?.stored !== stored || last.guests !== guests)
-        last = { stored, guests, state: deepFreeze(decodeState(stored, guests ?? {})) };
-      return last.state;
-    },
+    read,
     async update(mutate) {
       assertSupportedFileSystem(folder);
       return withLock(folder, { clock }, (assertHeld) => {
         for (const part of ['.', 'operations', 'drills', 'rehearsals', 'standbys', 'plans'])
           removeStaleTempFiles(join(folder, part), clock.now());
-        const database = open(assertHeld);
-        database.update(mutate);
+        open(assertHeld).update(mutate);
         seen = true;
-        return deepFreeze(database.data);
+        return read();
       });
     },
   };

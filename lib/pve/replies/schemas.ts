@@ -19,7 +19,7 @@ export const ErrorBody = z.looseObject({
 
 export const VersionReply = z.looseObject({ version: text });
 
-const Typed = z.looseObject({ type: z.string() });
+const Typed = z.object({ type: z.string() });
 const Other = z.object({ type: z.literal('other') });
 
 /** Rows of several types. Those of a type that is not `known` become `Other`. */
@@ -47,7 +47,7 @@ const ResourceNode = z.looseObject({
   mem: lenient(number),
   uptime: lenient(number),
 });
-const ResourceGuest = z.looseObject({
+const ResourceGuest = z.object({
   type: z.enum(['lxc', 'qemu']),
   node: nodeName,
   vmid: integer,
@@ -83,7 +83,8 @@ const ResourceStorage = z.looseObject({
  * and more.
  */
 export const ResourcesReply = partialListOf(
-  byType(z.discriminatedUnion('type', [ResourceNode, ResourceGuest, ResourceStorage, Other]), [
+  // Compiled, because each failover reads the rows of all guests several times.
+  byType(z.compile(z.discriminatedUnion('type', [ResourceNode, ResourceGuest, ResourceStorage, Other])), [
     'node',
     'lxc',
     'qemu',
