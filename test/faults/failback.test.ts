@@ -19,7 +19,7 @@ import { GUESTS, NAMES, TOPOLOGIES } from './random/default-setup/setups.ts';
 import { atTerminal, onNode } from './random/default-setup/terminal.ts';
 
 /** A point is a topology, a guest, the node that fails, a writing API call, and the milliseconds after that call. */
-const SAMPLE = ['three-nodes web pve1 8 1000', 'mutual hass pve1 6 0'];
+const SAMPLE = ['three-nodes web pve1 8 1000', 'mutual hass pve1 6 0', 'qdevice web pve1 13 1000'];
 const { FAILBACK, KILL_SAMPLE, KILL_SEED = '1', SOAK, LOG_LINES = '60' } = process.env;
 
 /** Returns the number of the failback's writing calls. A point without a node is an undisturbed failback. */

@@ -49,6 +49,8 @@ export interface Evidence {
    * the config has not been moved.
    */
   readonly movedFor: string | null;
+  /** An interrupted backup has left a lock, so the copy can be neither stopped nor changed. */
+  readonly hasStaleLock: boolean;
   /** What the online node's responses lack to prove that the copy is stopped and stays stopped; empty: nothing. */
   readonly missing: readonly string[];
   /** The copy was stopped when its running backup started. Until that ends, a QEMU process with an interface exists. */
@@ -138,6 +140,8 @@ export function evidenceOf(input: ProofInput): Evidence {
     quorate: view?.quorate ?? false,
     alive: view !== undefined && appearsOnline(view, node, name),
     movedFor: view === undefined ? null : copyThatTookVmid(view, copy),
+    hasStaleLock:
+      view?.backupLocks?.some((lock) => lock.cut && lock.node === name && lock.vmid === copy.vmid) === true,
     missing: lacks.map(({ text }) => text),
     ...(view !== undefined && detailOf(view, copy)?.savedStopped === true ? { savedStopped: true } : {}),
     denied: lacks.some(({ isContradicted }) => isContradicted),

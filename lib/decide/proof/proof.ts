@@ -1,6 +1,6 @@
 /** Determines how certain it is that a copy is not running, with a truth table over the evidence. Pure. */
 
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Proof, ProofLevel } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -86,7 +86,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     rests: (e) => [`node ${e.node} is online`, ...e.missing],
     raise: (e) => [
       e.movedFor === null
-        ? `stop ${guestLabel(e)} on ${e.node} and set onboot=0`
+        ? `${e.hasStaleLock ? `run \`${guestCommand(e, 'unlock')}\` on ${e.node}, then ` : ''}stop ${guestLabel(e)} on ${e.node} and set onboot=0`
         : `run \`${stopOrphanCommand(e)}\` on ${e.node} to stop the guest that runs without a config`,
     ],
   },
