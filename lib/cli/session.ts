@@ -217,7 +217,12 @@ export async function openSession(
       screen.report(event);
       const notice = noticeOf(event, runtime.clock.now());
       if (event.kind === 'operation-ended') delayedNotices.cancel(event.operation);
-      if (notice !== null && event.kind === 'answers') delayedNotices.hold(event.operation, notice);
+      if (notice !== null && event.kind === 'answers')
+        delayedNotices.hold(
+          event.operation,
+          notice,
+          () => state.read().containers[event.container]?.verdict?.kind === 'healthy',
+        );
       else if (notice !== null) notifier.add([notice]);
       // The start of a failover and urgent alerts are sent at once, since a restore may take hours.
       if (event.kind === 'operation-started' || (event.kind === 'note' && event.urgent === true))

@@ -9,8 +9,8 @@ import { UP_DELAY_MS, type Notice } from './notices.ts';
 const OVER = new Error('the operation has ended');
 
 export interface DelayedNotices {
-  /** Sends the notice after the delay, unless the operation has ended by then. */
-  hold(operation: string, notice: Notice): void;
+  /** Sends the notice after the delay, unless the operation has ended by then. It waits longer while `isUp` is false. */
+  hold(operation: string, notice: Notice, isUp: () => boolean): void;
   cancel(operation: string): void;
   close(): void;
 }
@@ -21,15 +21,23 @@ export function createDelayedNotices(clock: Clock, send: (notice: Notice) => voi
     held.get(operation)?.abort(OVER);
     held.delete(operation);
   };
-  return {
-    hold(operation, notice) {
-      const ended = new AbortController();
-      held.set(operation, ended);
-      void clock.sleep(UP_DELAY_MS, ended.signal).then(
-        () => send(notice),
+  const hold: DelayedNotices['hold'] = (operation, notice, isUp) => {
+    const ended = new AbortController();
+    held.set(operation, ended);
+    void clock
+      .sleep(UP_DELAY_MS, ended.signal)
+      .then(isUp)
+      .then(
+        (isStillUp) => {
+          if (isStillUp) send(notice);
+          else if (!ended.signal.aborted) hold(operation, notice, isUp);
+        },
+        // The operation has ended, or reports the unreadable state itself.
         () => undefined,
       );
-    },
+  };
+  return {
+    hold,
     cancel,
     close() {
       for (const operation of held.keys()) cancel(operation);
