@@ -5,6 +5,7 @@ import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { Copy, Gate } from '../model/decision.ts';
 import { ruleOf } from '../model/gate-rules.ts';
+import { INTERNAL } from '../model/internal.ts';
 import type { GuestState } from '../model/state/state.ts';
 import type { GuestCase } from './decision-input.ts';
 import { blockingGate } from './gate.ts';
@@ -86,9 +87,12 @@ export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[]):
     return [...others, auto];
   const detail = detailOf(view, current);
   if (detail?.standstill !== undefined || !couldStart(guestCase, current)) return gates;
-  const command = guestCommand(current, detail?.status === 'stopped' ? 'start' : 'reboot');
+  const mayStart = detail?.status === 'stopped';
+  const command = guestCommand(current, mayStart ? 'start' : 'reboot');
   const flip = `run \`${command}\` on ${current.node}; if that does not help, run \`proxwarden failover ${guest.name}\``;
-  return gates.map((gate) => (gate === auto ? { ...gate, flip } : gate));
+  return gates.map((gate) =>
+    gate === auto ? { ...gate, flip, [INTERNAL]: { ...gate[INTERNAL], mayStart } } : gate,
+  );
 }
 
 /** Whether the last restart was cancelled before starting the guest, and so does not count. */

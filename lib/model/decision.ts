@@ -97,6 +97,8 @@ export interface Gate extends z.infer<typeof StoredGate> {
     readonly runOn?: string;
     /** For a failed `outdated`: the current copy has lost its config, which changes the advice. */
     readonly isConfigLost?: boolean;
+    /** For a failed `auto`: the guest is stopped, and nothing forbids its start. */
+    readonly mayStart?: boolean;
   };
 }
 

@@ -179,6 +179,7 @@ function whyBlocked(decision: Decision): AlertReason {
     ...(next === null ? {} : { next }),
     // Once the last obstacle is gone, the operator needs the command that is left.
     ...(stuck?.gate === 'auto' && offline === undefined ? { parts: ['auto'] } : {}),
+    ...(stuck?.[INTERNAL]?.mayStart === true ? { parts: ['auto', 'start'] } : {}),
     ...(stuck?.[INTERNAL]?.isConfigLost === true ? { parts: ['lost config'] } : {}),
     ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
   };
