@@ -19,7 +19,14 @@ import { GUESTS, NAMES, TOPOLOGIES } from './random/default-setup/setups.ts';
 import { atTerminal, onNode } from './random/default-setup/terminal.ts';
 
 /** A point is a topology, a guest, the node that fails, a writing API call, and the milliseconds after that call. */
-const SAMPLE = ['three-nodes web pve1 8 1000', 'mutual hass pve1 6 0', 'qdevice web pve1 13 1000'];
+const SAMPLE = [
+  'manual-pair web pve1 13 1000',
+  'two-nodes hass pve1 5 1000',
+  'two-nodes hass pve2 6 1000',
+  'three-nodes web pve1 8 1000',
+  'mutual hass pve1 6 0',
+  'qdevice web pve1 13 1000',
+];
 const { FAILBACK, KILL_SAMPLE, KILL_SEED = '1', SOAK, LOG_LINES = '60' } = process.env;
 
 /** Returns the number of the failback's writing calls. A point without a node is an undisturbed failback. */
@@ -61,6 +68,8 @@ async function play(point: string): Promise<string> {
       const { output } = await atTerminal(stage, `failback ${name}`, [[/\?/, 'yes']], () => home.tick());
       const [, unlock, on = ''] = /`(\w+ unlock \d+)` on (\w+)/.exec(output) ?? [];
       if (unlock !== undefined) await onNode(stage, on, unlock);
+      const [, cleanup] = /deleted its disks.*`proxwarden (cleanup [^`]+)`/.exec(output) ?? [];
+      if (cleanup !== undefined) await cleanUp(home, `${cleanup} --yes ${name}`);
     }
     stage.check();
     assert.deepEqual([...home.faults], []);
@@ -72,6 +81,13 @@ async function play(point: string): Promise<string> {
     for (const runner of stage.machines.alive.values()) runner.die();
     stage.close();
   }
+}
+
+/** Accepts the losses that the command names. */
+async function cleanUp(home: Home, command: string): Promise<void> {
+  await home.step(`run ${command}`);
+  const [, advised] = /`proxwarden (cleanup [^`]*--accept-loss [^`]+)`/.exec(home.stage.log.recent()) ?? [];
+  if (advised !== undefined) await home.step(`run ${advised}`, 'expect exit 0');
 }
 
 /** The guests run again while the node is still off, and the guest stays on the same copy when it returns. */

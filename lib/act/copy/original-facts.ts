@@ -20,6 +20,7 @@ import type { Copy, OriginalArchive } from '../../model/decision.ts';
 import { backupStoragesIn, backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
+import { hasBegun } from '../../model/phase.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
@@ -129,16 +130,40 @@ export async function reusableArchive(
   { name }: ProtectedGuest,
   original: Copy,
 ): Promise<JournaledArchive | null> {
-  const archive = context.operations
-    .list()
-    .operations.filter((op) => op.kind === 'failover')
-    .findLast(
-      ({ container, action, data }) =>
-        container === name && data.archive !== undefined && action?.ownVmid?.over?.epoch === original.epoch,
-    )?.data.archive;
+  const archive = archivingFailbacks(context, name, original).at(-1)?.data.archive;
   return archive !== undefined && (await whyNotArchived(context, original, archive)) === null
     ? archive
     : null;
+}
+
+/**
+ * The way on if an earlier overwrite may have deleted the original's disks without changing its config; otherwise null.
+ * Only an operator can tell, because the token may not list disks.
+ */
+export function lostDisksAdvice(
+  context: ActContext,
+  { name }: ProtectedGuest,
+  original: Copy,
+): string | null {
+  const archive = archivingFailbacks(context, name, original).findLast((op) => hasBegun(op, 'restore'))?.data
+    .archive;
+  return archive === undefined
+    ? null
+    : `an interrupted failback may have deleted its disks after archiving them in ${archive.volid}; if so, recover what you need from there and run \`proxwarden cleanup ${name} --now\`; then repeat the failback`;
+}
+
+function archivingFailbacks(
+  { operations }: ActContext,
+  name: string,
+  original: Copy,
+): Operation<'failover'>[] {
+  return operations
+    .list()
+    .operations.filter((op) => op.kind === 'failover')
+    .filter(
+      ({ container, action, data }) =>
+        container === name && data.archive !== undefined && action?.ownVmid?.over?.epoch === original.epoch,
+    );
 }
 
 /** The backups of a copy's vmid, as its node lists them. Throws PveError. */

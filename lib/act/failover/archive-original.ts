@@ -27,7 +27,7 @@ import { pollUntil } from '../../util/poll.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { recordKeptArchive, releaseKeptArchive } from '../backup/kept-archives.ts';
 import { createBackup } from '../backup/vzdump.ts';
-import { listBackupsOf, reusableArchive, testRecord } from '../copy/original-facts.ts';
+import { lostDisksAdvice, listBackupsOf, reusableArchive, testRecord } from '../copy/original-facts.ts';
 import { removeTestCopy } from '../copy/remove-test-copy.ts';
 import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
 import { CancelledError } from '../operation/outcome.ts';
@@ -65,7 +65,8 @@ export async function archiveOriginal(
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
-    throw new FailedError(`${isKept}, because its backup failed (${messageOf(error)}); ${otherwise}`, {
+    const next = lostDisksAdvice(context, context.guest, original) ?? otherwise;
+    throw new FailedError(`${isKept}, because its backup failed (${messageOf(error)}); ${next}`, {
       cause: error,
     });
   }

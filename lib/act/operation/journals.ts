@@ -29,7 +29,7 @@ export function estimatorFromJournals(context: JournalContext): DurationEstimato
   return createEstimator(stores.flatMap((store) => store.list().operations));
 }
 
-/** By a session's state. A store reads its journals each time, but validates only those that have changed. */
+/** By a session's state. A store reads each ended journal only once. */
 const storesForEstimates = new WeakMap<JournalContext['state'], readonly OperationStore[]>();
 
 function openJournals(
