@@ -21,23 +21,20 @@ export function createDelayedNotices(clock: Clock, send: (notice: Notice) => voi
     held.get(operation)?.abort(OVER);
     held.delete(operation);
   };
-  const hold: DelayedNotices['hold'] = (operation, notice, isUp) => {
-    const ended = new AbortController();
-    held.set(operation, ended);
-    void clock
-      .sleep(UP_DELAY_MS, ended.signal)
-      .then(isUp)
-      .then(
-        (isStillUp) => {
-          if (isStillUp) send(notice);
-          else if (!ended.signal.aborted) hold(operation, notice, isUp);
-        },
+  const waitUntil = async (isUp: () => boolean, signal: AbortSignal): Promise<void> => {
+    do await clock.sleep(UP_DELAY_MS, signal);
+    while (!isUp());
+  };
+  return {
+    hold(operation, notice, isUp) {
+      const ended = new AbortController();
+      held.set(operation, ended);
+      void waitUntil(isUp, ended.signal).then(
+        () => send(notice),
         // The operation has ended, or reports the unreadable state itself.
         () => undefined,
       );
-  };
-  return {
-    hold,
+    },
     cancel,
     close() {
       for (const operation of held.keys()) cancel(operation);
