@@ -20,6 +20,7 @@ import { atTerminal, onNode } from './random/default-setup/terminal.ts';
 
 /** A point is a topology, a guest, the node that fails, a writing API call, and the milliseconds after that call. */
 const SAMPLE = [
+  'qdevice web pve2 10 0',
   'manual-pair web pve1 13 1000',
   'two-nodes hass pve1 5 1000',
   'two-nodes hass pve2 6 1000',

@@ -40,6 +40,7 @@ import {
   recordMissedFailovers,
   lastQuorumOf,
   cacheCopyFacts,
+  isTakeoverRevocable,
 } from './cache-observation.ts';
 import { recordNetworkPosition } from './network-position.ts';
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
@@ -66,12 +67,10 @@ export async function applyObservation(
     );
     for (const assessment of assessments) {
       const { guest } = assessment;
-      const record = cacheCopyFacts(
-        s.containers[guest.name] ?? emptyGuestState(),
-        assessment,
-        observation,
-        state,
-      );
+      const stored = s.containers[guest.name] ?? emptyGuestState();
+      const record = isTakeoverRevocable(stored, assessment, observation, context.operations)
+        ? stored
+        : cacheCopyFacts(stored, assessment, observation, state);
       // The cooldown also follows a move by the other instance.
       if (
         inventory.mutual !== undefined &&
