@@ -5,6 +5,7 @@ import { refuseBusy } from '../../act/operation/running.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { resetCounts } from '../../decide/suspensions.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Copy } from '../../model/decision.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
@@ -87,6 +88,8 @@ function refuseIfSeen({ cluster, node, vmid }: Copy, dir: string, now: number): 
   const observation = lastObservation(dir, now);
   const there = observation?.clusters[cluster]?.guests.find((g) => g.vmid === vmid && g.node === node);
   if (observation === null || there === undefined) return;
+  // A new standby may have the vmid of one that took over and was deleted.
+  if (detailOfCopy(observation, { cluster, node, vmid })?.standby !== undefined) return;
   throw new BlockedError(
     `cannot forget ${guestLabel(there)} on ${node} because it still existed at the last poll (${there.status}, ${formatAgo(observation.at, now)})`,
     { hint: 'if you have removed it since, run `proxwarden check`, then repeat this command' },

@@ -93,6 +93,10 @@ tellStories({
         ]),
     ]),
   fixed: { seeds: [100], runs: 4 },
+  regressions: [
+    { seed: 660_001, path: '5' },
+    { seed: 1_584_620_070, path: '41' },
+  ],
   variable: 'OWNER',
   words: 'random/owner',
   told: (all) =>

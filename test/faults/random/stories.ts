@@ -62,6 +62,8 @@ export interface Stories {
   readonly steps: fc.Arbitrary<string[]>;
   /** The stories of every run, which are always the same: `runs` for each of the seeds. */
   readonly fixed: { readonly seeds: readonly number[]; readonly runs: number };
+  /** Stories that have found a fault, by the seed and path that replay them. */
+  readonly regressions?: readonly Omit<Task, 'runs'>[];
   /** The prefix of the variables. `RANDOM`: RANDOM_RUNS asks for that many new stories, from the seed RANDOM_FIRST if it is set; RANDOM_SEED and RANDOM_PATH replay one. */
   readonly variable: string;
   /** The words after `npm test --` that run only this file. */
@@ -107,11 +109,15 @@ async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Su
   );
 }
 
-function tasks({ variable, fixed }: Stories): Task[] {
+function tasks({ variable, fixed, regressions = [] }: Stories): Task[] {
   const seed = process.env[`${variable}_SEED`];
   if (seed !== undefined) return [{ seed: Number(seed), runs: 1, path: process.env[`${variable}_PATH`] }];
   const runs = Number(process.env[`${variable}_RUNS`] ?? '0');
-  if (runs === 0) return fixed.seeds.map((one) => ({ seed: one, runs: fixed.runs }));
+  if (runs === 0)
+    return [
+      ...fixed.seeds.map((one) => ({ seed: one, runs: fixed.runs })),
+      ...regressions.map((story) => ({ ...story, runs: 1 })),
+    ];
   const first = Number(process.env[`${variable}_FIRST`] ?? randomInt(2 ** 31 - 64));
   return Array.from({ length: Math.ceil(runs / 50) }, (_, n) => ({
     seed: first + n,
