@@ -31,7 +31,9 @@ function signalAt(marker: RegExp, signal: NodeJS.Signals, sent: { at: number }) 
     let seen = '';
     child.stdout?.on('data', (text: string) => (seen += text));
     child.stderr?.on('data', (text: string) => (seen += text));
-    await until(() => marker.test(seen) || child.exitCode !== null);
+    await until(() => marker.test(seen) || child.exitCode !== null, 55_000).catch(() =>
+      assert.fail(`timed out waiting for ${marker}:\n${seen}`),
+    );
     sent.at = performance.now();
     child.kill(signal);
   };

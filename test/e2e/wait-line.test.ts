@@ -31,12 +31,12 @@ describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a t
   test.after(async () => {
     for (const end of ends) await end();
   });
-  const typed = (...words: string[]): Promise<Talk> =>
-    talk([...words, '--inventory', stage.dir, '--state', stage.state], [], { cwd: stage.folder });
+  const typed = (words: string[], answers: Parameters<typeof talk>[1] = []): Promise<Talk> =>
+    talk([...words, '--inventory', stage.dir, '--state', stage.state], answers, { cwd: stage.folder });
 
   test('names a node that does not respond', async () => {
     stage.lab.hang('pve1');
-    const [seen, piped] = [await typed('check'), await stage.run('check')];
+    const [seen, piped] = [await typed(['check']), await stage.run('check')];
     stage.lab.unhang('pve1');
     const lines = waited(seen);
     for (const seconds of [1, 2])
@@ -50,11 +50,10 @@ describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a t
     mkdirSync(folder, { recursive: true });
     const number = 1 + Math.max(0, ...readdirSync(folder).map(Number));
     symlinkSync(JSON.stringify(thisProcess()), join(folder, String(number).padStart(9, '0')));
-    const paused = typed('pause', '--for', '1h');
-    await sleep(2500);
-    releaseTicket(folder, number);
-    const lines = waited(await paused);
-    assert.equal(lines[0], 'waiting for another run to unlock the state directory (1 s)');
+    const waiting = /waiting for another run to unlock the state directory \(\d+ s\)/;
+    const paused = await typed(['pause', '--for', '1h'], [[waiting, () => releaseTicket(folder, number)]]);
+    assert.match(waited(paused)[0] ?? '', waiting);
+    assert.equal(paused.code, 0, paused.screen);
   });
 
   test('shows the cause of other waits first, and omits short waits', async () => {
