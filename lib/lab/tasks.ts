@@ -119,7 +119,7 @@ export class Tasks {
   }
 
   find(node: string, upid: string): Task | undefined {
-    return this.#all.find((task) => task.upid === upid && task.node === node);
+    return this.#all.findLast((task) => task.upid === upid && task.node === node);
   }
 
   /** All tasks, newest first. */

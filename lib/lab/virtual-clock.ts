@@ -24,7 +24,7 @@ const POOL_WORK = /^(FSReq|CloseReq|GetAddrInfoReq|GetNameInfoReq|QueryReq|Zlib)
 export class VirtualClock implements Clock {
   #now: number;
   #order = 0;
-  #timers: Timer[] = [];
+  readonly #timers: Timer[] = [];
   #activity = 0;
   #held = 0;
   #wake: (() => void)[] = [];
@@ -47,7 +47,7 @@ export class VirtualClock implements Clock {
       this.#activity += 1;
       const aborted = (): void => {
         this.#activity += 1;
-        this.#timers = this.#timers.filter((candidate) => candidate !== timer);
+        this.#timers.splice(this.#timers.indexOf(timer), 1);
         reject(abortReason(signal));
       };
       const timer: Timer = {

@@ -79,14 +79,14 @@ export class Statd {
   shown(viewer: string, vmid: number): Record<string, unknown> | undefined {
     this.note();
     const { core, nodes } = this.#world;
-    const heard = nodes.all().flatMap((node) => {
-      const how = reportOf(this.#world, viewer, node.name);
-      const known = how === 'fresh' ? this.#told : how === 'frozen' ? this.#frozen : undefined;
-      return known?.get(node.name)?.get(vmid) ?? [];
-    });
-    const [newest] = heard
-      .filter((report) => core.since(report.at) < FORGET_MS)
-      .toSorted((a, b) => b.at - a.at);
+    let newest: Report | undefined;
+    for (const { name } of nodes.all()) {
+      const how = reportOf(this.#world, viewer, name);
+      const report =
+        how === 'none' ? undefined : (how === 'fresh' ? this.#told : this.#frozen).get(name)?.get(vmid);
+      if (report !== undefined && core.since(report.at) < FORGET_MS && report.at > (newest?.at ?? -Infinity))
+        newest = report;
+    }
     return newest?.entry;
   }
 

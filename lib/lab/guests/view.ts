@@ -100,7 +100,8 @@ export function guestResource(
   node: string,
   vmid: number,
 ): Record<string, unknown> {
-  const { tags, lock } = guestFigures(world, node, vmid);
+  const { values } = parseConfig(world.cfs.read(node, vmid) ?? '');
+  const [tags, lock] = [values.get('tags'), values.get('lock')];
   const kind = world.guests.kindOf(vmid);
   const managed = world.ha.resources.get(`${KINDS[kind].ha}:${vmid}`);
   const pool = world.attached.pools.get(vmid);

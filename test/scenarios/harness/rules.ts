@@ -79,7 +79,7 @@ export class Rules {
         for (const [key, until] of this.#ranUntil)
           if (until === Infinity && lab.hasNode(key.split(' ').at(-1) ?? '') && !ran.has(key))
             this.#ranUntil.set(key, this.#clock.now());
-        for (const { volid, vmid } of lab.status().backups) if (!isDrillVmid(vmid)) this.#backups.add(volid);
+        for (const { volid, vmid } of lab.storages.archives) if (!isDrillVmid(vmid)) this.#backups.add(volid);
         this.#twoClusters();
       });
   }
