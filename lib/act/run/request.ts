@@ -12,6 +12,7 @@ import { otherInstance } from '../../decide/instances.ts';
 import { withConfirmation } from '../../decide/nodes/simulate-confirmation.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
+import { clusterSuffix } from '../../model/fragments.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { observe } from '../../observe/observe.ts';
@@ -85,9 +86,7 @@ export async function decideFailbacks(
   const assessments = assess(context.inventory, observation, seen.state);
   const routes = guests
     .map((guest) => assessmentOf(guest, assessments))
-    .filter(
-      ({ guest, copies }) => node === undefined || homeOf(guest, copies, observation)?.node === node.node,
-    )
+    .filter((found) => node === undefined || observedHome(found, observation)?.node === node.node)
     .map((found) => failbackRoute(found, observation, consentOf));
   const displaced = new Map(
     routes.filter(({ isThere }) => !isThere).map((route) => [route.guest.name, route]),
@@ -122,13 +121,27 @@ function assessmentOf({ name }: ProtectedGuest, assessments: readonly Assessment
   return found;
 }
 
+/** Null: nothing in the cluster shows the home node. Throws BlockedError if it is unknown because a cluster is unreachable. */
+function observedHome(
+  { guest, copies }: Pick<Assessment, 'guest' | 'copies'>,
+  observation: Observation,
+): Target | null {
+  const home = homeOf(guest, copies, observation);
+  if (home === null && observation.clusters[guest.cluster]?.quorate !== true)
+    throw new BlockedError(
+      `${guest.name}: cannot find its home node because no node${clusterSuffix(guest.cluster)} responds with quorum`,
+      { hint: 'run `proxwarden doctor` to find the cause' },
+    );
+  return home;
+}
+
 function failbackRoute(
   { guest, copies, verdict }: Assessment,
   observation: Observation,
   consentOf: ConsentOf,
 ): FailbackRoute {
   const { name } = guest;
-  const home = homeOf(guest, copies, observation);
+  const home = observedHome({ guest, copies }, observation);
   if (home === null)
     throw new BlockedError(
       `${name}: the home node is unknown because ${copies.current === null ? 'the guest was not found in its cluster' : 'the original no longer exists'}`,

@@ -1,0 +1,11 @@
+- cron
+- run failover web --planned --to pve2
+- runner cut
+- run failback web
+- expect exit 4
+- expect said /responds with quorum/
+- run failback --node pve1 --yes
+- expect exit 4
+- runner mended
+- run failback --node pve1 --yes
+- expect running web on pve1
