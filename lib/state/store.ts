@@ -37,8 +37,11 @@ export interface StateStore {
    * Reads the state, lets `mutate` change it, and writes it, all under the lock; returns the written state, frozen.
    * Nothing is written when `mutate` throws. `mutate` must be synchronous and must not use anything else that takes the
    * lock. Throws LockedError, StateError, and InputError as assertSupportedFileSystem.
+   *
+   * `shallow`: `mutate` only replaces top-level fields and guests' records, whose contents are frozen. This saves a
+   * copy of the whole state, in the updates that every failover makes.
    */
-  update(mutate: (state: State) => void): Promise<State>;
+  update(mutate: (state: State) => void, options?: { readonly shallow: boolean }): Promise<State>;
 }
 
 /**
@@ -68,12 +71,12 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
       );
     return wasUsed(local) ? lostState(file.path, clock.now()) : emptyState();
   };
-  const open = (assertHeld: () => void): LowSync<State> => {
+  const open = (assertHeld: () => void, shallow: boolean): LowSync<State> => {
     let before: State['containers'] = {};
     // Create a new adapter each time, since another process may have written meanwhile.
     const adapter = {
       read: () => {
-        const stored = file.read();
+        const stored = shallow ? file.peek() : file.read();
         const state = stored === null ? null : decodeState(stored, kinds.peek()?.guests ?? {});
         before = { ...state?.containers };
         return state;
@@ -109,12 +112,12 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
       if (isOnClusterFs(folder)) assertQuorum();
     },
     read,
-    async update(mutate) {
+    async update(mutate, { shallow } = { shallow: false }) {
       assertSupportedFileSystem(folder);
       return withLock(folder, { clock }, (assertHeld) => {
         for (const part of ['.', 'operations', 'drills', 'rehearsals', 'standbys', 'plans'])
           removeStaleTempFiles(join(folder, part), clock.now());
-        open(assertHeld).update(mutate);
+        open(assertHeld, shallow).update(mutate);
         seen = true;
         return read();
       });

@@ -231,17 +231,20 @@ async function countForLimits(
     now,
   };
   let others = 0;
-  await state.update((s) => {
-    const record = s.containers[op.container] ?? emptyGuestState();
-    const withinDay = failoversWithinDay(record, now);
-    // The failover was already counted before an interruption.
-    if (withinDay.includes(op.createdAt)) return;
-    const counts = countFailover(s, limit, own);
-    others = counts === null ? failoversWithinHour(s, now) : 0;
-    if (counts === null) return;
-    Object.assign(s, counts);
-    s.containers[op.container] = { ...record, autoFailovers: [...withinDay, op.createdAt] };
-  });
+  await state.update(
+    (s) => {
+      const record = s.containers[op.container] ?? emptyGuestState();
+      const withinDay = failoversWithinDay(record, now);
+      // The failover was already counted before an interruption.
+      if (withinDay.includes(op.createdAt)) return;
+      const counts = countFailover(s, limit, own);
+      others = counts === null ? failoversWithinHour(s, now) : 0;
+      if (counts === null) return;
+      Object.assign(s, counts);
+      s.containers[op.container] = { ...record, autoFailovers: [...withinDay, op.createdAt] };
+    },
+    { shallow: true },
+  );
   if (others >= limit)
     throw new BlockedError(`limits: ${counted(others, 'failover')} in the last hour (limit ${limit})`);
 }

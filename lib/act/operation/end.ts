@@ -22,16 +22,19 @@ export async function finishOperation(context: OperationContext, outcome: Operat
   const { op, operations, state, runtime, reporter } = context;
   const now = runtime.clock.now();
   endOperation(op, outcome.status, now);
-  await state.update((s) => {
-    // A failed failover from an offline node has not moved the guest. Do not count it, so that it can be retried.
-    if ((op.status === 'cancelled' || op.status === 'failed') && !op.data.weStopped)
-      Object.assign(s, withoutOwnCount(s, op.container, op.createdAt));
-    s.containers[op.container] = recordAfterOutcome(s.containers[op.container] ?? emptyGuestState(), {
-      op,
-      outcome,
-      now,
-    });
-  });
+  await state.update(
+    (s) => {
+      // A failed failover from an offline node has not moved the guest. Do not count it, so that it can be retried.
+      if ((op.status === 'cancelled' || op.status === 'failed') && !op.data.weStopped)
+        Object.assign(s, withoutOwnCount(s, op.container, op.createdAt));
+      s.containers[op.container] = recordAfterOutcome(s.containers[op.container] ?? emptyGuestState(), {
+        op,
+        outcome,
+        now,
+      });
+    },
+    { shallow: true },
+  );
   operations.save(op);
   reporter.report({
     kind: 'operation-ended',
@@ -55,14 +58,17 @@ export async function recordServiceUp(
   text: string,
 ): Promise<void> {
   const now = runtime.clock.now();
-  await state.update((s) => {
-    const before = s.containers[op.container] ?? emptyGuestState();
-    s.containers[op.container] = {
-      ...before,
-      ...recordForNewCopy(before, resultingCopy(op)),
-      ...healthyVerdict(op, now),
-    };
-  });
+  await state.update(
+    (s) => {
+      const before = s.containers[op.container] ?? emptyGuestState();
+      s.containers[op.container] = {
+        ...before,
+        ...recordForNewCopy(before, resultingCopy(op)),
+        ...healthyVerdict(op, now),
+      };
+    },
+    { shallow: true },
+  );
   const cost = { ...failoverCost({ ...op, status: 'done' }), backupAt: op.data.backupAt };
   reporter.report({ kind: 'answers', operation: op.id, container: op.container, text, ...cost });
 }

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
-import { emptyState } from '../../../lib/model/state/empty-state.ts';
+import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { bundleWorker, runTogether, scratch } from './children.ts';
@@ -34,6 +34,22 @@ describe('openState', () => {
     assert.equal(statSync(store.dir).mode & 0o777, 0o700);
     assert.deepEqual(store.read(), emptyState());
     assert.deepEqual(readdirSync(store.dir), [], 'reading writes nothing');
+  });
+
+  test('a shallow update sees the writes of other processes, and cannot change what readers have', async () => {
+    const dir = newDir();
+    const [store, other] = [openState(dir, deps), openState(dir, deps)];
+    const shallow = { shallow: true };
+    const first = await store.update((s) => void (s.containers['dns'] = emptyGuestState()), shallow);
+    await other.update((s) => void (s.containers['web'] = emptyGuestState()));
+    const failing = { ...emptyGuestState(), failures: 1 };
+    await store.update((s) => void (s.containers['dns'] = failing), shallow);
+    await assert.rejects(
+      store.update((s) => void s.failovers.push(1), shallow),
+      TypeError,
+    );
+    assert.deepEqual(other.read(), { ...emptyState(), containers: { dns: failing, web: emptyGuestState() } });
+    assert.deepEqual(first.containers, { dns: emptyGuestState() });
   });
 
   test('refuses a directory that others can write, a link and a file', () => {
