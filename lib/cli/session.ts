@@ -201,19 +201,23 @@ export async function openSession(
     outbox: openOutbox(state.dir, { clock: runtime.clock }),
     runtime,
   });
-  const delayedNotices = createDelayedNotices(runtime.clock, (notice) => {
-    notifier.add([notice]);
-    void notifier.flush(signal);
-  });
   let warned = false;
-  const warnUnrecorded = (text: string): void => {
+  const warnOnce = (text: string): void => {
     if (!warned) screen.report({ kind: 'note', level: 'warn', container: null, text });
     warned = true;
   };
+  const delayedNotices = createDelayedNotices(
+    runtime.clock,
+    (notice) => {
+      notifier.add([notice]);
+      void notifier.flush(signal);
+    },
+    warnOnce,
+  );
   const reporter: Reporter = {
     report(event: Event) {
       if (isTransition(event))
-        recordEvents(state.local, [toEventRecord(event, runtime.clock.now())], warnUnrecorded);
+        recordEvents(state.local, [toEventRecord(event, runtime.clock.now())], warnOnce);
       screen.report(event);
       const notice = noticeOf(event, runtime.clock.now());
       if (event.kind === 'operation-ended') delayedNotices.cancel(event.operation);

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from '../../util/clock.ts';
+import { messageOf } from '../../util/errors.ts';
 import { UP_DELAY_MS, type Notice } from './notices.ts';
 
 const OVER = new Error('the operation has ended');
@@ -15,15 +16,25 @@ export interface DelayedNotices {
   close(): void;
 }
 
-export function createDelayedNotices(clock: Clock, send: (notice: Notice) => void): DelayedNotices {
+export function createDelayedNotices(
+  clock: Clock,
+  send: (notice: Notice) => void,
+  warn: (text: string) => void,
+): DelayedNotices {
   const held = new Map<string, AbortController>();
   const cancel = (operation: string): void => {
     held.get(operation)?.abort(OVER);
     held.delete(operation);
   };
   const waitUntil = async (isUp: () => boolean, signal: AbortSignal): Promise<void> => {
-    do await clock.sleep(UP_DELAY_MS, signal);
-    while (!isUp());
+    for (;;) {
+      await clock.sleep(UP_DELAY_MS, signal);
+      try {
+        if (isUp()) return;
+      } catch (error) {
+        warn(messageOf(error));
+      }
+    }
   };
   return {
     hold(operation, notice, isUp) {
@@ -31,7 +42,7 @@ export function createDelayedNotices(clock: Clock, send: (notice: Notice) => voi
       held.set(operation, ended);
       void waitUntil(isUp, ended.signal).then(
         () => send(notice),
-        // The operation has ended, or reports the unreadable state itself.
+        // The operation has ended.
         () => undefined,
       );
     },
