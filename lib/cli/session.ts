@@ -12,6 +12,7 @@ import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts'
 import { haveSameName, memberName, onHost, ownNode } from '../model/inventory/mutual.ts';
 import { withGuestProbes } from '../observe/checks/guest-probes.ts';
 import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
+import { LineageCache } from '../observe/cluster/lineage-cache.ts';
 import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
 import { stateLocation } from '../state/directory/location.ts';
 import { thisProcess } from '../state/lock/owner.ts';
@@ -259,6 +260,7 @@ export async function openSession(
     signal,
     requestedBy: options.requestedBy,
     timeouts,
+    lineages: new LineageCache(runtime.clock),
     notifier,
     broken,
     saveLastValid,

@@ -6,10 +6,11 @@ import type { State } from '../model/state/state.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { KnownResults } from './checks/schedule.ts';
 import type { TimeoutCache } from './checks/timeout-cache.ts';
+import type { LineageCache } from './cluster/lineage-cache.ts';
 
 export interface ObserveInput {
-  /** Takes lineage lines from the state's cache. Only operations do this, for the guests that they do not act on. */
-  readonly useCachedCopies?: boolean | undefined;
+  /** Lineage lines of guests outside the focus may come from here. Only operations have this cache. */
+  readonly lineages?: LineageCache | undefined;
   /** The last results of checks that are not due. Only scheduled polls have any. */
   readonly knownResults?: KnownResults | undefined;
   readonly inventory: Inventory;

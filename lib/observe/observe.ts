@@ -1,7 +1,6 @@
 /** Reads everything that a run needs into one serialisable value. Read-only. */
 
 import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
-import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/read-cache.ts';
 import { trackedClusters } from '../decide/copies/removed-guests.ts';
 import { withLastUpsState } from '../decide/health/battery.ts';
 import { withConfirmationsSince } from '../decide/nodes/silent-peer.ts';
@@ -39,12 +38,15 @@ export async function observe(input: ObserveInput): Promise<Observation> {
 }
 
 async function observeWith(input: ResolvedInput): Promise<Observation> {
-  const { inventory, state, runtime, signal, timeouts } = input;
+  const { inventory, state, runtime, signal, timeouts, lineages } = input;
   const guests = Object.values(inventory.guests).filter(
     (c) => c.mode !== 'off' && (input.only?.has(c.name) ?? true),
   );
+  // For guests outside the focus, only the check results are needed.
+  const isFocused = ({ name }: ProtectedGuest): boolean => input.focus?.has(name) ?? true;
+  const focused = Object.values(inventory.guests).filter(isFocused);
   const clusters = new Set([
-    ...focusedGuests(input, guests).flatMap((c) => clustersOf(c, state.containers[c.name])),
+    ...guests.filter(isFocused).flatMap((c) => clustersOf(c, state.containers[c.name])),
     ...(input.only === undefined ? trackedClusters(inventory, state) : []),
   ]);
   // A node of a pair is assessed together with its witness.
@@ -52,9 +54,6 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
     const peer = inventory.clusters[name]?.pair?.peer.cluster;
     if (peer !== undefined) clusters.add(peer);
   }
-  const cachedRecords = Object.values(input.useCachedCopies === true ? state.containers : {});
-  const resting = new Map(cachedRecords.flatMap((c) => Object.entries(c.resting)));
-  const running = new Map(cachedRecords.flatMap((c) => Object.entries(c.running)));
   const deps = new Map<string, ViewDeps>();
   for (const name of clusters) {
     const cluster = inventory.clusters[name];
@@ -68,13 +67,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
         signal,
         timeouts,
         quiet,
-        cachedLineage: (guest, lists) => {
-          const key = `${name}/${guest.node}/${guest.vmid}`;
-          const now = runtime.clock.now();
-          const [rests, runs] = [resting.get(key), running.get(key)];
-          if (rests !== undefined && isStoppedCacheValid(rests, guest, lists, now)) return rests.line;
-          return runs !== undefined && isRunningCacheValid(runs, guest, lists, now) ? runs.line : undefined;
-        },
+        lineageOf: lineages?.reader(name, focused),
       });
   }
   const tookMs = new Map<string, number>();
@@ -114,14 +107,6 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
 function withStandbys(view: ClusterView): ClusterView {
   const standbys = view.details.flatMap(({ standby }) => standby ?? []);
   return standbys.length === 0 ? view : { ...view, standbys };
-}
-
-/** The guests whose clusters are polled. For guests outside the focus, only the check results are needed. */
-function focusedGuests(
-  { focus }: ObserveInput,
-  guests: readonly ProtectedGuest[],
-): readonly ProtectedGuest[] {
-  return focus === undefined ? guests : guests.filter((c) => focus.has(c.name));
 }
 
 /**

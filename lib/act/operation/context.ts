@@ -4,6 +4,7 @@ import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.
 import type { Requester } from '../../model/operation.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { TimeoutCache } from '../../observe/checks/timeout-cache.ts';
+import type { LineageCache } from '../../observe/cluster/lineage-cache.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { OperationStore } from '../../state/operations.ts';
 import type { StateStore } from '../../state/store.ts';
@@ -23,6 +24,8 @@ export interface ActContext {
   readonly requestedBy?: Requester | undefined;
   /** Timeouts remembered between polls. By default, each poll waits for them again. */
   readonly timeouts?: TimeoutCache | undefined;
+  /** By default, each observation reads the copies of all other guests again. */
+  readonly lineages?: LineageCache | undefined;
   /** Receives each fresh observation of guests (read-watch.ts). */
   readonly onObserved?: ((observation: Observation, guests: readonly ProtectedGuest[]) => void) | undefined;
 }

@@ -44,20 +44,18 @@ export async function observeGuestsFresh(
     assumed,
   }: Options = {},
 ): Promise<Observation> {
-  const { runtime, apis, state, signal, timeouts } = context;
+  const { runtime, apis, state, signal, timeouts, lineages } = context;
   const inventory = withGuests(context.inventory, guests);
   const focus = new Set(guests.map(({ name }) => name));
   const known = state.read().containers;
   const clusters = guests.flatMap((guest) => clustersOf(guest, known[guest.name]));
-  const near = Object.values(inventory.guests).filter(
+  const near = (neighbours ? Object.values(inventory.guests) : []).filter(
     (c) => c.mode !== 'off' && clustersOf(c, undefined).some((name) => clusters.includes(name)),
   );
-  const only = neighbours ? new Set([...near.map((c) => c.name), ...focus]) : focus;
+  const only = new Set([...near.map((c) => c.name), ...focus]);
   const seen = await observe({
     inventory,
-    // Copies of other guests may come from the cache, but all possible copies of these guests are read.
-    useCachedCopies: true,
-    state: withRecords(state.read(), focus, { ...assumed, resting: {}, running: {} }),
+    state: assumed === undefined ? state.read() : withRecords(state.read(), focus, assumed),
     apis,
     runtime,
     signal,
@@ -69,6 +67,7 @@ export async function observeGuestsFresh(
     requestedBackup,
     restoreFailed,
     timeouts,
+    lineages,
   });
   const views = Object.values(seen.clusters);
   // The cluster's offline report alone counts only after the node has been unreachable for some time, and an operation

@@ -1,6 +1,7 @@
 /** Caches facts that can be read only while a node responds, for use after it fails. */
 
 import { checkedAddresses } from '../../decide/canaries.ts';
+import { dropDeletedAttempts } from '../../decide/copies/deleted-attempts.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { isEmptiedVm } from '../../decide/copies/half-restored.ts';
 import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
@@ -17,7 +18,6 @@ import type { GuestState, State } from '../../model/state/state.ts';
 import type { OperationStore } from '../../state/operations.ts';
 import { savedConfig } from '../../state/saved-configs.ts';
 import type { StateStore } from '../../state/store.ts';
-import { dropDeletedAttempts, cacheStoppedCopies, cacheRunningCopy } from '../original/read-cache.ts';
 
 /** Returns a guest's record with what the observation shows of its copies. An outdated view erases nothing. */
 export function cacheCopyFacts(
@@ -53,8 +53,8 @@ export function cacheCopyFacts(
     known: rememberGuest({ guest, observation, record: before }, copies),
     ...(onbootBefore === undefined ? {} : { onbootBefore }),
     onbootOff: cacheOnboot(record, assessment, observation),
-    resting: cacheStoppedCopies(record, assessment, observation),
-    running: cacheRunningCopy(record, assessment, observation),
+    resting: {},
+    running: {},
   };
 }
 

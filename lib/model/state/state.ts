@@ -23,17 +23,13 @@ import { Outage } from './outage.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
 
-/**
- * A copy that other guests' operations need not read. Its node has reported its tags and its lineage line (null: an original has
- * none).
- */
-export const CachedCopy = z.object({
+/** A copy's tags and lineage line (null: an original has none). */
+const CachedCopy = z.object({
   readAt: z.number(),
   type: GuestKind.optional(),
   tags: z.array(z.string()).readonly(),
   line: Lineage.nullable(),
 });
-export type CachedCopy = z.infer<typeof CachedCopy>;
 
 /** The last backup from before an outage, which ProxWarden protects from being pruned. */
 export const PreOutageBackup = z.object({
@@ -126,9 +122,8 @@ export const StoredGuestState = z.object({
     .default(null),
   /** By `cluster/node/vmid` of a copy: when its node last reported onboot=0. Copies with onboot=1 are absent. */
   onbootOff: z.record(z.string(), z.number()).default({}),
-  /** By `cluster/node/vmid`: stopped older copies. Only a cache, which may lack any of them. */
+  /** Two caches of earlier releases. Each poll empties them, so that such a release never finds them outdated. */
   resting: z.record(z.string(), CachedCopy).default({}),
-  /** The same for the current copy, by the same key; an original is never read in a run that finds it healthy. */
   running: z.record(z.string(), CachedCopy).default({}),
   /** When the guest's older copies were last checked for removal (`cleanup`). */
   clearedAt: z.number().nullable().default(null),

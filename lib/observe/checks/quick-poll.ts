@@ -73,7 +73,7 @@ export async function areNodesUnchanged(before: ClusterView, deps: ViewDeps): Pr
   const quiet = new Map(failed.map(({ name, ip }) => [name, ip ?? null]));
   try {
     const now = await withDeadline(deps.runtime.clock, QUICK_TIMEOUT_MS, deps.signal, (signal) =>
-      clusterView({ ...deps, signal, quiet, cachedLineage: () => null }),
+      clusterView({ ...deps, signal, quiet, lineageOf: () => Promise.resolve(null) }),
     );
     return isDeepStrictEqual(responsesIn(now), responsesIn(before));
   } catch (error) {

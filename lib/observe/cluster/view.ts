@@ -7,12 +7,13 @@ import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
 import type {
   ClusterView,
   EndpointView,
+  GuestDetail,
   GuestView,
   NodeView,
   Observation,
 } from '../../model/cluster/observation.ts';
 import { withViews } from '../../model/cluster/reading.ts';
-import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
+import { parseLineage, PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
@@ -24,6 +25,7 @@ import { groupBy } from '../../util/lists.ts';
 import { createTimeoutCache, type TimeoutCache } from '../checks/timeout-cache.ts';
 import { pingNode } from '../nodes/node-ping.ts';
 import { readHaState, readLrms } from './ha-view.ts';
+import type { ClusterLists, LineageReader } from './lineage-cache.ts';
 
 /** The limit of parallel requests to one cluster, in addition to the fixed set. */
 export const CONCURRENCY = 8;
@@ -39,10 +41,8 @@ export interface ViewDeps {
   readonly signal?: AbortSignal | undefined;
   /** Targets that timed out in earlier polls. Default: none, so every request gets its full timeout. */
   readonly timeouts?: TimeoutCache | undefined;
-  /** The lineage line of a copy that need not be read (null: it has none); undefined: the copy has to be read. */
-  readonly cachedLineage?:
-    | ((guest: GuestView, lists: Pick<ClusterView, 'nodes' | 'ha'>) => Lineage | null | undefined)
-    | undefined;
+  /** Default: every copy is read. */
+  readonly lineageOf?: LineageReader | undefined;
   /**
    * Nodes that were unresponsive in the last run, by name, each with its address. An informational poll assumes that
    * they still are, unless they respond immediately.
@@ -211,10 +211,7 @@ async function fullView(deps: PollDeps, chosen: Endpoint) {
       ...(ha.maintenance.includes(node.name) ? { maintenance: true } : {}),
     };
   });
-  const lists = { nodes, ha: ha.entries };
-  const tagged = await readTagged(api, resources.guests, nodes, signal, (guest) =>
-    deps.cachedLineage?.(guest, lists),
-  );
+  const tagged = await readTagged(deps, resources.guests, { nodes, ha: ha.entries });
   return {
     via: chosen.endpoint,
     version,
@@ -282,11 +279,9 @@ async function nodeView(
 
 /** Reads the lineage lines in the configs of all guests tagged `proxwarden`, as far as they can be read. */
 async function readTagged(
-  api: PveReads,
+  { api, signal, lineageOf }: ViewDeps,
   guests: readonly GuestView[],
-  nodes: readonly NodeView[],
-  signal: AbortSignal | undefined,
-  cachedLineage: (guest: GuestView) => Lineage | null | undefined,
+  lists: ClusterLists,
 ) {
   const lineages: ClusterView['lineages'][number][] = [];
   const unread: ClusterView['unread'][number][] = [];
@@ -294,27 +289,25 @@ async function readTagged(
   const limit = pLimit(CONCURRENCY);
   const tagged = guests.filter((g) => g.tags.includes(PROXWARDEN_TAG));
   await Promise.all(
-    tagged.map((guest) =>
-      limit(async () => {
-        const { node, vmid } = guest;
-        if (nodes.find((n) => n.name === node)?.apiAnswers !== true) return void unread.push({ node, vmid });
-        const known = cachedLineage(guest);
-        if (known !== undefined) {
-          if (known !== null) lineages.push({ node, vmid, ...storedKind(guest), line: known });
-          return;
-        }
-        try {
-          // The notes record which guest this is a copy of. Its run state is only read if a decision needs it.
-          const { description } = await api.guestDetail(node, vmid, { signal, statusMs: 0 });
-          const line = parseLineage(description);
-          if (line !== null) lineages.push({ node, vmid, ...storedKind(guest), line });
-        } catch (error) {
-          rethrowUnlessRequestFailed(error, signal);
-          unread.push({ node, vmid });
-          problems.push(`cannot read ${guestLabel(guest)} on ${node}: ${messageOf(error)}`);
-        }
-      }),
-    ),
+    tagged.map(async (guest) => {
+      const { node, vmid } = guest;
+      if (lists.nodes.find((n) => n.name === node)?.apiAnswers !== true)
+        return void unread.push({ node, vmid });
+      // The notes record which guest this is a copy of. Its run state is only read if a decision needs it.
+      const read = (): Promise<GuestDetail> =>
+        limit(() => api.guestDetail(node, vmid, { signal, statusMs: 0 }));
+      try {
+        const line =
+          lineageOf === undefined
+            ? parseLineage((await read()).description)
+            : await lineageOf(guest, lists, read);
+        if (line !== null) lineages.push({ node, vmid, ...storedKind(guest), line });
+      } catch (error) {
+        rethrowUnlessRequestFailed(error, signal);
+        unread.push({ node, vmid });
+        problems.push(`cannot read ${guestLabel(guest)} on ${node}: ${messageOf(error)}`);
+      }
+    }),
   );
   const byPlace = (a: { node: string; vmid: number }, b: { node: string; vmid: number }): number =>
     a.vmid - b.vmid || (a.node < b.node ? -1 : 1);

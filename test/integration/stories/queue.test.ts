@@ -99,6 +99,17 @@ test('a queued guest that an operator fails over is not moved again', async (t) 
   await assertEachMovedOnce(stage, { processes: 2 });
 });
 
+test('later failovers do not read a recovered copy at every step', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'cron --detach', 'wait 75s');
+  const [first] = failovers(stage).toSorted((a, b) => (a.endedAt ?? Infinity) - (b.endedAt ?? Infinity));
+  const takeReads = (): number =>
+    stage.labs.reads.splice(0).filter((read) => read.includes(`/${first?.data.live?.vmid}/config`)).length;
+  assert.ok(takeReads() > 0);
+  await assertEachMovedOnce(stage, { processes: 1 });
+  assert.ok(takeReads() <= 1);
+});
+
 test('a pause ends the queue', async (t) => {
   const stage = await afterPowerCut(t);
   await play(stage, 'cron --detach', 'wait 15s', 'run pause', 'join');
@@ -186,3 +197,9 @@ for (const [what, ...steps] of [
     const [, second = Infinity] = await fullPollsBesideQueue(t, steps);
     assert.ok(second >= 30 && second < 40, String(second));
   });
+
+test('a full poll follows when a failover in the queue is cancelled', async (t) => {
+  const polls = await fullPollsBesideQueue(t, ['run maintenance web-6 --for 1h &']);
+  // The failover notices the maintenance when its slot becomes free.
+  assert.deepEqual(polls, [0, 50]);
+});

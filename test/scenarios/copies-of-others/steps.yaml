@@ -4,4 +4,4 @@
 - expect at most 99999 reads
 - run failover app --planned --to pve2
 - expect exit 0
-- expect no reads of /lxc.100010[2-6].config/
+- expect 5 reads of /lxc.100010[2-6].config/

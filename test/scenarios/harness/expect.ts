@@ -109,12 +109,11 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     },
   ],
   [
-    /^no reads of \/(.+)\/$/,
-    ({ labs }, pattern) =>
-      assert.deepEqual(
-        labs.reads.filter((path) => new RegExp(pattern ?? '').test(path)),
-        [],
-      ),
+    /^(no|\d+) reads of \/(.+)\/$/,
+    ({ labs }, count, pattern) => {
+      const reads = labs.reads.filter((path) => new RegExp(pattern ?? '').test(path));
+      assert.equal(reads.length, count === 'no' ? 0 : Number(count), reads.join('\n'));
+    },
   ],
   // Protecting a backup doesn't count as a call here.
   [
