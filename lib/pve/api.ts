@@ -131,7 +131,11 @@ export interface PveReads {
   activateStorage(node: string, storage: string, options?: CallOptions): Promise<void>;
   /** Disks of a guest on a storage, whether a config names them or not. Needs Datastore.Audit. */
   volumes(node: string, storage: string, vmid: number, options?: CallOptions): Promise<Volume[]>;
-  backups(node: string, storage: string, options?: CallOptions & { vmid?: number }): Promise<BackupView[]>;
+  backups(
+    node: string,
+    storage: string,
+    options?: CallOptions & { vmid?: number | undefined },
+  ): Promise<BackupView[]>;
   /** The config inside an archive; null when it can't be extracted, with the reason. */
   archivedConfig(
     node: string,

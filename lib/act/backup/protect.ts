@@ -1,7 +1,7 @@
 /** Protects the backup that a copy was restored from against pruning, until the copy has its own backup. */
 
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
+import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isSameBackup } from '../../model/inventory/backup-storages.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -29,7 +29,8 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   const nodes = [action.target, ...action.alternatives]
     .filter((t) => t.cluster === cluster)
     .map((t) => t.node);
-  const { node, listed } = await listBackupsViaNodes(api, nodes, storage, signal, { patient: true });
+  const vmid = vmidOfVolid(volid) ?? undefined;
+  const { node, listed } = await listBackupsViaNodes(api, nodes, storage, signal, { patient: true, vmid });
   const entry = listed.find((b) => b.volid === volid);
   if (entry === undefined)
     throw new FailedError(

@@ -151,7 +151,7 @@ async function dumpTo(
   const volid = createdArchive(await api.taskLog(upid, { signal }), storage);
   if (volid === null)
     throw new FailedError(`the vzdump of ${guestLabel(what)} on ${node} names no archive in its log`);
-  const { listed } = await listBackupsViaNodes(api, [node], storage, signal, { patient: true });
+  const { listed } = await listBackupsViaNodes(api, [node], storage, signal, { patient: true, vmid });
   const entry = listed.find((b) => b.volid === volid);
   if (entry === undefined) throw new FailedError(`${volid} is not on ${storage}, although vzdump succeeded`);
   if (entry.unfinished !== null)

@@ -153,14 +153,14 @@ async function readClockOffsets({ api, view, signal }: BackupStorageInput): Prom
 
 /**
  * Lists a storage through the first of `nodes` that responds. `patient`: if all of them are slow, wait longer for one.
- * Throws PveError with the errors of all nodes.
+ * `vmid`: only that guest's backups, which is faster. Throws PveError with the errors of all nodes.
  */
 export async function listBackupsViaNodes(
   api: Pick<PveReads, 'backups'>,
   nodes: readonly string[],
   storage: string,
   signal: AbortSignal | undefined,
-  { patient = false }: { readonly patient?: boolean } = {},
+  { patient = false, vmid }: { readonly patient?: boolean; readonly vmid?: number | undefined } = {},
 ): Promise<{ node: string; listed: BackupView[] }> {
   type Listing = { node: string; listed: BackupView[] };
   const failures = new Map<string, PveError>();
@@ -170,7 +170,7 @@ export async function listBackupsViaNodes(
     limits: { readonly timeoutMs?: number } = {},
   ): Promise<Listing | null> => {
     try {
-      return { node, listed: await api.backups(node, storage, { signal, ...limits }) };
+      return { node, listed: await api.backups(node, storage, { signal, vmid, ...limits }) };
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       failures.set(node, error);
