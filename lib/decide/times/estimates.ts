@@ -5,6 +5,7 @@ import { plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { type Operation, type StepRecord, dataOf } from '../../model/operation.ts';
 import { verifiedOnlyRunning } from '../../model/step-note.ts';
+import { once } from '../../util/once.ts';
 import { formatDuration, HOUR_MS } from '../../util/units.ts';
 
 /** Archive bytes per millisecond, measured on a real cluster (docs/dev/proxmox.md, “Speed”): zstd, directory storage. */
@@ -79,10 +80,13 @@ interface Timing {
 /** `operations`: of any kind, in any order. */
 export function createEstimator(operations: readonly Operation[]): DurationEstimator {
   const inOrder = operations.toSorted((a, b) => a.createdAt - b.createdAt);
-  const samples = { dump: samplesOf(inOrder, 'dump'), restore: samplesOf(inOrder, 'restore') };
-  const answers = inOrder.flatMap(responseTimings);
-  const starts = inOrder.flatMap(startTimings);
-  const slow = answers.filter(({ ms }) => ms >= INSTANT_RESPONSE_MS);
+  // Each step of a failover asks for one estimate.
+  const samples = {
+    dump: once(() => samplesOf(inOrder, 'dump')),
+    restore: once(() => samplesOf(inOrder, 'restore')),
+  };
+  const answers = once(() => inOrder.flatMap(responseTimings));
+  const starts = once(() => inOrder.flatMap(startTimings));
 
   function bytesOf({
     container,
@@ -91,7 +95,7 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
   }: Pick<ArchiveTask, 'container' | 'verb' | 'bytes'>): number | null {
     return (
       bytes ??
-      samples[verb].findLast((s) => s.container === container)?.bytes ??
+      samples[verb]().findLast((s) => s.container === container)?.bytes ??
       lastArchiveBytes(inOrder, container)
     );
   }
@@ -99,7 +103,7 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
   function task(work: ArchiveTask): number | null {
     const bytes = bytesOf(work);
     if (bytes === null) return null;
-    const all = samples[work.verb].filter((s) => predicts(s, bytes));
+    const all = samples[work.verb]().filter((s) => predicts(s, bytes));
     const own = all.filter((s) => s.container === work.container);
     const sameKind = all.filter((s) => s.type === (work.type ?? 'lxc'));
     const others = sameKind.length === 0 ? all : sameKind;
@@ -117,21 +121,26 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
     { container, from: { type } }: FailoverAction,
     onlyRuns: boolean,
   ): Pick<RecoveryEstimate, 'answerMs' | 'answers'> {
-    const answerMs = onlyRuns ? null : lastDuration(answers, container, type);
+    const answerMs = onlyRuns ? null : lastDuration(answers(), container, type);
     return {
-      answerMs: (lastDuration(starts, container, type) ?? 0) + (answerMs ?? 0),
+      answerMs: (lastDuration(starts(), container, type) ?? 0) + (answerMs ?? 0),
       answers: answerMs !== null,
     };
   }
 
   return {
     task,
-    verify: (guest, type) => lastDuration(slow, guest, type),
+    verify: (guest, type) =>
+      lastDuration(
+        answers().filter(({ ms }) => ms >= INSTANT_RESPONSE_MS),
+        guest,
+        type,
+      ),
     wayBack(action, bytes, onlyRuns = false) {
       const { container, from, sourceAlive, volid, target, takes } = action;
       if (!plannedSource(action).restores) return { restoreMs: 0, ...startOf(action, onlyRuns) };
       const size = bytesOf({ container, verb: 'restore', bytes });
-      if (size === null || !samples.restore.some((s) => predicts(s, size))) return null;
+      if (size === null || !samples.restore().some((s) => predicts(s, size))) return null;
       const work = { container, type: from.type, storage: takes?.backups ?? '', bytes };
       const restoreMs = task({ ...work, verb: 'restore', node: target.node });
       const dumpMs = sourceAlive && volid === null ? task({ ...work, verb: 'dump', node: from.node }) : 0;
