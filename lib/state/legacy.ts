@@ -6,15 +6,34 @@
 import * as z from 'zod';
 import type { FenceSuspicion } from '../model/cluster/fence-status.ts';
 import { StoredGuestState, StoredState, type GuestState, type State } from '../model/state/state.ts';
+import { deepFreeze } from './durable.ts';
 import type { Kinds } from './kinds.ts';
+
+/**
+ * Both forms of each validated and frozen record. A shallow update leaves most records as they are, so it neither converts
+ * nor validates them again.
+ */
+const decodedForms = new WeakMap<object, GuestState>();
+const storedForms = new WeakMap<GuestState, StoredGuestState>();
+
+// Compiled, because each poll validates the records of all guests.
+const GuestRecord: z.ZodType<StoredGuestState> = z.compile(StoredGuestState.loose());
+
+function isValidated(record: unknown): record is StoredGuestState {
+  return typeof record === 'object' && record !== null && decodedForms.has(record);
+}
 
 /**
  * Keeps the fields of later releases, at the top level and in a guest's record. This release does not update them, so
  * they must tolerate being outdated.
  */
 export const StateFile: z.ZodType<StoredState> = StoredState.extend({
-  // Compiled, because each write validates the records of all guests.
-  containers: z.record(z.string(), z.compile(StoredGuestState.loose())),
+  containers: z.record(
+    z.string(),
+    z.withParser(GuestRecord, (record) =>
+      isValidated(record) ? record : (GuestRecord.safeParse(record).data ?? z.INVALID),
+    ),
+  ),
 }).loose();
 
 /** Prefixes of a guest's name in `told`. The values are lists, with one entry per line. */
@@ -42,7 +61,11 @@ export function decodeState(stored: StoredState, kinds: Kinds): State {
     if (key.startsWith(KEPT_ARCHIVES)) state.keptArchives[key.slice(KEPT_ARCHIVES.length)] = text.split('\n');
     else state.told[key] = text;
   for (const [name, record] of Object.entries(stored.containers)) {
-    state.containers[name] = decodeGuest(record, kinds[name], stored.told[PRE_OUTAGE_BACKUPS + name]);
+    state.containers[name] = withDroppedFields(
+      decodeGuest(record),
+      kinds[name],
+      stored.told[PRE_OUTAGE_BACKUPS + name],
+    );
     delete state.told[PRE_OUTAGE_BACKUPS + name];
   }
   for (const [archive, mark] of Object.entries(stored.damagedBackups))
@@ -73,7 +96,7 @@ export function encodeState(
     if (lines.length > 0) stored.told[key] = lines.join('\n');
   };
   for (const [name, record] of Object.entries(state.containers))
-    stored.containers[name] = encodeGuest(record);
+    stored.containers[name] = storedForms.get(record) ?? encodeGuest(record);
   for (const [name, volids] of Object.entries(keptArchives)) storeList(KEPT_ARCHIVES + name, volids);
   for (const [name, { kept = [] }] of Object.entries({ ...before, ...state.containers })) {
     const ours = kept.flatMap(({ cluster, volid, refused }) =>
@@ -99,15 +122,27 @@ export function encodeKinds({ containers }: State): Kinds {
   );
 }
 
-/** Restores the guest's kind and its protected backups, if an earlier release has dropped them. */
-function decodeGuest(
-  { attempt, earlierAttempts = [], ...fields }: StoredGuestState,
-  kind: Kinds[string] | undefined,
-  keptLines: string | undefined,
-): GuestState {
+function decodeGuest(stored: StoredGuestState): GuestState {
+  const known = decodedForms.get(stored);
+  if (known !== undefined) return known;
+  const { attempt, earlierAttempts = [], ...fields } = stored;
   const record: GuestState = Object.assign(fields, {
     attempts: attempt === null ? [] : [...earlierAttempts, attempt],
   });
+  if (Object.isFrozen(stored)) {
+    decodedForms.set(stored, deepFreeze(record));
+    storedForms.set(record, stored);
+  }
+  return record;
+}
+
+/** Restores the guest's kind and its protected backups, if an earlier release has dropped them. */
+function withDroppedFields(
+  found: GuestState,
+  kind: Kinds[string] | undefined,
+  keptLines: string | undefined,
+): GuestState {
+  let record = found;
   const { current } = record;
   if (
     current !== null &&
@@ -115,15 +150,15 @@ function decodeGuest(
     current.cluster === kind?.cluster &&
     current.vmid === kind.vmid
   ) {
-    record.current = { ...current, type: kind.type };
-    record.attempts = record.attempts.map((copy) => ({ ...copy, type: kind.type }));
+    const attempts = record.attempts.map((copy) => ({ ...copy, type: kind.type }));
+    record = { ...record, current: { ...current, type: kind.type }, attempts };
   }
-  if (keptLines !== undefined)
-    record.kept ??= keptLines.split('\n').map((line) => {
-      const [cluster = '', volid = ''] = line.split(' ');
-      return { cluster, volid };
-    });
-  return record;
+  if (keptLines === undefined || record.kept !== undefined) return record;
+  const kept = keptLines.split('\n').map((line) => {
+    const [cluster = '', volid = ''] = line.split(' ');
+    return { cluster, volid };
+  });
+  return { ...record, kept };
 }
 
 /** Earlier releases read only the newest attempt. */

@@ -38,8 +38,8 @@ export interface StateStore {
    * Nothing is written when `mutate` throws. `mutate` must be synchronous and must not use anything else that takes the
    * lock. Throws LockedError, StateError, and InputError as assertSupportedFileSystem.
    *
-   * `shallow`: `mutate` only replaces top-level fields and guests' records, whose contents are frozen. This saves a
-   * copy of the whole state, in the updates that every failover makes.
+   * `shallow`: `mutate` only replaces top-level fields and guests' records, whose contents are frozen. The other records
+   * are then neither copied nor validated again. It is for the updates that every failover makes.
    */
   update(mutate: (state: State) => void, options?: { readonly shallow: boolean }): Promise<State>;
 }

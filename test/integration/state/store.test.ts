@@ -48,6 +48,15 @@ describe('openState', () => {
       store.update((s) => void s.failovers.push(1), shallow),
       TypeError,
     );
+    await assert.rejects(
+      store.update((s) => void Object.assign(s.containers['web'] ?? {}, failing), shallow),
+      TypeError,
+    );
+    const invalid = Object.freeze({ ...failing, failures: Number.NaN });
+    await assert.rejects(
+      store.update((s) => void (s.containers['dns'] = invalid), shallow),
+      /invalid data .* containers.dns.failures/,
+    );
     assert.deepEqual(other.read(), { ...emptyState(), containers: { dns: failing, web: emptyGuestState() } });
     assert.deepEqual(first.containers, { dns: emptyGuestState() });
   });
