@@ -100,23 +100,15 @@ export function guestResource(
   node: string,
   vmid: number,
 ): Record<string, unknown> {
-  const { values } = parseConfig(world.cfs.read(node, vmid) ?? '');
-  const [tags, lock] = [values.get('tags'), values.get('lock')];
   const kind = world.guests.kindOf(vmid);
+  const { values } = parseConfig(world.cfs.read(node, vmid, kind) ?? '');
   const managed = world.ha.resources.get(`${KINDS[kind].ha}:${vmid}`);
   const pool = world.attached.pools.get(vmid);
-  return {
-    status: 'unknown',
-    ...world.statd.shown(viewer, vmid),
-    ...(tags === undefined ? {} : { tags }),
-    ...(lock === undefined ? {} : { lock }),
-    ...(pool === undefined ? {} : { pool }),
-    ...(managed === undefined ? {} : { hastate: crmState(world, managed) ?? managed.state }),
-    id: `${kind}/${vmid}`,
-    type: kind,
-    vmid,
-    node,
-  };
+  const row: Record<string, unknown> = Object.assign({ status: 'unknown' }, world.statd.shown(viewer, vmid));
+  for (const key of ['tags', 'lock']) if (values.has(key)) row[key] = values.get(key);
+  if (pool !== undefined) row['pool'] = pool;
+  if (managed !== undefined) row['hastate'] = crmState(world, managed) ?? managed.state;
+  return Object.assign(row, { id: `${kind}/${vmid}`, type: kind, vmid, node });
 }
 
 export function nodeUsage(
