@@ -5,7 +5,7 @@ import { openOperations } from '../../lib/state/operations.ts';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
-import { median, ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
+import { ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
 import { cutPower } from './outage.ts';
 
 /** The default limits allow one restore on each of the two remaining nodes. */
@@ -76,6 +76,11 @@ function recover(setup: NodeSetup, flags = SERVICE_FLAGS): Promise<Recovery> {
   });
 }
 
+/** A median would leave out the full garbage collections, which only some of the short runs have. */
+function meanCpuMs(runs: readonly Recovery[]): number {
+  return runs.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / runs.length;
+}
+
 function ratio(
   what: string,
   oursMs: number,
@@ -112,18 +117,23 @@ export const batch: Bench = async ({ quick }) => {
   // These come first, so that neither CPU time includes the compiler's warm-up.
   const ofSome = await recover({ guests: some });
   const confirmed = await recover({ guests: some, isManual: true });
-  // A short run varies more.
-  const ofFew: Recovery[] = [];
-  while (ofFew.length < (quick ? 1 : 3)) ofFew.push(await recover({ guests: few }));
-  const ofMany = await recover({ guests: many });
+  // A shared machine's speed drifts by a quarter within minutes, so the two sizes take turns.
+  const [fewRuns, manyRuns]: [Recovery[], Recovery[]] = [[], []];
+  const [rounds, fewPerRound] = quick ? [1, 1] : [3, 5];
+  let ofMany: Recovery;
+  do {
+    for (let n = 0; n < fewPerRound; n += 1) fewRuns.push(await recover({ guests: few }));
+    ofMany = await recover({ guests: many });
+    manyRuns.push(ofMany);
+  } while (manyRuns.length < rounds);
   return [
     await againstAttached(some, ofSome),
     await againstAttached(many, ofMany),
     againstBest(`power cut: ${many} restores`, ofMany),
     ratio(
       `power cut: CPU time for ${many} containers`,
-      ofMany.cpuMs,
-      [`${few} containers`, median(ofFew.map(({ cpuMs }) => cpuMs))],
+      meanCpuMs(manyRuns),
+      [`${few} containers`, meanCpuMs(fewRuns)],
       16,
     ),
     figure(
