@@ -43,7 +43,6 @@ describe('openState', () => {
     const first = await store.update((s) => void (s.containers['dns'] = emptyGuestState()), shallow);
     await other.update((s) => void (s.containers['web'] = emptyGuestState()));
     const failing = { ...emptyGuestState(), failures: 1 };
-    await store.update((s) => void (s.containers['dns'] = failing), shallow);
     await assert.rejects(
       store.update((s) => void s.failovers.push(1), shallow),
       TypeError,
@@ -52,7 +51,8 @@ describe('openState', () => {
       store.update((s) => void Object.assign(s.containers['web'] ?? {}, failing), shallow),
       TypeError,
     );
-    const invalid = Object.freeze({ ...failing, failures: Number.NaN });
+    await store.update((s) => void (s.containers['dns'] = failing), shallow);
+    const invalid = { ...failing, failures: Number.NaN };
     await assert.rejects(
       store.update((s) => void (s.containers['dns'] = invalid), shallow),
       /invalid data .* containers.dns.failures/,
