@@ -1,129 +1,67 @@
-/** `proxwarden init`: chooses the step of the setup that the flags ask for. */
+/** `proxwarden init`: runs a single step, or writes the inventory and continues with the guided setup. */
 
 import { resolve, dirname, relative } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
-import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
+import { inventoryDir } from '../../../cli/directories.ts';
 import { main, type Commands } from '../../../cli/main.ts';
-import type { Io } from '../../../cli/terminal/io.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { shellQuote } from '../../../system/sh.ts';
-import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { counted, shellWord } from '../../../util/text.ts';
 import { keepOutOfGit } from '../install/git.ts';
-import {
-  selectCluster,
-  initialSetupCommands,
-  missingPrivilegeCommands,
-  updateClusterPrivileges,
-} from './init/access/update-privileges.ts';
-import { setUpFrequentBackups } from './init/backups/frequent-backups.ts';
-import { installBootHold } from './init/boot-hold.ts';
 import { initDirectories } from './init/directories.ts';
-import { enableAutoFailover } from './init/enable-auto.ts';
-import { protectAddedGuests, runGuidedSetup } from './init/guided-setup.ts';
+import { protectAddedGuests, runGuidedSetup } from './init/guided/steps.ts';
 import { init } from './init/init.ts';
-import { existingInventory, writeSchemaFile } from './init/inventory-file.ts';
-import { tellOtherNode } from './init/pair/mutual.ts';
-import { offerPairSetup, setUpPair } from './init/pair/pair.ts';
+import { writeSchemaFile } from './init/inventory-file.ts';
+import { offerPairSetup } from './init/pair/pair.ts';
+import { runSingleStep, tellPeer } from './init/single-steps.ts';
 import { initJson, initSummary } from './init/summary.ts';
-import type { InitContext, InitFlags } from './init/types.ts';
-
-interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'ports'> {
-  readonly ports: string | undefined;
-  readonly output: string | undefined;
-  readonly rights: boolean;
-  readonly bootHold: boolean;
-  readonly frequentBackups: boolean | undefined;
-  readonly print: boolean;
-}
+import type { InitArgs, InitContext, InitResult } from './init/types.ts';
 
 export async function runInit(args: InitArgs, invocation: Invocation, commands: Commands): Promise<ExitCode> {
-  const { io, cwd } = invocation;
-  const asker = prompterFor(invocation);
-  const { dir, stateDir } = initDirectories(args, invocation);
   const context: InitContext = {
+    ...initDirectories(args, invocation),
     flags: { ...args, ports: portsOf(args.ports) },
-    dir,
-    stateDir,
     invocation,
-    asker,
-    log: (text: string) => printErr(io, text),
+    asker: prompterFor(invocation),
+    log: (text: string) => printErr(invocation.io, text),
     rootPasswords: new Map(),
   };
-  const tellPeer = async (): Promise<void> => {
-    if (!args.json && !args.dryRun) await tellOtherNode(context);
-  };
-  if (args.frequentBackups === true) {
-    if (
-      args.rights ||
-      args.bootHold ||
-      args.auto ||
-      (args.pair ?? args.peer ?? args.cluster ?? args.endpoint[0]) !== undefined
-    )
-      throw new InputError(
-        '--frequent-backups applies to the whole inventory and cannot be combined with these flags; run `proxwarden init --frequent-backups`',
-      );
-    await setUpFrequentBackups(context, args.print);
-    if (!args.print) await tellPeer();
-    return EXIT.ok;
-  }
-  if (args.peer !== undefined && (args.rights || args.bootHold || args.print || args.pair === 'automatic'))
-    throw new InputError(
-      '--rights, --boot-hold, --print and --pair automatic are later steps: run them without --peer',
-    );
-  if (args.pair !== undefined && args.peer === undefined) {
-    if (args.rights || args.bootHold || args.print || args.endpoint.length > 0)
-      throw new InputError(
-        '--pair is a separate step: run it without --endpoint, --rights, --boot-hold and --print',
-      );
-    await setUpPair(args.pair, context);
-    if (args.json) io.out(toJson({ pair: args.pair }));
-    await tellPeer();
-    return EXIT.ok;
-  }
-  if (args.bootHold) {
-    if (args.rights) throw new InputError('--boot-hold and --rights are separate steps: run one at a time');
-    return installBootHold(selectCluster(existingInventory(context), args.cluster), context, args.print);
-  }
-  if (args.print) {
-    const { commands: lines, about } = args.rights
-      ? await missingPrivilegeCommands(context)
-      : initialSetupCommands(context);
-    for (const text of about) printErr(io, text);
-    io.out(args.json ? toJson({ commands: lines }) : lines.join('\n'));
-    return EXIT.ok;
-  }
-  if (args.rights) {
-    tellDone(io, await updateClusterPrivileges(context));
-    return EXIT.ok;
-  }
-  const existing =
-    args.auto && args.endpoint.length === 0 && args.peer === undefined ? existingInventory(context) : null;
-  if (existing !== null) {
-    tellDone(io, await enableAutoFailover(existing, context));
-    await tellPeer();
-    return EXIT.ok;
-  }
+  const single = await runSingleStep(args, context);
+  if (single !== null) return single;
+  const result = await writeInventory(context);
+  const code = isGuided(args, result, context)
+    ? await continueGuided(args, result, context, commands)
+    : await endUnguided(args, result, context);
+  await tellPeer(args, context);
+  return code;
+}
+
+async function writeInventory(context: InitContext): Promise<InitResult> {
+  const { flags, invocation, stateDir } = context;
   const result = await init(context);
-  if (!args.dryRun) {
-    writeSchemaFile(context);
-    keepOutOfGit(stateDir);
-    // `init` has not written this file.
-    if (args.token?.startsWith('file:') === true)
-      keepOutOfGit(resolve(cwd, args.token.slice('file:'.length)));
-  }
-  const shown = (path: string): string => (relative(cwd, path).startsWith('..') ? path : relative(cwd, path));
-  const file = shown(result.file);
-  const where = inventoryDir({}, invocation) === dir ? '' : ` --inventory ${shellWord(dirname(file))}`;
+  if (flags.dryRun) return result;
+  writeSchemaFile(context);
+  keepOutOfGit(stateDir);
+  // `init` has not written this file.
+  if (flags.token?.startsWith('file:') === true)
+    keepOutOfGit(resolve(invocation.cwd, flags.token.slice('file:'.length)));
+  return result;
+}
+
+function isGuided(args: InitArgs, result: InitResult, { asker }: InitContext): boolean {
   // A caller that passes everything as flags is a script, and must not be prompted.
   const isScript =
     args.endpoint.length > 0 &&
     (args.token ?? args.passwordFile) !== undefined &&
     (args.systemRoots || (args.fingerprint ?? args.ca) !== undefined);
   const hasWork = result.isNew || result.draft.containers.some(({ mode }) => mode !== 'off');
-  const goesOn = hasWork && !args.json && !args.dryRun && (args.yes || (asker !== null && !isScript));
+  return hasWork && !args.json && !args.dryRun && (args.yes || (asker !== null && !isScript));
+}
+
+async function endUnguided(args: InitArgs, result: InitResult, context: InitContext): Promise<ExitCode> {
+  const { io } = context.invocation;
   if (args.json) io.out(initJson(result, args.dryRun));
   else if (args.dryRun)
     io.out(
@@ -133,13 +71,23 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
         .join('---\n')
         .trimEnd(),
     );
-  else printOut(io, initSummary(result, file, where, !goesOn));
-  if (!goesOn && !args.dryRun && result.draft.standalone) await offerPairSetup({ ...context, asker: null });
-  if (!goesOn) {
-    if (!args.dryRun) for (const text of result.advice ?? []) printErr(io, text);
-    await tellPeer();
-    return EXIT.ok;
-  }
+  else printOut(io, initSummary(result, shown(result.file, context), inventoryFlag(result, context), true));
+  if (args.dryRun) return EXIT.ok;
+  if (result.draft.standalone) await offerPairSetup({ ...context, asker: null });
+  for (const text of result.advice ?? []) printErr(io, text);
+  return EXIT.ok;
+}
+
+async function continueGuided(
+  args: InitArgs,
+  result: InitResult,
+  context: InitContext,
+  commands: Commands,
+): Promise<ExitCode> {
+  const { dir, invocation } = context;
+  const { io } = invocation;
+  const [file, where] = [shown(result.file, context), inventoryFlag(result, context)];
+  printOut(io, initSummary(result, file, where, false));
   // If no directory was given, `install` determines the owner of the state automatically.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
@@ -158,17 +106,22 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   });
   printOut(io, ['', ...lines].join('\n'));
   for (const { reviews, file: path } of [result, result.peer ?? []].flat())
-    if (reviews > 0) printOut(io, `Check ${counted(reviews, 'comment')} marked REVIEW in ${shown(path)}.`);
+    if (reviews > 0)
+      printOut(io, `Check ${counted(reviews, 'comment')} marked REVIEW in ${shown(path, context)}.`);
   for (const text of result.advice ?? []) printOut(io, text);
   if (practises && where !== '')
     io.out(`To use this inventory in all commands, run:\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
-  await tellPeer();
   return code;
 }
 
-function tellDone(io: Io, text: string): void {
-  if (io.json === true) io.out(toJson({ text }));
-  else printOut(io, text);
+function shown(path: string, { invocation: { cwd } }: InitContext): string {
+  return relative(cwd, path).startsWith('..') ? path : relative(cwd, path);
+}
+
+/** The flag that other commands need to find this inventory, or an empty text. */
+function inventoryFlag({ file }: InitResult, context: InitContext): string {
+  const isDefault = inventoryDir({}, context.invocation) === context.dir;
+  return isDefault ? '' : ` --inventory ${shellWord(dirname(shown(file, context)))}`;
 }
 
 /** Whether all endpoints are on this machine. Practicing in the lab needs no service. */

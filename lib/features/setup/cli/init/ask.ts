@@ -1,4 +1,4 @@
-/** Asks the yes-or-no questions of `init` that `--yes` must not answer with yes. */
+/** Asks the yes-or-no questions of `init`. */
 
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import type { InitContext } from './types.ts';
@@ -10,4 +10,13 @@ export async function askOrDecline(
   onEnter: boolean,
 ): Promise<boolean> {
   return asker !== null && !flags.yes && askYesNo(asker, question, onEnter);
+}
+
+/** With `--yes` or without a terminal, the answer is `fallback`. */
+export function askOrDefault(
+  { asker, flags }: InitContext,
+  question: string,
+  fallback: boolean,
+): Promise<boolean> {
+  return asker === null || flags.yes ? Promise.resolve(fallback) : askYesNo(asker, question, fallback);
 }

@@ -55,7 +55,7 @@ function requireFlags(flags: InitFlags): void {
 /** Runs `init`. Nothing is written until the very end. Throws ProxwardenErrors that explain what to do. */
 export async function init(context: InitContext): Promise<InitResult> {
   try {
-    return await runInit(context);
+    return await generate(context);
   } catch (error) {
     const { signal } = context.invocation;
     const isExplained = error instanceof InputError || error instanceof InterruptedError;
@@ -64,7 +64,7 @@ export async function init(context: InitContext): Promise<InitResult> {
   }
 }
 
-async function runInit(context: InitContext): Promise<InitResult> {
+async function generate(context: InitContext): Promise<InitResult> {
   const { flags, dir, asker } = context;
   if (flags.cluster !== undefined && !isValidName('cluster', flags.cluster))
     throw new InputError('--cluster must be a name of letters, digits and hyphens, for example home');

@@ -1,4 +1,5 @@
 import type { Invocation } from '../../../../cli/command.ts';
+import type { CommonArgs } from '../../../../cli/directories.ts';
 import type { Prompter } from '../../../../cli/terminal/prompt.ts';
 import type { Draft } from '../../inventory/draft/draft.ts';
 
@@ -32,6 +33,16 @@ export interface InitFlags {
   readonly peerToken?: string | undefined;
   readonly peerPasswordFile?: string | undefined;
   readonly pair?: PairMode | undefined;
+}
+
+/** The command line of `init`. */
+export interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'ports'> {
+  readonly ports: string | undefined;
+  readonly output: string | undefined;
+  readonly rights: boolean;
+  readonly bootHold: boolean;
+  readonly frequentBackups: boolean | undefined;
+  readonly print: boolean;
 }
 
 export interface InitContext {

@@ -1,0 +1,70 @@
+/** Offers the safe fixes of `doctor`, and a test restore. */
+
+import { EXIT } from '../../../../../util/errors.ts';
+import { listed } from '../../../../../util/text.ts';
+import { FINDINGS } from '../../../../doctor/decide/facts.ts';
+import { findingBlock, groupedFindings } from '../../../../doctor/tell/doctor.ts';
+import { askOrDefault } from '../ask.ts';
+import { diagnoseSetup, testableGuests, type GuidedSetup, type SetupDiagnosis } from './setup.ts';
+
+/** Commands that are harmless and quick, and stop no guest. */
+const SAFE_FIX_COMMANDS = /^proxwarden (?:backup [\w-]+|init --rights(?: --cluster [\w-]+)?|unpause)$/;
+
+/** Fixes what is safe to fix, then tests restores: of each guest in `added`, or else of the smallest one. */
+export async function fixAndTest(
+  setup: GuidedSetup,
+  added: ReadonlySet<string> | undefined,
+): Promise<SetupDiagnosis> {
+  const { context, run } = setup;
+  const { log } = context;
+  log('\nChecking privileges, backups, nodes and storages …');
+  let diagnosed = await diagnoseSetup(context, added);
+  const isAgreed = await offerFixes(diagnosed, setup);
+  if (isAgreed) diagnosed = await diagnoseSetup(context, added);
+  const names = testableGuests(diagnosed).slice(0, added?.size ?? 1);
+  if (names.length === 0) {
+    log('\nA test restore is not possible yet, because there is no usable backup or no other node.');
+    return diagnosed;
+  }
+  log(
+    `\nA test restore of ${listed(names)} starts a copy from the backup with its network disconnected, then deletes the copy.`,
+  );
+  if (!isAgreed && !(await askOrDefault(context, 'Run the test restore now?', true))) return diagnosed;
+  for (const name of names)
+    if ((await run(['drill', name])) !== EXIT.ok)
+      log(`To repeat the test restore, run \`proxwarden drill ${name}\`.`);
+  return diagnoseSetup(context, added);
+}
+
+/**
+ * Offers all safe fixes and the test restore in one question, which keeps the setup short. Returns whether they were
+ * accepted.
+ */
+async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: GuidedSetup): Promise<boolean> {
+  const { invocation, log } = context;
+  const unfixed: string[] = [];
+  const fixes = new Set<string>();
+  // The closing lines report a missing alert target, and the command for the other node of a mutual pair.
+  const problems = diagnosis.findings.filter(
+    ({ id, level }) => level !== 'note' && id !== 'notify-none' && id !== 'instance-silent',
+  );
+  for (const group of groupedFindings(problems)) {
+    const commands = group.flatMap((finding) => finding.commands);
+    const [first] = group;
+    if (first === undefined) continue;
+    if (commands.length === 0 || !commands.every((command) => SAFE_FIX_COMMANDS.test(command))) {
+      unfixed.push(`  ${FINDINGS[first.id][1]}: ${listed([...new Set(group.map(({ name }) => name))])}`);
+      continue;
+    }
+    log(`\n${findingBlock(group, invocation.io.columns)}`);
+    for (const command of commands) fixes.add(command);
+  }
+  if (fixes.size > 0) log('A test restore follows.');
+  const isAgreed = fixes.size > 0 && (await askOrDefault(context, 'Fix this now?', true));
+  if (isAgreed) for (const command of fixes) await run(command.split(' ').slice(1));
+  if (unfixed.length > 0) {
+    log('\nAction required (`proxwarden doctor` shows the fixes):');
+    for (const line of new Set(unfixed)) log(line);
+  }
+  return isAgreed;
+}

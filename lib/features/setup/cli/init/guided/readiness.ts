@@ -1,0 +1,62 @@
+/** The closing lines of the setup: which guests are ready, and why the others are not. Pure. */
+
+import { groupBy } from '../../../../../util/lists.ts';
+import { counted, listed } from '../../../../../util/text.ts';
+import { auditOf, type AuditedGuest } from '../../../../doctor/tell/audit/model.ts';
+import { testableGuests, type SetupDiagnosis } from './setup.ts';
+
+/** `init` tests one guest at most, and "ready" must not be read as "tested". */
+export function untestedLines(diagnosed: SetupDiagnosis): string[] {
+  const untested = testableGuests(diagnosed).filter(
+    (name) => diagnosed.facts.drilled?.[name]?.passed == null,
+  );
+  return untested.length === 0
+    ? []
+    : [`No test restore has passed yet for ${listed(untested)}. Run \`proxwarden drill --all\`.`];
+}
+
+export function readinessLines(
+  { diagnosis, facts, inventory }: SetupDiagnosis,
+  standalone: boolean,
+): string[] {
+  const audit = auditOf({ ...diagnosis, observation: facts.observation, now: facts.at });
+  const audited = new Map<string, AuditedGuest>(
+    audit.flatMap(({ containers }) => containers.map((guest) => [guest.container, guest] as const)),
+  );
+  const all = Object.values(inventory.guests);
+  const others = all.filter(({ name }) => (audited.get(name)?.outcome ?? 'stays-down') === 'stays-down');
+  const recovering = all.filter((guest) => !others.includes(guest));
+  const doubts = diagnosis.notVerified.filter(({ container }) =>
+    recovering.some(({ name }) => name === container),
+  );
+  const unverified = new Set(doubts.map(({ container }) => container));
+  const ready = recovering.filter(({ name }) => !unverified.has(name));
+  const manual = ready.filter(({ name }) => audited.get(name)?.outcome !== 'automatic');
+  const how =
+    manual.length === 0
+      ? 'Automatic failover is on.'
+      : ready.every(({ failover }) => !failover.auto)
+        ? 'Automatic failover is off.'
+        : `Failover needs your confirmation for ${manual.length} of them (\`proxwarden audit\` shows why).`;
+  const reasons = groupBy(others, (guest) =>
+    guest.mode === 'off'
+      ? 'the inventory sets `mode: off`'
+      : guest.mode === 'observe'
+        ? standalone
+          ? 'no target node; to add another stand-alone node, run `proxwarden init` again'
+          : 'no target node'
+        : (audited.get(guest.name)?.why ?? 'not found in the cluster'),
+  );
+  if (all.length === 0)
+    return ['The inventory has no guests yet. Run `proxwarden init` again after you create one.'];
+  return [
+    ready.length === 0
+      ? `0 of ${counted(all.length, 'guest')} ${all.length === 1 ? 'is' : 'are'} ready:`
+      : `${ready.length} of ${counted(all.length, 'guest')} ${ready.length === 1 ? 'is' : 'are'} ready. ${how}${others.length === 0 ? '' : ' Not ready:'}`,
+    ...[...reasons].map(([why, group]) => `  ${listed(group.map(({ name }) => name))}: ${why}`),
+    ...(unverified.size === 0
+      ? []
+      : [`${unverified.size} of ${counted(all.length, 'guest')} may recover, but could not be verified:`]),
+    ...doubts.map(({ container, text }) => `  ${container}: ${text}`),
+  ];
+}

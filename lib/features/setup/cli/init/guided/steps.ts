@@ -1,0 +1,81 @@
+/** The order of the steps that lead from a new inventory to monitored guests. Each asks at most one kind of question. */
+
+import { loadInventory } from '../../../../../inventory/load.ts';
+import { EXIT } from '../../../../../util/errors.ts';
+import { offerFrequentJob } from '../backups/frequent-backups.ts';
+import { offerBootHold } from '../boot-hold.ts';
+import { offerAlertTarget } from '../devices/alerts.ts';
+import { offerPlugs } from '../devices/plugs.ts';
+import { editInventoryFile } from '../inventory-file.ts';
+import { offerPairSetup } from '../pair/pair.ts';
+import { fixAndTest } from './fix-and-test.ts';
+import { readinessLines, untestedLines } from './readiness.ts';
+import { startMonitoring } from './service.ts';
+import { diagnoseSetup, type GuidedSetup, type SetupDiagnosis, type SetupOutcome } from './setup.ts';
+
+/** Prompts before each step; `--yes` accepts the defaults. */
+export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> {
+  const { context, result } = setup;
+  await offerDevices(setup);
+  if (result.draft.standalone) await offerPairSetup(context);
+  const diagnosed = await fixAndTest(setup, undefined);
+  await offerFrequentJob(context, diagnosed.inventory, diagnosed.facts);
+  await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
+  applyAutoFlag(setup, diagnosed);
+  const service = await startMonitoring(setup);
+  const lines = [
+    ...(await closingAssessment(diagnosed, setup)),
+    ...untestedLines(diagnosed),
+    ...(diagnosed.inventory.notify.to.length > 0
+      ? []
+      : ['No notification target is set. `proxwarden doctor` shows how to add one.']),
+    ...service.lines,
+  ];
+  return { lines, code: service.code };
+}
+
+/** An alert target and plugs have no default, so they need an operator. */
+async function offerDevices({ context, result }: GuidedSetup): Promise<void> {
+  const { asker, dir, flags, invocation } = context;
+  if (asker === null || flags.yes) return;
+  if (loadInventory(dir, { env: invocation.runtime.env }).notify.to.length === 0)
+    await offerAlertTarget(result, asker, context);
+  await offerPlugs(result, asker, context);
+}
+
+function applyAutoFlag({ context, result }: GuidedSetup, diagnosed: SetupDiagnosis): void {
+  if (context.flags.auto)
+    for (const { file } of [result, result.peer ?? []].flat())
+      editInventoryFile(file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
+  else if (diagnosed.inventory.mutual === undefined)
+    context.log(
+      '\nProxWarden alerts you when a node fails, and you confirm each failover. To enable automatic failover later, run `proxwarden init --auto`.',
+    );
+}
+
+async function closingAssessment(
+  diagnosed: SetupDiagnosis,
+  { context, result }: GuidedSetup,
+): Promise<string[]> {
+  if (diagnosed.inventory.mutual !== undefined)
+    return ['Once both nodes run ProxWarden, `proxwarden audit` shows what happens if either fails.'];
+  // On a stand-alone node, the service's first run may have turned onboot off.
+  const { standalone } = result.draft;
+  return readinessLines(
+    context.flags.auto || standalone ? await diagnoseSetup(context, undefined) : diagnosed,
+    standalone,
+  );
+}
+
+/** Gives the guests that were added to a known cluster their first backup and test restore. */
+export async function protectAddedGuests(setup: GuidedSetup): Promise<SetupOutcome> {
+  const { containers: guests, standalone } = setup.result.draft;
+  const added = new Set(guests.map(({ name }) => name));
+  const { inventory, ...diagnosed } = await fixAndTest(setup, added);
+  const entries = Object.entries(inventory.guests).filter(([name]) => added.has(name));
+  const lines = readinessLines(
+    { ...diagnosed, inventory: { ...inventory, guests: Object.fromEntries(entries) } },
+    standalone,
+  );
+  return { lines, code: EXIT.ok };
+}

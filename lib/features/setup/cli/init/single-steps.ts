@@ -1,0 +1,114 @@
+/** The steps of `init` that a flag runs alone, most of them on an existing inventory. */
+
+import type { Io } from '../../../../cli/terminal/io.ts';
+import { printErr, printOut } from '../../../../cli/terminal/print.ts';
+import { toJson } from '../../../../tell/formats/json.ts';
+import { EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
+import {
+  selectCluster,
+  initialSetupCommands,
+  missingPrivilegeCommands,
+  updateClusterPrivileges,
+} from './access/update-privileges.ts';
+import { setUpFrequentBackups } from './backups/frequent-backups.ts';
+import { installBootHold } from './boot-hold.ts';
+import { enableAutoFailover } from './enable-auto.ts';
+import { existingInventory } from './inventory-file.ts';
+import { tellOtherNode } from './pair/mutual.ts';
+import { setUpPair } from './pair/pair.ts';
+import type { InitArgs, InitContext } from './types.ts';
+
+/** Returns null if the flags do not ask for this step. */
+type SingleStep = (args: InitArgs, context: InitContext) => Promise<ExitCode | null>;
+
+const STEPS: readonly SingleStep[] = [
+  frequentBackups,
+  pair,
+  bootHold,
+  printCommands,
+  privileges,
+  autoFailover,
+];
+
+/** Runs the first step that the flags ask for; null: they ask for the whole setup. */
+export async function runSingleStep(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (args.peer !== undefined && (args.rights || args.bootHold || args.print || args.pair === 'automatic'))
+    throw new InputError(
+      '--rights, --boot-hold, --print and --pair automatic are later steps: run them without --peer',
+    );
+  for (const step of STEPS) {
+    const code = await step(args, context);
+    if (code !== null) return code;
+  }
+  return null;
+}
+
+/** The other node of a mutual pair needs each change of the inventory too. */
+export async function tellPeer(args: InitArgs, context: InitContext): Promise<void> {
+  if (!args.json && !args.dryRun) await tellOtherNode(context);
+}
+
+async function frequentBackups(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (args.frequentBackups !== true) return null;
+  if (
+    args.rights ||
+    args.bootHold ||
+    args.auto ||
+    (args.pair ?? args.peer ?? args.cluster ?? args.endpoint[0]) !== undefined
+  )
+    throw new InputError(
+      '--frequent-backups applies to the whole inventory and cannot be combined with these flags; run `proxwarden init --frequent-backups`',
+    );
+  await setUpFrequentBackups(context, args.print);
+  if (!args.print) await tellPeer(args, context);
+  return EXIT.ok;
+}
+
+async function pair(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (args.pair === undefined || args.peer !== undefined) return null;
+  if (args.rights || args.bootHold || args.print || args.endpoint.length > 0)
+    throw new InputError(
+      '--pair is a separate step: run it without --endpoint, --rights, --boot-hold and --print',
+    );
+  await setUpPair(args.pair, context);
+  if (args.json) context.invocation.io.out(toJson({ pair: args.pair }));
+  await tellPeer(args, context);
+  return EXIT.ok;
+}
+
+async function bootHold(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (!args.bootHold) return null;
+  if (args.rights) throw new InputError('--boot-hold and --rights are separate steps: run one at a time');
+  return installBootHold(selectCluster(existingInventory(context), args.cluster), context, args.print);
+}
+
+async function printCommands(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (!args.print) return null;
+  const { io } = context.invocation;
+  const { commands: lines, about } = args.rights
+    ? await missingPrivilegeCommands(context)
+    : initialSetupCommands(context);
+  for (const text of about) printErr(io, text);
+  io.out(args.json ? toJson({ commands: lines }) : lines.join('\n'));
+  return EXIT.ok;
+}
+
+async function privileges(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (!args.rights) return null;
+  tellDone(context.invocation.io, await updateClusterPrivileges(context));
+  return EXIT.ok;
+}
+
+async function autoFailover(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  const existing =
+    args.auto && args.endpoint.length === 0 && args.peer === undefined ? existingInventory(context) : null;
+  if (existing === null) return null;
+  tellDone(context.invocation.io, await enableAutoFailover(existing, context));
+  await tellPeer(args, context);
+  return EXIT.ok;
+}
+
+function tellDone(io: Io, text: string): void {
+  if (io.json === true) io.out(toJson({ text }));
+  else printOut(io, text);
+}

@@ -1,0 +1,3 @@
+/** What the owner trusts by giving ProxWarden a root shell on the nodes. */
+export const ROOT_SHELL_WARNING =
+  'With the root shell, whoever can merge into the inventory gets root on the nodes. With a CI runner, so does whoever can push. A forged backup of a privileged container can also get root.';
