@@ -1,0 +1,30 @@
+/** The nodes that run ProxWarden with a state on pmxcfs. Each poll registers its node, until it is uninstalled there. */
+
+import type { State } from '../model/state/state.ts';
+import type { StateStore } from './store.ts';
+
+/** A host name may include a domain; a node name never does. */
+export function nodeOfHost(host: string): string {
+  return host.split('.')[0] ?? '';
+}
+
+export function installedNodes({ runners }: Pick<State, 'runners'>): string[] {
+  return [...new Set(Object.keys(runners).map(nodeOfHost))].toSorted();
+}
+
+/** When the node last polled, or was registered; undefined: it is not installed. */
+export function lastPollOn({ runners }: Pick<State, 'runners'>, node: string): number | undefined {
+  const times = Object.entries(runners).flatMap(([host, at]) => (nodeOfHost(host) === node ? [at] : []));
+  return times.length === 0 ? undefined : Math.max(...times);
+}
+
+/** From `now` on, the other nodes alert if this one does not poll. */
+export async function registerNode(store: StateStore, node: string, now: number): Promise<void> {
+  await store.update((state) => void (state.runners[node] ??= now));
+}
+
+export async function unregisterNode(store: StateStore, node: string): Promise<void> {
+  await store.update(({ runners }) => {
+    for (const host of Object.keys(runners)) if (nodeOfHost(host) === node) delete runners[host];
+  });
+}
