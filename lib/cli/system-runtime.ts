@@ -6,6 +6,7 @@ import type { ExecRequest, ExecResult, Runtime } from '../model/runtime.ts';
 import { readCertificate } from '../observe/certificate.ts';
 import { runProbe } from '../observe/checks/probe.ts';
 import { findFping, FPING_SLOTS } from '../observe/probes/fping.ts';
+import { runInConsole } from '../shell/console.ts';
 import { rootShell } from '../shell/ssh.ts';
 import { detachProcess } from '../system/detach.ts';
 import { plainDispatcher, endpointDispatcher } from '../system/dispatcher.ts';
@@ -48,6 +49,11 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     }),
     route: async (host) => waitingFor(`the address of ${host}`, readRoute(host, systemClock)),
     shell: async (request) => waitingFor(`the root shell on ${request.node}`, rootShell(request, deps)),
+    console: async (request) =>
+      waitingFor(
+        `the console of ${request.node}`,
+        runInConsole(request, { clock: systemClock, dispatcher: endpointDispatcher }),
+      ),
   };
 }
 

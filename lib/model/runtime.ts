@@ -46,6 +46,8 @@ export interface Runtime {
   detach(words: readonly string[], variables: Readonly<Record<string, string>>): Promise<void>;
   /** Runs a command in a root shell on a node; never rejects except when `signal` aborts. */
   shell(request: ShellRequest): Promise<ShellResult>;
+  /** Runs a script in a node's console with root's password, and returns its output. Rejects with PveError. */
+  console(request: ConsoleRequest): Promise<string>;
   /**
    * This host's addresses, the MAC addresses of its NICs (upper case), and its uptime. Absent: the ProxWarden host is
    * certainly not on a node.
@@ -211,6 +213,16 @@ export type ShellResult =
   | { readonly kind: 'begun' }
   | { readonly kind: 'ended'; readonly exitCode: number; readonly output: string }
   | { readonly kind: 'not-sent' | 'unknown'; readonly why: string; readonly hint?: string | undefined };
+
+export interface ConsoleRequest {
+  readonly cluster: string;
+  readonly endpoint: string;
+  readonly tls: Tls;
+  readonly password: string;
+  readonly node: string;
+  readonly script: string;
+  readonly signal?: AbortSignal | undefined;
+}
 
 export interface ExecRequest {
   readonly file: string;

@@ -197,6 +197,7 @@ function runtimeOf(world: World, { env, seed }: Begin): Runtime {
     env,
     randomHex: countingHex(seed),
     dispatcher: () => Promise.resolve(api),
+    console: () => Promise.reject(new Error('only init opens a console')),
     httpDispatcher: () => Promise.resolve(to('http')),
     probe: async (spec, signal) => ProbeResult.parse(await world.ask({ what: 'probe', spec }, signal)),
     exec: async ({ signal, ...request }) =>

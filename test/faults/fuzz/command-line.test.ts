@@ -71,6 +71,7 @@ function nowhere(): Runtime {
     env: { PROXWARDEN_HOME_TOKEN: '' },
     randomHex: (bytes) => 'ab'.repeat(bytes),
     dispatcher: no,
+    console: () => Promise.reject(new Error('only init opens a console')),
     httpDispatcher: no,
     probe: no,
     exec: no,

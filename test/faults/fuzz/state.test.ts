@@ -67,6 +67,7 @@ function offline(no: () => Promise<never>): Runtime {
     env: { PROXWARDEN_TOKEN: 'a@pve!b=c' },
     randomHex: (bytes) => 'ab'.repeat(bytes),
     dispatcher: no,
+    console: () => Promise.reject(new Error('only init opens a console')),
     httpDispatcher: no,
     probe: no,
     exec: no,

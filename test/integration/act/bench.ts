@@ -106,6 +106,7 @@ export class ActBench {
       mail: () => Promise.reject(new Error('no mail is sent here')),
       certificate: () => Promise.reject(new Error('no certificate can be seen here')),
       detach: () => Promise.reject(new Error('no process is started here')),
+      console: () => Promise.reject(new Error('only init opens a console')),
       httpDispatcher: () =>
         this.plugs === null
           ? Promise.reject(new Error('no network in this test'))

@@ -251,6 +251,7 @@ export async function visit(
       },
       mail: () => Promise.reject(new Error('no mail is sent here')),
       detach: () => Promise.reject(new Error('no process is started here')),
+      console: () => Promise.reject(new Error('only init opens a console')),
       httpDispatcher: () => Promise.resolve(labDispatcher(plugs, clock, () => PLUGS)),
       probe: (spec, signal) => probeLab(spec, { labs, network, clock, signal }),
       exec: execFile,

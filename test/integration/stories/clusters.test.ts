@@ -165,6 +165,7 @@ class Fleet {
             mail: () => Promise.reject(new Error('no mail is sent here')),
             certificate: () => Promise.reject(new Error('no certificate can be seen here')),
             detach: () => Promise.reject(new Error('no process is started here')),
+            console: () => Promise.reject(new Error('only init opens a console')),
             httpDispatcher: () => Promise.reject(new Error('there are no plugs')),
             shell: () => Promise.resolve({ kind: 'not-sent', why: 'there is no shell' }),
             probe: (spec, signal) => {

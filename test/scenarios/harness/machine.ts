@@ -136,6 +136,8 @@ export function runtimeOf(
           shellOnLab(labs.of(node), { clock, node, order, runner }),
         ),
       ),
+    // The lab's root shell accepts any key. programs/root-key tests the console with a real terminal.
+    console: ({ node }) => Promise.resolve(`ssh-ed25519 ${Buffer.from(node).toString('base64')}`),
     machine: () =>
       Promise.resolve({
         addresses: [address],

@@ -5,10 +5,11 @@ import { connectCluster } from '../../../cli/connect.ts';
 import { removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import type { PveReads } from '../../../pve/api.ts';
+import { firstQuorate } from '../../../pve/quorate.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { openState } from '../../../state/store.ts';
 import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
-import { BlockedError, InputError } from '../../../util/errors.ts';
+import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { removeInstanceLines } from '../install/instance-lines.ts';
@@ -20,6 +21,7 @@ import {
   type CreatedResources,
 } from '../install/privileges/created-resources.ts';
 import { uninstallBlockers, removeCreatedResources } from '../install/privileges/remove.ts';
+import { revokeCommand } from '../install/ssh-key.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
 import { withRootClient } from './init/access/update-privileges.ts';
 import type { InitContext } from './init/types.ts';
@@ -46,10 +48,11 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   const also = lines.map((text) => `; also ${text}`).join('');
   // If the operator created the token, `init` can only have set a stand-alone node's start delay, or the boot hold.
   if (createdHere === undefined && cluster !== undefined && hasDelay)
-    return withRootClient(cluster, context, async (root) => {
+    return withRootClient(cluster, context, async (root, password) => {
       await confirmRemoval(context, `This will be removed from ${name}: the start delay${also}.`);
       const delay = await restoreOnbootDelay(root, name, context);
-      return [...delay, ...(await removeInstanceLines(root, log, signal))];
+      const key = await removeSshKey(context, cluster, root, password);
+      return [...delay, ...key, ...(await removeInstanceLines(root, log, signal))];
     });
   if (createdHere === undefined && cluster !== undefined && (cluster.shell !== null || lines.length > 0)) {
     const what = listed([...(cluster.shell === null ? [] : ['the boot hold']), ...lines]);
@@ -61,6 +64,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     const { api } = await connectCluster(cluster, invocation);
     try {
       const holds = await removeBootHold(context, cluster, api);
+      await removeSshKey(context, cluster, api, null);
       return [...holds, ...(await removeInstanceLines(api, log, signal))];
     } finally {
       await api.close();
@@ -83,7 +87,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     throw new BlockedError(`the service is still installed on this host, and uses the token (${installed})`, {
       hint: 'run `proxwarden uninstall` first',
     });
-  return withRootClient(cluster, { asker, flags, invocation, log }, async (root) => {
+  return withRootClient(cluster, { asker, flags, invocation, log }, async (root, password) => {
     const localRecords = { ...readLocalRecords(context), cluster: name, now: runtime.clock.now() };
     const blockers = await uninstallBlockers(root, createdHere, localRecords, signal);
     for (const { text, commands } of blockers) {
@@ -103,6 +107,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds, ...delay];
     // Without the token, an instance that still runs cannot write its line again.
     removed.push(...(await removeInstanceLines(root, log, signal)));
+    removed.push(...(await removeSshKey(context, cluster, root, password)));
     forgetCreatedResources(stateDir, runtime.clock, name);
     for (const line of await keptBackupsText(root, signal)) log(line);
     return removed;
@@ -131,6 +136,37 @@ async function removeBootHold(
     invocation.io.err(change.command);
   }
   return change.done.length === 0 ? [] : [`boot hold on ${listed(change.done)}`];
+}
+
+/** Removes the key that `init` has authorized. Without root's password, or after a failure, prints the command. */
+async function removeSshKey(
+  { invocation: { io, runtime, signal }, log }: UninstallContext,
+  { name, shell, tls }: Cluster,
+  api: PveReads,
+  password: string | null,
+): Promise<string[]> {
+  const script = shell?.kind === 'ssh' && shell.key !== null ? revokeCommand(shell.key) : null;
+  if (script === null) return [];
+  const view = await firstQuorate(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+  if (password !== null && view?.node != null)
+    try {
+      await runtime.console({
+        cluster: name,
+        endpoint: view.endpoint,
+        tls,
+        password,
+        node: view.node,
+        script,
+        signal,
+      });
+      return ["ProxWarden's SSH key"];
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, signal);
+      log(messageOf(error));
+    }
+  log(`To remove ProxWarden's SSH key, run this as root on a node of ${name}:`);
+  io.err(script);
+  return [];
 }
 
 function readLocalRecords({ invocation, stateDir }: UninstallContext) {

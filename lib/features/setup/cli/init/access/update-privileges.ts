@@ -129,7 +129,7 @@ export async function withRootClient<T>(
   }: Pick<InitContext, 'asker' | 'invocation' | 'log' | 'rootPasswords'> & {
     readonly flags: Pick<InitContext['flags'], 'passwordFile'>;
   },
-  work: (root: ReturnType<typeof createPveClient>) => Promise<T>,
+  work: (root: ReturnType<typeof createPveClient>, password: string) => Promise<T>,
 ): Promise<T> {
   for (let known = rootPasswords?.get(cluster.endpoints[0] ?? ''); ; known = undefined) {
     const password = known ?? (await obtainRootPassword(flags.passwordFile, asker, invocation));
@@ -142,7 +142,7 @@ export async function withRootClient<T>(
       runtime: invocation.runtime,
     });
     try {
-      return await work(api);
+      return await work(api, password);
     } catch (error) {
       if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
       if (isSecondFactor(error))
