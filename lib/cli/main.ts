@@ -176,7 +176,7 @@ async function runOnState(
   run: () => Promise<ExitCode>,
 ): Promise<ExitCode> {
   Object.assign(flags, stateOfOpenOperations(name, flags, invocation));
-  const delegated = delegateToOwner(flags, invocation);
+  const delegated = await delegateToOwner(name, flags, invocation);
   if (delegated !== null) return delegated;
   Object.assign(flags, await resolveGuestArgs(name, flags, invocation));
   return run();

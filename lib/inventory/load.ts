@@ -143,3 +143,10 @@ function warnAboutFences(
 function unique(problems: readonly InventoryProblem[]): InventoryProblem[] {
   return [...new Map(problems.map((problem) => [formatProblem(problem), problem])).values()];
 }
+
+/** The valid parts of the inventory in a directory, for a question that must not fail with it. */
+export function loadValidParts(dir: string, { env = {} }: LoadOptions): Inventory {
+  const folder = readInventoryDirectory(dir);
+  return assembleInventory(folder, new FileFinder(folder.root, allowedPrograms(env), folder.snapshot))
+    .inventory;
+}

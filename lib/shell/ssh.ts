@@ -23,14 +23,22 @@ interface ShellOptions {
   readonly pmxcfs?: string;
   /** The time limit of a command. Default: one minute. */
   readonly timeoutMs?: number;
+  /** The user of this process. Default: root. */
+  readonly uid?: number | undefined;
 }
 
 /** Runs a command on the node. Rejects only when the signal aborts. */
 export async function rootShell(
   request: ShellRequest,
-  { path, pmxcfs = '/etc/pve', timeoutMs = TIMEOUT_MS }: ShellOptions,
+  { path, pmxcfs = '/etc/pve', timeoutMs = TIMEOUT_MS, uid = 0 }: ShellOptions,
 ): Promise<ShellResult> {
   const { node, order, signal } = request;
+  if (request.shell.kind === 'local' && uid !== 0)
+    return {
+      kind: 'not-sent',
+      why: `\`shell: local\` needs root, but ProxWarden runs as user ${uid}`,
+      hint: 'run `proxwarden install` as root, which changes the user of the service',
+    };
   const inner = ['-c', ...scriptOf(order, node, pmxcfs)];
   const target = sshTarget(request);
   if (target !== null && 'kind' in target) return target;

@@ -10,6 +10,7 @@ import * as z from 'zod';
 import { createSubdirectory } from '../util/directory.ts';
 import { errnoOf, StateError } from '../util/errors.ts';
 import { DAY_MS } from '../util/units.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { DurableJson, fileFailure, removeStaleTempFiles } from './durable.ts';
 
 /** How many days are kept, today included. */
@@ -98,6 +99,7 @@ function pruneDays(dir: string, now: number): void {
   const folder = join(dir, 'days');
   try {
     createSubdirectory(folder, 0o700);
+    giveToOwner(folder);
     const oldest = firstOf(RETENTION_DAYS, now);
     for (const [name, date] of filesIn(folder))
       if (date < oldest) rmSync(join(folder, name), { force: true });

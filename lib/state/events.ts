@@ -15,6 +15,7 @@ import { EventRecord } from '../model/operation.ts';
 import { systemClock } from '../util/clock.ts';
 import { syncDirectory } from '../util/directory.ts';
 import { errnoOf } from '../util/errors.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { fileFailure, readText } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 
@@ -41,6 +42,7 @@ export function appendEvents(dir: string, events: readonly EventRecord[]): void 
     const file = openSync(path, 'a+', 0o600);
     try {
       const isNew = fstatSync(file).size === 0;
+      if (isNew) giveToOwner(path);
       const bytes = Buffer.from(endsInLine(file) ? text : `\n${text}`);
       for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done);
       fsyncSync(file);

@@ -8,6 +8,7 @@ import { createSubdirectory } from '../util/directory.ts';
 import { errnoOf, messageOf, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { WEEK_MS } from '../util/units.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { deepFreeze, DurableJson, fileFailure, readText } from './durable.ts';
 
 type JournalFile = DurableJson<Operation>;
@@ -130,6 +131,7 @@ export function journalNames(folder: string): string[] {
 export function createJournalDirectory(folder: string): void {
   try {
     createSubdirectory(folder, 0o700);
+    giveToOwner(folder);
   } catch (error) {
     throw fileFailure(folder, `create the directory ${folder}`, error);
   }

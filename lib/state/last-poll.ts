@@ -5,6 +5,7 @@
 import { closeSync, futimesSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errnoOf } from '../util/errors.ts';
+import { giveToOwner } from './directory/owner.ts';
 
 /**
  * Records a quick poll. `dir`: the directory for host-local files; `at`: epoch ms. Write errors are ignored, since full
@@ -15,6 +16,7 @@ export function recordQuickPoll(dir: string, at: number): void {
     const file = openSync(join(dir, 'glanced'), 'a', 0o600);
     try {
       futimesSync(file, at / 1000, at / 1000);
+      giveToOwner(join(dir, 'glanced'));
     } finally {
       closeSync(file);
     }

@@ -9,6 +9,7 @@ import { createSubdirectory } from '../util/directory.ts';
 import { BlockedError, errnoOf, InputError, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { DAY_MS } from '../util/units.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { DurableJson, fileFailure } from './durable.ts';
 
 /** An id becomes a file name. */
@@ -34,6 +35,7 @@ export function savePlan(dir: string, plan: Plan, now: number): void {
   const folder = join(dir, 'plans');
   try {
     createSubdirectory(folder, 0o700);
+    giveToOwner(folder);
   } catch (error) {
     throw fileFailure(folder, `create the directory ${folder}`, error);
   }

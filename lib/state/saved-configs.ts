@@ -7,6 +7,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createDirectory } from '../util/directory.ts';
+import { giveToOwner } from './directory/owner.ts';
 import { fileFailure, writeDurable } from './durable.ts';
 import type { StateStore } from './store.ts';
 
@@ -48,6 +49,7 @@ export function saveConfig(
   const directory = join(store.local, 'configs');
   try {
     createDirectory(directory, 0o700);
+    giveToOwner(directory);
   } catch (error) {
     throw fileFailure(directory, `create ${directory}`, error);
   }

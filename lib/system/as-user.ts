@@ -24,8 +24,7 @@ export const FORWARDED_STOP = 'SIGUSR2';
 const $ = sh({ env: { PATH: '/usr/bin:/bin:/usr/sbin:/sbin', LC_ALL: 'C' }, timeoutMs: 60_000 });
 
 /**
- * The words to put before a command so that it runs as `user`, and is killed when this process ends. The environment
- * stays unchanged, including HOME. Throws FailedError.
+ * The words to put before a command so that it runs as `user`, and is killed when this process ends. Throws FailedError.
  */
 async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
   const setpriv = (await $`sh -c ${'command -v setpriv'}`).stdout.trim();
@@ -36,6 +35,17 @@ async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
   const isKnown = (await $`id -un -- ${String(uid)}`).exitCode === 0;
   const groups = isKnown ? '--init-groups' : '--clear-groups';
   return [setpriv, `--reuid=${uid}`, `--regid=${gid}`, groups, '--pdeathsig=KILL', '--'];
+}
+
+/** What every command reads: the terminal, the locale, trusted certificates and ProxWarden's own settings. */
+const COMMON_VARIABLES =
+  /^(PATH|TERM|NO_COLOR|TZ|LANG|LC_(ALL|CTYPE)|SUDO_USER|GITHUB_ACTIONS|JOURNAL_STREAM|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|PROXWARDEN_(ALLOWED_HOOKS|DEBUG|LAB_NODE|HANDOVER|SCHEDULED))$/;
+
+/** The other user can read the environment of its processes, and root's may contain unrelated secrets. */
+export function variablesToPass(env: Runtime['env'], isNeeded?: (name: string) => boolean): Runtime['env'] {
+  return Object.fromEntries(
+    Object.entries(env).filter(([name]) => COMMON_VARIABLES.test(name) || isNeeded?.(name) === true),
+  );
 }
 
 /** Runs a command line of this program as `user`, on the same terminal. Throws InputError and FailedError. */

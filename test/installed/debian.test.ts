@@ -115,7 +115,11 @@ describe('on Debian 13', { concurrency: 3 }, () => {
     await sh(loop, { keys: [[/5 of 5 guests healthy/, '\u0003']] });
     const started = `: >log; ${loop} >log & until grep -q healthy log; do sleep 1; done
       read child </proc/$!/task/$!/children || test "$(stat -c %U /proc/$child/)" = proxwarden`;
-    await sh(`${started}; kill -TERM $!; wait $!`);
+    const variables = await sh(
+      `export UNRELATED=1; ${started}; cat /proc/$child/environ; kill -TERM $!; wait $!`,
+    );
+    assert.match(variables, /PROXWARDEN_STATE=/);
+    assert.doesNotMatch(variables, /UNRELATED/);
     await sh(`${started}; kill -KILL $!; while test -e /proc/$child; do sleep 1; done`);
     await sh('bash --norc', {
       code: 1,
@@ -127,6 +131,36 @@ describe('on Debian 13', { concurrency: 3 }, () => {
       ],
     });
     await assertStateOwner(sh);
+  });
+
+  test("the service's user controls nothing that root loads, also after an upgrade", async (t) => {
+    const sh = await withPackage(t);
+    await initCluster(sh);
+    const writable = `setpriv --reuid proxwarden --regid proxwarden --clear-groups env -C / \\
+      find /etc/proxwarden /var/lib/proxwarden -writable -prune | sort`;
+    const own = '/etc/proxwarden/home.token\n/var/lib/proxwarden/.cache\n/var/lib/proxwarden/state\n';
+    assert.equal(await sh(writable), own);
+    for (const repair of ['dpkg -i /mnt/proxwarden.deb', 'proxwarden install'])
+      for (const environment of ['touch', 'ln -sf /var/lib/proxwarden/state/state.json']) {
+        await sh(`cd /etc/proxwarden; ${environment} environment; echo '#!/bin/sh' >inventory/hook
+          chmod -R 700 .; chown -R proxwarden: . /var/lib/proxwarden`);
+        assert.match(await sh(repair), /\/etc\/proxwarden\/environment/);
+        assert.equal(await sh(writable), own);
+      }
+
+    await sh(`cd /etc/proxwarden; install -m 600 home.token /etc/private; ln -sf /etc/private home.token`);
+    assert.match(await sh('proxwarden install', { code: 2 }), /cannot read \/etc\/proxwarden\/home\.token/);
+    await sh('test -O /etc/private; mv /etc/private /etc/proxwarden/home.token; proxwarden install');
+
+    await sh('proxwarden failover web --planned --yes; proxwarden check');
+    assert.match(await sh('proxwarden drift --write', { code: 3 }), /wrote `home: pve/);
+
+    await sh("hostname pve1; echo 'shell: local' >>/etc/proxwarden/inventory/home.yaml");
+    assert.match(await sh('proxwarden doctor || true'), /`shell: local` needs root[^]*`proxwarden install`/);
+    await sh('proxwarden backup dns');
+    await assertStateOwner(sh);
+    assert.match(await sh('proxwarden install'), /as user root/);
+    assert.doesNotMatch(await sh('proxwarden doctor || true'), /needs root/);
   });
 
   const skip = NODES.length === 0 && process.env['CI'] === undefined && 'set PROXWARDEN_TEST_NODES';

@@ -1,6 +1,6 @@
 /** Reads another version of an inventory from a directory or from git. */
 
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { statSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Runtime } from '../../model/runtime.ts';
@@ -8,6 +8,7 @@ import { sh, type Sh } from '../../system/sh.ts';
 import { InputError } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { InventoryError } from '../problems.ts';
+import { findClone } from './clone.ts';
 
 const GIT_TIMEOUT_MS = 30_000;
 
@@ -53,11 +54,17 @@ async function withGitVersion<T>(
   };
   // git would parse it as a flag.
   if (ref.startsWith('-')) throw new InputError(`${flag} ${plainText(ref)} is not a git revision`);
-  const [root = '', tree = ''] = (await $`git -C ${dir} rev-parse --show-toplevel ${ref}:./`).split('\n');
+  // Root's commands run as the service's user, and git refuses the clone of another user, even that of root.
+  const clone = findClone(dir);
+  const trust =
+    clone !== null && statSync(join(clone, '.git')).uid === 0 ? ['-c', `safe.directory=${clone}`] : [];
+  const [root = '', tree = ''] = (await $`git ${trust} -C ${dir} rev-parse --show-toplevel ${ref}:./`).split(
+    '\n',
+  );
   const temporary = mkdtempSync(join(tmpdir(), 'proxwarden-version-'));
   try {
     const [archive, folder] = [join(temporary, 'tar'), join(temporary, 'inventory')];
-    await $`git -C ${root} archive --output=${archive} ${tree}`;
+    await $`git ${trust} -C ${root} archive --output=${archive} ${tree}`;
     mkdirSync(folder);
     await $`tar -xf ${archive} -C ${folder}`;
     return work(folder);

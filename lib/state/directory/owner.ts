@@ -24,8 +24,8 @@ export function directoryOwner(folder: string): User | null {
 }
 
 /**
- * Gives a file or directory that root has created to the owner of its parent. Only `init` and `uninstall` need this,
- * since other commands run as that user. Throws the system's error.
+ * Gives a file or directory that root has created to the owner of its parent. Only the setup commands and
+ * `shell: local` need this, since other commands run as that user. Throws the system's error.
  */
 export function giveToOwner(path: string): void {
   const owner = process.geteuid?.() === 0 ? directoryOwner(dirname(path)) : null;

@@ -18,8 +18,9 @@ import {
 import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
-import { ensureReadAccess, ensureWriteAccess } from '../../../lib/features/setup/install/access.ts';
+import { assertReadAccess, ensureWriteAccess } from '../../../lib/features/setup/install/access.ts';
 import { withManagedHeader } from '../../../lib/features/setup/install/managed-files.ts';
+import { REPAIR_SCRIPT } from '../../../lib/features/setup/install/root-owned.ts';
 import {
   pathHiddenByPrivateTmp,
   serviceFiles,
@@ -201,24 +202,17 @@ test('--print shows the units even if they cannot be installed, and gives the re
   assert.deepEqual([installed.code, /a private \/tmp/.test(installed.stderr)], [2, true]);
 });
 
-test('ProxWarden files that only root can read are given to the user, and other files are refused with a hint', async (t) => {
+test('the package and `install` have the same repair', () => {
+  assert.ok(readFileSync('scripts/package/debian/postinst', 'utf8').includes(REPAIR_SCRIPT));
+});
+
+test('a file that the user cannot read is refused with a hint', async (t) => {
   // A fake of the machine's own program.
-  const { dir } = script(t, 'runuser', 'cat "${0%/*}/unreadable"');
-  const given = '#!/bin/sh\necho "$*" >>"${0%/*}/asked"\n: >"${0%/*}/unreadable"\n';
-  writeFileSync(join(dir, 'chown'), given, { mode: 0o755 });
-  const unreadable = (path: string): void => writeFileSync(join(dir, 'unreadable'), `${path}\n`);
-  const runtime = { env: { PATH: `${dir}:${process.env['PATH'] ?? ''}` } };
-  if (process.getuid?.() !== 0) return ensureReadAccess(runtime, JOB);
-  unreadable('/etc/proxwarden/home.token');
-  await ensureReadAccess(runtime, JOB);
-  const asked = 'proxwarden: /etc/proxwarden /etc/proxwarden/home.token\n';
-  assert.equal(readFileSync(join(dir, 'asked'), 'utf8'), asked);
-  unreadable('/root/proxwarden/dist/proxwarden.js');
+  const { dir } = script(t, 'runuser', 'echo /root/proxwarden/dist/proxwarden.js');
   await assert.rejects(
-    ensureReadAccess(runtime, JOB),
+    assertReadAccess({ env: { PATH: dir } }, JOB),
     (error) => error instanceof InputError && /--user root/.test(error.hint ?? ''),
   );
-  assert.equal(readFileSync(join(dir, 'asked'), 'utf8'), asked);
 });
 
 test('a state directory owned by root is handed over, but not one owned by another user', async (t) => {

@@ -10,6 +10,7 @@ import { shellQuote } from '../../../system/sh.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { counted, shellWord } from '../../../util/text.ts';
 import { keepOutOfGit } from '../install/git.ts';
+import { serviceLacksRoot, shareWithService } from './init/access/service-access.ts';
 import { initDirectories } from './init/directories.ts';
 import { protectAddedGuests, runGuidedSetup } from './init/guided/steps.ts';
 import { init } from './init/init.ts';
@@ -28,6 +29,19 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     log: (text: string) => printErr(invocation.io, text),
     rootPasswords: new Map(),
   };
+  if (args.dryRun || args.print) return runSteps(args, context, commands);
+  let code: ExitCode;
+  try {
+    code = await runSteps(args, context, commands);
+  } finally {
+    await shareWithService(context);
+  }
+  if (code !== EXIT.ok || !(await serviceLacksRoot(context))) return code;
+  const io = { ...invocation.io, out: context.log };
+  return main(['install', '--inventory', context.dir], commands, { ...invocation, io });
+}
+
+async function runSteps(args: InitArgs, context: InitContext, commands: Commands): Promise<ExitCode> {
   const single = await runSingleStep(args, context);
   if (single !== null) return single;
   const result = await writeInventory(context);
@@ -101,7 +115,10 @@ async function continueGuided(
       ),
     },
     result,
-    run: (words) => main([...words, ...folders], commands, invocation),
+    async run(words) {
+      await shareWithService(context);
+      return main([...words, ...folders], commands, invocation);
+    },
     isLab: practises,
   });
   printOut(io, ['', ...lines].join('\n'));

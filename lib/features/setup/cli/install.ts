@@ -3,14 +3,16 @@
 import { lstatSync, realpathSync } from 'node:fs';
 import { parseDurationFlag } from '../../../cli/arguments/end-time.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
+import { inventoryDir, SYSTEM_DIRS, stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { parseSchedule, scheduleFromIntervals } from '../../../cli/run/repeat.ts';
 import { openInventory } from '../../../cli/session.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { slowPollingWarning } from '../../../decide/health/poll-rate.ts';
+import { inventoryPrograms } from '../../../inventory/program-digests.ts';
 import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
 import { secretLocations } from '../../../inventory/secret-locations.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { hasLocalShell } from '../../../model/inventory/local-shell.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import { stateLocation } from '../../../state/directory/location.ts';
 import { directoryOwner } from '../../../state/directory/owner.ts';
@@ -20,7 +22,7 @@ import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import { MINUTE_MS, parseDuration } from '../../../util/units.ts';
-import { ensureReadAccess, ensureWriteAccess, assertFilesExist } from '../install/access.ts';
+import { assertReadAccess, shareFiles, ensureWriteAccess, assertFilesExist } from '../install/access.ts';
 import { awaitFirstPoll } from '../install/first-poll.ts';
 import { keepOutOfGit } from '../install/git.ts';
 import {
@@ -29,6 +31,7 @@ import {
   managedFileStatus,
   writeManagedFile,
 } from '../install/managed-files.ts';
+import { checkRootOwns, repairOwners } from '../install/root-owned.ts';
 import { checkedShell } from '../install/run.ts';
 import {
   RUN_DURATION,
@@ -49,6 +52,7 @@ import {
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
 import { installWrapper } from '../install/wrapper.ts';
+import { rootShellWarnings } from './root-shell-warning.ts';
 import { kindOf } from './service-kind.ts';
 
 interface InstallArgs extends CommonArgs {
@@ -69,19 +73,26 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     throw new InputError(`only root may write to ${SERVICE_DIRS[kind]}`, {
       hint: 'run the command with sudo',
     });
-  const inventory = await openInventory(args, invocation);
   const dir = args.dir ?? SERVICE_DIRS[kind];
   // A repeated `install` keeps the installed scheduler kind and settings.
   const there = readInstalledSettings(dir, kind);
+  const isSystemWide = own || inventoryDir(args, invocation) === SYSTEM_DIRS.inventory;
+  if (isSystemWide && !args.print && process.geteuid?.() === 0)
+    for (const user of new Set([SERVICE_USER, there?.user ?? SERVICE_USER]))
+      printWarnings(io, await repairOwners(runtime, user));
+  const inventory = await openInventory(args, invocation);
   const every = paceToInstall(args.every, there?.every, inventory);
   const isNamed = args.state !== undefined || runtime.env['PROXWARDEN_STATE'] !== undefined;
   const here = stateDir(args, invocation);
   const state = isNamed ? here : (there?.state ?? here);
-  const job = { ...(await jobOf(args.user ?? there?.user, state, invocation, inventory)), every };
+  const job = {
+    ...(await jobOf({ named: args.user, installed: there?.user }, state, invocation, inventory)),
+    every,
+  };
   const wantsSync = args.sync ?? scheduledInventory(dir, kind) === inventory.dir;
   const sync = wantsSync ? await planSync(runtime, inventory.dir, dir, kind) : null;
   const files = serviceFiles(kind, job, sync);
-  if (sync !== null && args.sync === true) printWarnings(io, [sync.warning]);
+  if (sync !== null && args.sync === true) printWarnings(io, [sync.warning, ...rootShellWarnings(inventory)]);
   printWarnings(io, lateness(inventory, every));
   const hidden = pathHiddenByPrivateTmp(kind, job);
   const why = `the service would not see ${hidden ?? ''}, because it has a private /tmp`;
@@ -104,7 +115,23 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     await assertSyncAccess(runtime, job, sync);
     for (const path of [...secretFiles, ENVIRONMENT_FILE, job.state]) keepOutOfGit(path);
   }
-  await ensureReadAccess(runtime, { ...job, reads: [...job.reads, ...inventory.files] });
+  if (process.geteuid?.() === 0) {
+    const loaded = [
+      job.node,
+      job.program,
+      ENVIRONMENT_FILE,
+      ...inventory.files,
+      ...inventoryPrograms(inventory),
+    ];
+    printWarnings(
+      io,
+      await checkRootOwns(runtime, loaded, { isScheduled: uid === 0 || sync?.owner === 'root' }),
+    );
+    if (uid !== 0) {
+      await shareFiles(runtime, job.user, inventory);
+      await assertReadAccess(runtime, { ...job, reads: [...job.reads, ...inventory.files] });
+    }
+  }
   await ensureWriteAccess(runtime, job, { uid, isUsual: !isNamed });
   for (const file of stale) writeManagedFile(dir, file);
   if (own) {
@@ -200,7 +227,7 @@ function lateness({ guests }: Inventory, every: string | null): string[] {
 }
 
 async function jobOf(
-  named: string | undefined,
+  { named, installed }: Readonly<Record<'named' | 'installed', string | undefined>>,
   state: string,
   invocation: Invocation,
   inventory: Inventory,
@@ -214,13 +241,17 @@ async function jobOf(
     });
   const hooks = allowedPrograms(invocation.runtime.env);
   const place = stateLocation(state);
-  const confined = !Object.values(inventory.clusters).some(({ shell }) => shell?.kind === 'local');
+  const confined = !hasLocalShell(inventory);
   // Only root can use pct and the cluster's file system.
   const needsRoot = !confined || isOnClusterFs(place.dir);
+  if (needsRoot && (named ?? 'root') !== 'root')
+    throw new InputError(`only root can use ${confined ? place.dir : '`shell: local`'}`, {
+      hint: 'run the command without --user',
+    });
   const owner = directoryOwner(place.dir);
   const usual = owner === null ? null : await userName(invocation.runtime, owner.uid);
   return {
-    user: named ?? (needsRoot ? 'root' : (usual ?? SERVICE_USER)),
+    user: needsRoot ? 'root' : (named ?? installed ?? usual ?? SERVICE_USER),
     node: process.execPath,
     program,
     inventory: inventory.dir,

@@ -5,8 +5,10 @@ import { dirname, join, relative } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
 import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
 import { writeOutputFile } from '../../../cli/terminal/output-file.ts';
-import { printOut } from '../../../cli/terminal/print.ts';
+import { printWarnings, printOut } from '../../../cli/terminal/print.ts';
+import { loadValidParts } from '../../../inventory/load.ts';
 import { findClone } from '../../../inventory/read/clone.ts';
+import { variablesToPass } from '../../../system/as-user.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import {
   BlockedError,
@@ -19,6 +21,7 @@ import {
 } from '../../../util/errors.ts';
 import { readRegularText } from '../../../util/read-file.ts';
 import { listed, shellWord } from '../../../util/text.ts';
+import { rootShellWarnings } from './root-shell-warning.ts';
 
 const BESIDE_SERVICE = ['inventory', 'audit', 'failover', 'failback', 'drift'];
 export const WORKFLOWS = [...BESIDE_SERVICE, 'check-and-failover'];
@@ -57,8 +60,9 @@ export function runWorkflows(args: WorkflowsArgs, invocation: Invocation): Promi
   // `sync` runs as the clone's owner, who could not update root's files.
   const owner = statSync(join(root, '.git'));
   if (runAs !== undefined && owner.uid !== 0)
-    return runAs(owner, words, { ...runtime.env, PROXWARDEN_INVENTORY: dir }, signal);
+    return runAs(owner, words, { ...variablesToPass(runtime.env), PROXWARDEN_INVENTORY: dir }, signal);
   const paths = writeFiles(root, relative(root, realpathSync(dir)) || '.', args);
+  printWarnings(io, rootShellWarnings(loadValidParts(dir, runtime)));
   if (args.json) io.out(toJson({ repository: root, files: paths }));
   else if (paths.length === 0) printOut(io, `the workflows in ${root} are up to date`);
   else {

@@ -1,7 +1,11 @@
 /** Gives the service user the access that it needs, and fixes what root can fix. */
 
-import { chmodSync, chownSync, existsSync, lstatSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { rmSync, chmodSync, chownSync, existsSync, lstatSync } from 'node:fs';
+import { join, dirname, normalize } from 'node:path';
+import { inventoryPrograms } from '../../../inventory/program-digests.ts';
+import { secretLocations } from '../../../inventory/secret-locations.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 import { createDirectory } from '../../../util/directory.ts';
 import { InputError } from '../../../util/errors.ts';
 import { shellWord } from '../../../util/text.ts';
@@ -24,22 +28,44 @@ export function assertFilesExist({ reads }: Pick<ServiceConfig, 'reads'>): void 
 }
 
 /**
- * Ensures that the user can read the files that it needs. If only root can read a token in `SECRETS_DIR`, the user is
- * given that token and the directory. Otherwise the missing permission would surface a minute later, unnoticed. Throws
- * InputError.
+ * Lets the user read the inventory's files in `SECRETS_DIR`. A secret must have mode 600, so the user becomes its owner.
+ * Everything else stays root's, and is opened to the user's group. Requires root. Throws FailedError.
  */
-export async function ensureReadAccess(
+export async function shareFiles(runtime: CommandEnv, user: string, inventory: Inventory): Promise<void> {
+  const { files, secretFiles } = secretLocations(inventory);
+  const keys = Object.values(inventory.clusters).map(({ shell }) =>
+    shell?.kind === 'ssh' ? shell.key : null,
+  );
+  const loaded = [...inventory.files, ...inventoryPrograms(inventory)];
+  const own = [...files, ...loaded].filter(isShareable);
+  if (own.length === 0) return;
+  const $ = checkedShell(runtime);
+  const group = (await $`id -g -- ${user}`).trim();
+  for (const path of await unreadableFor(runtime, user, [...new Set(own.flatMap(pathFromTop))]))
+    if ([...secretFiles, ...keys].includes(path) && !loaded.includes(path)) await $`chown ${user}: ${path}`;
+    else await $`chgrp ${group} ${path} && chmod g=rX ${path}`;
+}
+
+/** A link, or a directory of another user, could lead to any of root's files. */
+function isShareable(path: string): boolean {
+  if (!path.startsWith(`${SECRETS_DIR}/`) || normalize(path) !== path || path === ENVIRONMENT_FILE)
+    return false;
+  return pathFromTop(path).every((part) => {
+    const found = lstatSync(part, { throwIfNoEntry: false });
+    return part === path ? found?.isFile() === true : found?.isDirectory() === true && found.uid === 0;
+  });
+}
+
+function pathFromTop(path: string): string[] {
+  return path === SECRETS_DIR ? [path] : [...pathFromTop(dirname(path)), path];
+}
+
+/** A missing permission would otherwise surface a minute later, unnoticed. Requires root. Throws InputError. */
+export async function assertReadAccess(
   runtime: CommandEnv,
   { user, node, program, inventory, reads }: Omit<ServiceConfig, 'every'>,
 ): Promise<void> {
-  if (process.geteuid?.() !== 0 || user === 'root') return;
   const needed = [node, program, inventory, ...reads];
-  const ownSecrets = (await unreadableFor(runtime, user, needed)).filter((path) =>
-    path.startsWith(`${SECRETS_DIR}/`),
-  );
-  // git refuses a clone whose top directory belongs to another user.
-  const top = existsSync(`${SECRETS_DIR}/.git`) ? [] : [SECRETS_DIR];
-  if (ownSecrets.length > 0) await checkedShell(runtime)`chown ${user}: ${top} ${ownSecrets}`;
   const unreadable = await unreadableFor(runtime, user, needed);
   if (unreadable.length > 0)
     throw new InputError(`the user ${user} cannot read ${unreadable.join(', ')}`, {
@@ -65,7 +91,7 @@ export async function ensureWriteAccess(
       // Other users may traverse the parent directories.
       createDirectory(dirname(folder), 0o755);
       createDirectory(folder, 0o700);
-      if (isRoot) chownSync(folder, uid, -1);
+      if (isRoot && uid !== 0) chownSync(folder, uid, -1);
     } else if (found.uid !== uid) {
       const isManagedDir = isUsual || `${folder}/`.startsWith(`${STATE_ROOT}/`);
       if (!isRoot || !isManagedDir || (found.uid !== 0 && uid !== 0))
@@ -73,6 +99,8 @@ export async function ensureWriteAccess(
           hint: `run \`chown -R ${user} ${shellWord(folder)}\`, or choose another directory with --state`,
         });
       await checkedShell(runtime)`chown -R ${user}: ${folder}`;
+      // The cache names programs, and the earlier owner could write it.
+      rmSync(join(folder, 'inventory.json'), { force: true });
     }
     // The test restore of `init`, or a strict umask, may have created the parent directory for root alone.
     if (isRoot && uid !== 0 && dirname(folder) === STATE_ROOT && lstatSync(STATE_ROOT).uid === 0)

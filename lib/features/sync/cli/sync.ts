@@ -10,6 +10,7 @@ import { readSyncRecord } from '../../../inventory/read/clone.ts';
 import { readInventoryDirectory } from '../../../inventory/read/files.ts';
 import { revisionText } from '../../../model/inventory/checkout.ts';
 import type { Runtime } from '../../../model/runtime.ts';
+import { variablesToPass } from '../../../system/as-user.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { realPath } from '../../../util/directory.ts';
 import { EXIT, InputError, trySyscall, type ExitCode } from '../../../util/errors.ts';
@@ -41,7 +42,12 @@ export async function runSync(args: SyncArgs, invocation: Invocation): Promise<E
   if (owner.uid !== process.getuid?.()) {
     // As root, git would run programs from that user's settings, and leave files that the user cannot change.
     if (runAs !== undefined)
-      return runAs(owner, words, { ...runtime.env, PROXWARDEN_INVENTORY: dir }, signal);
+      return runAs(
+        owner,
+        words,
+        { ...variablesToPass(runtime.env, isForFetch), PROXWARDEN_INVENTORY: dir },
+        signal,
+      );
     throw new InputError(`the clone ${clone} belongs to another user`, {
       hint: 'run the command as that user, or with sudo',
     });
@@ -84,6 +90,10 @@ function runMerge(copy: string, { dryRun, json }: SyncArgs, { io }: Invocation):
       );
   }
   return EXIT.ok;
+}
+
+function isForFetch(name: string): boolean {
+  return /^(GIT_(SSH|SSL)\w*|(https?|all|no)_proxy)$/i.test(name);
 }
 
 /** After root has become the clone's owner, git must look for the credentials in that user's home directory. */

@@ -10,6 +10,7 @@ import { errorCode } from '../../../inventory/read/files.ts';
 import { secretLocations } from '../../../inventory/secret-locations.ts';
 import { readSecret } from '../../../inventory/secrets.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { hasLocalShell } from '../../../model/inventory/local-shell.ts';
 import { InputError } from '../../../util/errors.ts';
 import { shellWord } from '../../../util/text.ts';
 import type { Service } from './service.ts';
@@ -54,9 +55,9 @@ export function accessProblems(
     ...variables
       .filter((name) => (service.env[name] ?? '') === '' && used?.variables.includes(name) !== true)
       .map((name) => `the variable ${name} is not set → ${service.variableAdvice}`),
-    ...(service.isSandboxed && Object.values(next.clusters).some(({ shell }) => shell?.kind === 'local')
+    ...(!service.isPrivileged && hasLocalShell(next)
       ? [
-          "`shell: local` does not work in the service's sandbox → pull the commit manually, then run `proxwarden install --user root`",
+          '`shell: local` needs a service that runs as root, without a sandbox → pull the commit manually, then run `proxwarden install --user root`',
         ]
       : []),
   ];

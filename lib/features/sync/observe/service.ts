@@ -21,7 +21,6 @@ export interface Service {
   readonly groups: readonly number[];
   /** False also for root in the sandbox, which drops its capabilities. */
   readonly isPrivileged: boolean;
-  readonly isSandboxed: boolean;
   /** The directories that the sandbox hides. */
   readonly hidden: readonly string[];
   readonly env: Runtime['env'];
@@ -42,7 +41,7 @@ export async function readService(file: string | undefined, env: Runtime['env'])
   if (file === undefined) {
     const uid = process.getuid?.() ?? 0;
     const groups = process.getgroups?.() ?? [];
-    const open = { isPrivileged: uid === 0, isSandboxed: false, hidden: [] };
+    const open = { isPrivileged: uid === 0, hidden: [] };
     return { user: String(uid), uid, groups, ...open, env, variableAdvice: 'export it' };
   }
   const text = trySyscall(() => readRegularText(file)) ?? '';
@@ -62,7 +61,6 @@ export async function readService(file: string | undefined, env: Runtime['env'])
     uid,
     groups,
     isPrivileged: uid === 0 && !isSandboxed,
-    isSandboxed,
     hidden: [
       ...(isSandboxed ? ['/tmp', '/var/tmp'] : []),
       ...(/^ProtectHome=true$/m.test(text) ? ['/home', '/root', '/run/user'] : []),
