@@ -26,6 +26,7 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     clock: systemClock,
     exec: (request: ExecRequest) => runCheck(request, env),
     path: path === undefined || path === '' ? FALLBACK_PATH : path,
+    uid: process.geteuid?.(),
   };
   return {
     clock: systemClock,
