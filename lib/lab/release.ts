@@ -12,6 +12,8 @@ export type Major = keyof typeof RELEASES;
 /** The version that is simulated by default. */
 export const DEFAULT_PVE: Major = 9;
 
+const BY_NUMBER = new Intl.Collator('en', { numeric: true });
+
 interface Versioned {
   readonly spec: Pick<WorldSpec, 'pve' | 'version'>;
 }
@@ -24,6 +26,23 @@ function versionOf({ spec }: Versioned): string {
 /** The major version: 8 or 9. */
 export function majorOf(world: Versioned): number {
   return Number.parseInt(versionOf(world), 10);
+}
+
+/** Whether a node's guest and storage packages are those of that release, or newer. */
+export function hasRelease(world: { readonly spec: WorldSpec }, node: string, release: string): boolean {
+  const { version = versionOf(world), packages = version } =
+    world.spec.nodes.find(({ name }) => name === node) ?? {};
+  return BY_NUMBER.compare(packages, release) >= 0;
+}
+
+/** Whether a node behaves like 9.3, which gives each guest a uid (Proxmox's source; unmeasured). */
+export function hasIdentities(world: { readonly spec: WorldSpec }, node: string): boolean {
+  return hasRelease(world, node, '9.2.33');
+}
+
+/** The version of the API schema by which a node validates parameters. */
+export function schemaOf(world: { readonly spec: WorldSpec }, node: string): number {
+  return hasIdentities(world, node) ? 9.3 : majorOf(world);
 }
 
 /** The response to GET /version and /nodes/X/version. `full` overrides the cluster's version. */

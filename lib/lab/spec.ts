@@ -169,6 +169,8 @@ interface NodeSpec {
   readonly fingerprint?: string;
   /** The node's version, if it differs from the cluster's. */
   readonly version?: string;
+  /** The release of its guest and storage packages, if that differs from its version. */
+  readonly packages?: string | undefined;
   /** Default: vmbr0 with a port and without VLANs. */
   readonly bridges?: readonly BridgeSpec[];
   /** The node's QEMU version, which is also the newest machine type that it supports. Default 10.2.2. */

@@ -87,6 +87,7 @@ export function restoreCall(node: string, request: RestoreRequest): Call {
         ? { archive: request.volid }
         : { ostemplate: request.volid, restore: true }),
       force: request.force === true ? true : undefined,
+      'allow-identity-mismatch': request.allowsOtherUid === true ? true : undefined,
       storage: request.storage,
       onboot: false,
       description: request.description,

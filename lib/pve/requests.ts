@@ -48,6 +48,8 @@ export interface RestoreRequest {
    * container”). Default: no.
    */
   readonly force?: boolean;
+  /** With `force`: the backup may have another uid than that guest. Nodes before 9.2.33 reject this. */
+  readonly allowsOtherUid?: boolean;
   /** All NICs, `net0` and so on, to replace the archive's. */
   readonly nets?: Readonly<Record<string, string>>;
   /** Devices that replace those of a VM, such as `usb0: spice` (a SPICE port) in place of a host USB device. */

@@ -4,6 +4,7 @@
  */
 
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { isAtLeast } from '../../model/cluster/node-version.ts';
 import type { Copy } from '../../model/decision.ts';
 import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -50,7 +51,7 @@ export async function mayUseMetadataMode(
   const { apis, signal } = context;
   if (type === 'qemu' || !(await isPbsStorage(context, cluster, storage))) return false;
   const version = await apis.get(cluster)?.inspect.nodeVersion(node, { signal });
-  return (version ?? '').localeCompare(METADATA_MODE_SINCE, 'en', { numeric: true }) >= 0;
+  return isAtLeast(version, METADATA_MODE_SINCE);
 }
 
 async function isPbsStorage(

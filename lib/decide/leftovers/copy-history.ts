@@ -3,7 +3,7 @@
  * is the lineage, the task log of the old copy's node, and what the state has recorded of both. Pure.
  */
 
-import { isTask } from '../../model/cluster/guest-kind.ts';
+import { isTask, isEffectiveRestore } from '../../model/cluster/guest-kind.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Handover, LastRun } from '../../model/copies/handover.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
@@ -19,6 +19,7 @@ interface Task {
   readonly id: string;
   readonly startedAt: number;
   readonly endedAt: number | null;
+  readonly isRefused?: true;
 }
 
 export interface HistoryInput {
@@ -68,7 +69,8 @@ export function copyHistory(input: HistoryInput): CopyHistory {
 }
 
 /** A request to the HA manager changes nothing itself: a start that follows has a separate task. */
-export function mayChangeData(task: { readonly type: string }): boolean {
+export function mayChangeData(task: Pick<Task, 'type' | 'isRefused'>): boolean {
+  if (task.isRefused === true) return false;
   return !['hastart', 'hastop', 'vncproxy'].includes(task.type) && !isTask(task, 'dump', 'destroy');
 }
 
@@ -79,7 +81,7 @@ function handoverInLog(
   next: Lineage | null,
 ): Pick<Handover, 'kind' | 'at' | 'usedBy'> | null {
   if (old.phase === 'restored') {
-    const restore = own.find((task) => isTask(task, 'restore'));
+    const restore = own.find(isEffectiveRestore);
     return restore === undefined ? null : { kind: 'unstarted', at: restore.startedAt };
   }
   if (next === null) return null;

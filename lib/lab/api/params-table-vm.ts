@@ -36,7 +36,7 @@ export const VM_PARAMETERS: Readonly<Record<string, string>> = {
   'GET /nodes/{node}/capabilities/qemu/machines': 'arch:enum(x86_64|aarch64) node!:pve-node',
   'GET /nodes/{node}/qemu': 'full:bool node!:pve-node',
   'POST /nodes/{node}/qemu': `${CONFIG}
-    archive:str<255 bwlimit:int(0,) force^archive:bool ha-managed:bool
+    allow-identity-mismatch@9.3:bool archive:str<255 bwlimit:int(0,) force^archive:bool ha-managed:bool
     import-working-storage:pve-storage-id live-restore:bool pool:pve-poolid start:bool
     storage:pve-storage-id unique^archive:bool`,
   [`DELETE ${VM}`]: `destroy-unreferenced-disks:bool purge:bool skiplock:bool ${WHICH}`,

@@ -69,6 +69,7 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
     'forceStop:bool node!:pve-node timeout:int(0,) vmid!:int(100,999999999)',
   'POST /nodes/{node}/lxc/{vmid}/status/reboot': 'node!:pve-node timeout:int(0,) vmid!:int(100,999999999)',
   'POST /nodes/{node}/lxc': `
+    allow-identity-mismatch@9.3:bool
     arch:enum(amd64|i386|arm64|armhf|riscv32|riscv64) bwlimit:num(0,)
     cmode:enum(shell|console|tty) console:bool cores:int(1,8192) cpulimit:num(0,8192)
     cpuunits:int(0,500000) debug:bool description:str<8192 dev[n]:props entrypoint@9:str

@@ -5,7 +5,7 @@ import { PARAMETERS } from './params-table.ts';
 interface Rule {
   readonly name: string;
   readonly required: boolean;
-  /** The first major version of Proxmox VE that has the parameter; 0: all versions. */
+  /** The first version of Proxmox VE that has the parameter; 0: all versions. */
   readonly since: number;
   /** Another parameter that must be given too. */
   readonly requires: string | undefined;
@@ -52,11 +52,11 @@ export class Params {
 const rulesOf = new Map<string, readonly Rule[]>();
 
 /**
- * Validates `given` against the endpoint's description in that major version of Proxmox VE. Throws a 400 that lists
+ * Validates `given` against the endpoint's description in that version of Proxmox VE. Throws a 400 that lists
  * every invalid parameter.
  */
-export function verify(endpoint: string, given: ReadonlyMap<string, string>, major: number): Params {
-  const rules = parsedRules(endpoint).filter((rule) => rule.since <= major);
+export function verify(endpoint: string, given: ReadonlyMap<string, string>, version: number): Params {
+  const rules = parsedRules(endpoint).filter((rule) => rule.since <= version);
   const errors: Record<string, string> = {};
   for (const rule of rules)
     if (rule.required && !given.has(rule.name))
@@ -97,7 +97,7 @@ function parsedRule(word: string): Omit<Rule, 'ofVm'> {
   return {
     name: name.replace(/[!@^].*$/, ''),
     required: name.includes('!'),
-    since: Number(/@(\d+)/.exec(name)?.[1] ?? 0),
+    since: Number(/@([\d.]+)/.exec(name)?.[1] ?? 0),
     requires: /\^([\w-]+)/.exec(name)?.[1],
     type: match?.[1] ?? type,
     args: match?.[2]?.split(match[1] === 'enum' ? '|' : ',') ?? [],

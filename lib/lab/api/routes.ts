@@ -1,5 +1,5 @@
 import { reach } from '../cluster/reachability.ts';
-import { majorOf, namesIn } from '../release.ts';
+import { majorOf, namesIn, schemaOf } from '../release.ts';
 import type { World } from '../world.ts';
 import { accountRoutes } from './access/accounts.ts';
 import type { Caller } from './access/auth.ts';
@@ -133,6 +133,6 @@ export async function carryOut(
       world.backlog.push({ node, work: () => carryOut(world, caller, node, request) });
     await reach(world, arrival, node);
   }
-  const params = verify(route.endpoint, new Map([...request.given, ...fromPath]), majorOf(world));
+  const params = verify(route.endpoint, new Map([...request.given, ...fromPath]), schemaOf(world, node));
   return route.answer({ world, caller, node, params });
 }

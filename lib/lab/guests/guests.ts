@@ -8,6 +8,7 @@ import type { World } from '../world.ts';
 import { changedConfig, formatConfig, parseConfig } from './config.ts';
 import type { GuestConfig } from './config.ts';
 import { type LabCopy, linkOf, identityOf } from './copy.ts';
+import { Identities } from './identities.ts';
 import { configPath, KINDS, nameOf, type Kind } from './kind.ts';
 import { Starts } from './starts.ts';
 import { bootDisk, volumeIn } from './vm/vm-disks.ts';
@@ -30,10 +31,12 @@ export class Guests {
   /** Network namespaces of VMs, by node and vmid. They persist after the VM stops. */
   readonly namespaces = new Set<string>();
   readonly starts: Starts;
+  readonly identities: Identities;
 
   constructor(world: World) {
     this.#world = world;
     this.starts = new Starts(world);
+    this.identities = new Identities(world);
   }
 
   copies(): readonly LabCopy[] {
@@ -80,7 +83,7 @@ export class Guests {
         `unable to open file '/etc/pve/${configPath(kind, node, vmid)}.tmp.${pid}' - Permission denied`,
       );
     this.#world.statd.note();
-    cfs.write(node, vmid, formatConfig(config), kind);
+    cfs.write(node, vmid, formatConfig(this.identities.written(node, vmid, config)), kind);
   }
 
   /** Sets the config's lock; null removes it. */

@@ -1,8 +1,9 @@
 import { crmState } from '../cluster/ha-service.ts';
-import { majorOf } from '../release.ts';
+import { majorOf, hasIdentities } from '../release.ts';
 import type { World } from '../world.ts';
 import { parseConfig, parseProperties, sizeMiB } from './config.ts';
 import { cpusOf } from './hardware.ts';
+import { identityIn } from './identities.ts';
 import { KINDS, nameOf } from './kind.ts';
 import { loadFigures } from './load.ts';
 import { bootDisk } from './vm/vm-disks.ts';
@@ -101,11 +102,13 @@ export function guestResource(
   vmid: number,
 ): Record<string, unknown> {
   const kind = world.guests.kindOf(vmid);
-  const { values } = parseConfig(world.cfs.read(node, vmid, kind) ?? '');
+  const config = parseConfig(world.cfs.read(node, vmid, kind) ?? '');
+  const { values } = config;
   const managed = world.ha.resources.get(`${KINDS[kind].ha}:${vmid}`);
   const pool = world.attached.pools.get(vmid);
   const row: Record<string, unknown> = Object.assign({ status: 'unknown' }, world.statd.shown(viewer, vmid));
   for (const key of ['tags', 'lock']) if (values.has(key)) row[key] = values.get(key);
+  if (values.has('meta') && hasIdentities(world, viewer)) Object.assign(row, identityIn(config));
   if (pool !== undefined) row['pool'] = pool;
   if (managed !== undefined) row['hastate'] = crmState(world, managed) ?? managed.state;
   return Object.assign(row, { id: `${kind}/${vmid}`, type: kind, vmid, node });

@@ -43,7 +43,10 @@ function unchecked(need: string, when?: RegExp): KeyRule {
 }
 
 const BOTH_KINDS: Rows = [
-  ['cpulimit cpuunits description nameserver onboot ostype protection searchdomain tags template', TRAVELS],
+  [
+    'cpulimit cpuunits description meta nameserver onboot ostype protection searchdomain tags template',
+    TRAVELS,
+  ],
   // It also orders the failovers of a node's guests (decide/target/boot-order.ts).
   ['startup', TRAVELS],
   ['memory net[n]', CHECKED],
@@ -55,7 +58,7 @@ const BOTH_KINDS: Rows = [
 const VM: Rows = [
   [
     `acpi agent allow-ksm audio0 autostart bios boot bootdisk cipassword citype ciupgrade ciuser hotplug ipconfig[n]
-     ivshmem keephugepages keyboard kvm localtime meta migrate_downtime migrate_speed name numa reboot scsihw shares smbios1
+     ivshmem keephugepages keyboard kvm localtime migrate_downtime migrate_speed name numa reboot scsihw shares smbios1
      spice_enhancements sshkeys startdate tablet tdf vcpus vmstatestorage watchdog`,
     TRAVELS,
   ],

@@ -103,6 +103,8 @@ export const ArchivedConfig = z.object({
   /** Keys that are unknown, or whose needs the API does not show (config-keys.ts); absent: none. */
   unchecked: z.array(z.string()).optional(),
   startup: Startup.optional(),
+  /** `meta` contains the identity that Proxmox VE 9.3 gives a guest. */
+  hasUid: z.literal(true).optional(),
   /** The paths that vzdump excludes, and the file or job that sets each. Only an observation has them; absent: none. */
   excluded: z.array(z.object({ path: z.string(), by: z.string() })).optional(),
   /** Absent: the guest is a container. */

@@ -70,6 +70,11 @@ export function isTask<T extends { readonly type: string }>(
   );
 }
 
+/** Whether a task is a restore that may have replaced the guest's data. */
+export function isEffectiveRestore(task: { readonly type: string; readonly isRefused?: true }): boolean {
+  return isTask(task, 'restore') && task.isRefused !== true;
+}
+
 /** The path of the guest's config below /etc/pve. */
 export function configPath(node: string, { vmid, type = 'lxc' }: GuestRef): string {
   return `nodes/${node}/${KINDS[type].configs}/${vmid}.conf`;

@@ -30,6 +30,11 @@ const UnpackedSizes = z.object({
 });
 export type UnpackedSizes = Immutable<z.infer<typeof UnpackedSizes>>;
 
+/** Whether a version such as `9.2.11` is `oldest` or newer. An unknown one is not. */
+export function isAtLeast(version: string | undefined, oldest: string): boolean {
+  return version !== undefined && version.localeCompare(oldest, 'en', { numeric: true }) >= 0;
+}
+
 export const NodeVersion = z.object({
   text: z.string(),
   readAt: z.number(),

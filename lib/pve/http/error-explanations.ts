@@ -213,6 +213,11 @@ const KNOWN_ERRORS: readonly Entry[] = [
     'set the same MTU on the bridges of all nodes',
   ],
   [
+    /backup belongs to another guest/,
+    'the node refuses to overwrite a guest with a backup that has another uid, and has left that guest unchanged',
+    'run the command again',
+  ],
+  [
     /guest ID (\d+) (?:was used before|is (?:not )?below the \w+ boundary)/,
     'the datacenter options do not allow vmid $1 for a new guest',
     'remove `enforce` from `next-id` in /etc/pve/datacenter.cfg',

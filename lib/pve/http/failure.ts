@@ -99,6 +99,12 @@ export function isOverruleRefused(error: unknown): boolean {
   return error instanceof RequestError && error.status === 400 && error.raw.includes('overrule-shutdown');
 }
 
+/** Whether the API or `pct` of a node before 9.2.33 has rejected that parameter; nothing was done. */
+export function isUidOverrideUnknown(error: unknown): boolean {
+  if (!(error instanceof PveError) || error.outcome !== 'refused') return false;
+  return (error instanceof RequestError ? error.raw : error.message).includes('allow-identity-mismatch');
+}
+
 /** Whether the node has no config of that guest. */
 export function isConfigMissing(error: unknown): boolean {
   return error instanceof RequestError && /Configuration file '[^']+' does not exist/.test(error.raw);

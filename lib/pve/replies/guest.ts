@@ -1,7 +1,7 @@
 /** Reads a guest's config, status, tasks and archives from API responses. */
 
 import type * as z from 'zod';
-import { GuestKind, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
+import { GuestKind, isTask, storedKind, isEffectiveRestore } from '../../model/cluster/guest-kind.ts';
 import { firstConnectedNet } from '../../model/cluster/nets.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -15,6 +15,9 @@ import { parseUpid } from './upid.ts';
 
 /** Tasks that start or stop a guest. */
 const POWER_TASKS = ['start', 'stop', 'shutdown', 'reboot', 'suspend', 'resume'] as const;
+
+/** The errors with which a restore's task ends before it touches the guest (Proxmox's source). */
+const REFUSED_RESTORE = /backup belongs to another guest| - (?:protection mode enabled|vm is running)/;
 
 export function guestDetailFrom(input: {
   node: string;
@@ -79,7 +82,7 @@ export function standbyFrom(
 ): ObservedStandby | undefined {
   const line = parseStandby(description);
   if (line === null || line.cluster !== cluster || line.vmid !== vmid) return undefined;
-  const isRestoreKnown = tasks.some((task) => isTask(task, 'restore') || task.upid === line.tested);
+  const isRestoreKnown = tasks.some((task) => isEffectiveRestore(task) || task.upid === line.tested);
   const isStarted = status === 'running' || startedSinceRestore(tasks, line.tested) !== undefined;
   return {
     ...line,
@@ -143,7 +146,7 @@ export function runningStartTask(tasks: readonly TaskListEntry[]): string | unde
  * standby. That start doesn't count, nor do earlier tasks, since only an unused standby is tested.
  */
 export function tasksSinceRestore(tasks: readonly TaskListEntry[], tested?: string): TaskListEntry[] {
-  const known = tasks.filter(({ type, upid }) => isTask({ type }, 'restore') || upid === tested);
+  const known = tasks.filter((task) => isEffectiveRestore(task) || task.upid === tested);
   const restoredAt = Math.max(0, ...known.map(({ startedAt }) => startedAt));
   return tasks.filter(({ startedAt, upid }) => startedAt >= restoredAt && upid !== tested);
 }
@@ -183,6 +186,7 @@ export function taskEntries(reply: z.infer<typeof TasksReply>, self: string): Ta
         startedAt,
         endedAt: endtime === undefined ? null : Math.max(endtime * 1000, startedAt),
         exitstatus: endtime === undefined ? null : (task.status ?? null),
+        ...(isTask(parsed, 'restore') && REFUSED_RESTORE.test(task.status ?? '') ? { isRefused: true } : {}),
       },
     ];
   });
@@ -264,6 +268,8 @@ export interface TaskListEntry {
   readonly endedAt: number | null;
   /** null while running. */
   readonly exitstatus: string | null;
+  /** A restore that has left the guest as it was. */
+  readonly isRefused?: true;
   /** The task was requested by the token (or user) that reads the list. */
   readonly ours: boolean;
 }

@@ -110,6 +110,7 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     ...(type === 'lxc' ? restoreFacts(guest) : vmFacts(guest)),
     ...uncheckedKeys(guest, type),
     ...startupOf(values),
+    ...(hasUid(guest) ? { hasUid: true as const } : {}),
   };
   const nets = numberedEntries(values, 'net').map(([, value]) => parsePropertyString(value));
   // A VM's addresses are only known from its cloud-init drive, and the key of its MAC address is the NIC's model.
@@ -135,6 +136,10 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     storages: [...new Set(config.mounts.flatMap(({ source }) => /^([^:/]+):/.exec(source)?.[1] ?? []))],
     config,
   };
+}
+
+export function hasUid({ values }: GuestConfig): boolean {
+  return parsePropertyString(values['meta'] ?? '')['uid'] !== undefined;
 }
 
 function startupOf(values: GuestConfig['values']): Pick<ArchivedConfig, 'startup'> {

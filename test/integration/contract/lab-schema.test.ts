@@ -42,6 +42,8 @@ function tableWords(text: string): Map<string, string> {
     text
       .split(/\s+/)
       .filter((word) => word !== '')
+      // The recorded schema is older than 9.3.
+      .filter((word) => !word.includes('@9.3'))
       .map((word): [string, string] => {
         const [, name = '', must = '', requires = '', rest = ''] =
           /^([^:!@^]+)(!?)(?:@9)?(?:\^([\w-]+))?:(.*)$/.exec(word) ?? [];

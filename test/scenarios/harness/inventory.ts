@@ -42,13 +42,13 @@ export const BLOCKS: Readonly<Record<string, (key: string) => string[]>> = {
 };
 
 export function readInventory(folder: string, name = 'inventory.yaml'): string {
-  const file = join(folder, name);
-  return readFileSync(file, 'utf8').replaceAll(
-    /^( *)([\w-]+): \$([\w-]+)$/gm,
-    (_, indent: string, key: string, block: string) => {
-      const lines = BLOCKS[block]?.(key);
-      if (lines === undefined) throw new Error(`${file}: there is no block $${block}`);
-      return [`${key}:`, ...indented(lines)].map((line) => line && indent + line).join('\n');
-    },
-  );
+  return withBlocks(readFileSync(join(folder, name), 'utf8'));
+}
+
+export function withBlocks(text: string): string {
+  return text.replaceAll(/^( *)([\w-]+): \$([\w-]+)$/gm, (_, indent: string, key: string, block: string) => {
+    const lines = BLOCKS[block]?.(key);
+    if (lines === undefined) throw new Error(`there is no block $${block}`);
+    return [`${key}:`, ...indented(lines)].map((line) => line && indent + line).join('\n');
+  });
 }

@@ -20,9 +20,9 @@ export const Played = z.object({
 });
 export type Played = z.infer<typeof Played>;
 
-export async function play(folder: string): Promise<Played> {
+export async function play(folder: string, change = (world: WorldFile): WorldFile => world): Promise<Played> {
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  const world = WorldFile.parse(parse(read('world.yaml')) ?? {});
+  const world = change(WorldFile.parse(parse(read('world.yaml')) ?? {}));
   const steps = Steps.parse(parse(read('steps.yaml')));
   const stage = new Stage(world, { inventory: readInventory(folder), scenario: folder });
   let now = '';

@@ -37,6 +37,7 @@ export function pctArguments({
   mounts,
   nets,
   force = false,
+  allowsOtherUid = false,
 }: RestoreRequest): string[] {
   return [
     'restore',
@@ -46,6 +47,7 @@ export function pctArguments({
     '--onboot',
     '0',
     ...(force ? ['--force', '1'] : []),
+    ...(allowsOtherUid ? ['--allow-identity-mismatch', '1'] : []),
     '--description',
     description,
     ...(tags === null ? [] : ['--tags', tags.join(';')]),

@@ -11,11 +11,12 @@ import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
-import { isTagRefused } from '../../../pve/http/failure.ts';
+import { isTagRefused, isUidOverrideUnknown } from '../../../pve/http/failure.ts';
 import type { RestoreRequest } from '../../../pve/requests.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import type { TaskRequest } from '../../operation/task.ts';
+import { checksIdentity } from './identity-check.ts';
 import { mustRestoreAgain, replacesIncompleteCopy } from './incomplete-restore.ts';
 import { restoreByPct, ROOT_USER } from './pct.ts';
 
@@ -30,7 +31,7 @@ export async function buildRestoreCall(
   record: StepRecord,
   { cluster, node }: { readonly cluster: string; readonly node: string },
   config: ArchivedConfig,
-  request: Omit<RestoreRequest, 'storage' | 'mounts' | 'force'>,
+  request: Omit<RestoreRequest, 'storage' | 'mounts' | 'force' | 'allowsOtherUid'>,
   replaces: () => Promise<boolean> = () => Promise.resolve(false),
 ): Promise<Pick<TaskRequest, 'prepare' | 'issue' | 'owner' | 'writesTo' | 'mustRepeat'>> {
   const { op, signal } = context;
@@ -50,8 +51,11 @@ export async function buildRestoreCall(
     return value === null ? [] : [[device.key, value] as const];
   });
   let force = false;
+  let allowsOtherUid = false;
   const prepare = async (api: PveApi): Promise<void> => {
-    force = (await replacesIncompleteCopy(context, api, { node, vmid: request.vmid })) || (await replaces());
+    const place = { node, vmid: request.vmid };
+    force = (await replacesIncompleteCopy(context, api, place)) || (await replaces());
+    allowsOtherUid = force && (await checksIdentity(context, api, place, config));
   };
   const usesTar = config.vm === undefined && !isPbsSnapshot(request.volid);
   const common: Pick<TaskRequest, 'prepare' | 'writesTo' | 'mustRepeat'> = {
@@ -65,27 +69,33 @@ export async function buildRestoreCall(
     mounts: explicitMounts(guest.failover, config),
     devices: { ...Object.fromEntries(replaced), ...request.devices },
     force,
+    allowsOtherUid,
   });
-  if (guest.failover.restoreVia === 'api')
-    return {
-      ...common,
-      issue: async (api) => {
-        try {
-          return await api.restore(node, whole(), { signal });
-        } catch (error) {
-          if (!isTagRefused(error)) throw error;
-          // The request was refused, so no task started. The copy keeps the archive's tags, which PVE does not check.
-          context.operations.assertLease(op);
-          return api.restore(node, { ...whole(), tags: null }, { signal });
-        }
-      },
-    };
-  return {
-    owner: ROOT_USER,
-    ...common,
-    issue: (api) =>
-      restoreByPct(context, { cluster, node, request: whole(), config }, api, record.task?.before ?? []),
+  const byShell = guest.failover.restoreVia !== 'api';
+  const send = async (api: PveApi, sent: RestoreRequest): Promise<string> => {
+    try {
+      return await (byShell
+        ? restoreByPct(context, { cluster, node, request: sent, config }, api, record.task?.before ?? [])
+        : api.restore(node, sent, { signal }));
+    } catch (error) {
+      const reduced = withoutRefused(sent, error);
+      if (reduced === null) throw error;
+      // The request was refused, so no task started.
+      context.operations.assertLease(op);
+      return send(api, reduced);
+    }
   };
+  return { ...common, ...(byShell ? { owner: ROOT_USER } : {}), issue: (api) => send(api, whole()) };
+}
+
+/** The request without the optional parameter that the node has refused; null: the error has another cause. */
+function withoutRefused(request: RestoreRequest, error: unknown): RestoreRequest | null {
+  // The copy keeps the archive's tags, which PVE does not check.
+  if (request.tags !== null && isTagRefused(error)) return { ...request, tags: null };
+  // A guest that was migrated to an older node has its uid until that node writes its config.
+  if (request.allowsOtherUid === true && isUidOverrideUnknown(error))
+    return { ...request, allowsOtherUid: false };
+  return null;
 }
 
 /** The guest's entry with the storage of each disk. Reads the cluster only if the inventory leaves a choice. */

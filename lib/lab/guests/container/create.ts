@@ -24,6 +24,7 @@ export interface CreateRequest {
   readonly overwrite: boolean;
   readonly storage: string;
   readonly unique: boolean;
+  readonly allowsMismatch: boolean;
   readonly start: boolean;
   readonly pool: string | undefined;
   /** The config keys of the call, without `description`. */
@@ -32,7 +33,7 @@ export interface CreateRequest {
 }
 
 const NOT_CONFIG = new Set(
-  'node vmid ostemplate restore force storage unique start description password ssh-public-keys pool bwlimit ignore-unpack-errors ha-managed'.split(
+  'node vmid ostemplate restore force allow-identity-mismatch storage unique start description password ssh-public-keys pool bwlimit ignore-unpack-errors ha-managed'.split(
     ' ',
   ),
 );
@@ -95,6 +96,7 @@ export function checkCreate(world: World, caller: Caller, node: string, params: 
     overwrite,
     storage: storageId,
     unique: params.flag('unique'),
+    allowsMismatch: params.flag('allow-identity-mismatch'),
     start: params.flag('start'),
     pool,
     given: normalised(given),

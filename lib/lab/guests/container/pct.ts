@@ -3,7 +3,7 @@
 import { Caller } from '../../api/access/auth.ts';
 import { ApiError } from '../../api/http.ts';
 import { verify } from '../../api/params.ts';
-import { majorOf } from '../../release.ts';
+import { schemaOf } from '../../release.ts';
 import type { World } from '../../world.ts';
 import { checkCreate } from './create.ts';
 import { runRestore } from './restore.ts';
@@ -24,7 +24,7 @@ const FAILED = 255;
  */
 export async function pct(world: World, node: string, args: readonly string[]): Promise<PctEnd> {
   try {
-    const params = verify('POST /nodes/{node}/lxc', parsed(node, args), majorOf(world));
+    const params = verify('POST /nodes/{node}/lxc', parsed(node, args), schemaOf(world, node));
     const request = checkCreate(world, ROOT, node, params);
     const task = world.tasks.spawn(node, 'vzrestore', String(request.vmid), ROOT.id, (worker) =>
       runRestore(world, worker, ROOT, request),

@@ -1,4 +1,5 @@
 import type { Caller } from '../../api/access/auth.ts';
+import { hasRelease } from '../../release.ts';
 import { configCommand, pbsTrouble } from '../../storage/pbs.ts';
 import { withLocks } from '../../storage/snapshot-locks.ts';
 import { VOLUME_GROUP, type Disk, type DiskContent } from '../../storage/storage.ts';
@@ -57,10 +58,15 @@ export async function runRestore(
     await rollback(world, request, old, pid);
     throw failed(`command '${configCommand(from, archive)}' failed: exit code 255`);
   }
+  const archived = parseConfig(archive.config);
+  const mismatch = guests.identities.beginRestore(request, old, archived);
+  if (mismatch !== null) {
+    await rollback(world, request, old, pid);
+    throw failed(mismatch);
+  }
   const disks: Disk[] = [];
   try {
     checkArchivedConfig(world, caller, request, { config: archive.config, old });
-    const archived = parseConfig(archive.config);
     const plan = planMounts(caller, request, archive.config);
     const mounts = new Map(plan.paths);
     for (const volume of plan.volumes) {
@@ -88,6 +94,7 @@ export async function runRestore(
       core.newMac(),
     );
     await guests.write(node, vmid, config, pid);
+    guests.identities.endRestore(request);
     if (request.pool !== undefined) world.attached.pools.set(vmid, request.pool);
     if (archive.firewall !== undefined) world.attached.firewalls.set(vmid, archive.firewall);
     const name = config.values.get('hostname') ?? '';
@@ -164,7 +171,7 @@ function makeDisk(
   const { node, vmid } = request;
   const storage = storages.demand(request.storage, node);
   // 9.2 rounds down to whole MiB.
-  const isWhole = (world.spec.version ?? '').localeCompare('9.2', 'en', { numeric: true }) >= 0;
+  const isWhole = hasRelease(world, node, '9.2');
   const kib = Math.floor((isWhole ? Math.floor(mib) : mib) * 1024);
   const volid = storages.nextVolid(storage, node, vmid, { kind: 'lxc', sizeMiB: mib });
   const name = volid.slice(storage.id.length + 1);

@@ -18,6 +18,7 @@ export interface RestoreVmRequest {
   /** The storage for all disks; undefined: each disk goes to its old storage. */
   readonly storage: string | undefined;
   readonly unique: boolean;
+  readonly allowsMismatch: boolean;
   readonly live: boolean;
   readonly start: boolean;
   readonly pool: string | undefined;
@@ -29,7 +30,7 @@ export interface RestoreVmRequest {
 }
 
 export const NOT_CONFIG = new Set(
-  'node vmid archive force storage unique start description pool bwlimit ha-managed live-restore import-working-storage'.split(
+  'node vmid archive force allow-identity-mismatch storage unique start description pool bwlimit ha-managed live-restore import-working-storage'.split(
     ' ',
   ),
 );
@@ -86,6 +87,7 @@ export function checkRestoreVm(world: World, caller: Caller, node: string, param
     archive,
     storage,
     unique: params.flag('unique'),
+    allowsMismatch: params.flag('allow-identity-mismatch'),
     live: params.flag('live-restore'),
     start: params.flag('start'),
     pool,

@@ -5,6 +5,7 @@
 
 import type { Caller } from '../../api/access/auth.ts';
 import { bridgePath } from '../../api/network.ts';
+import { hasIdentities } from '../../release.ts';
 import { isSaved } from '../../storage/archived.ts';
 import { withLocks } from '../../storage/snapshot-locks.ts';
 import { DATASET, VOLUME_GROUP, type Archive, type Disk } from '../../storage/storage.ts';
@@ -27,7 +28,7 @@ import { readFile, type Source } from './vma.ts';
  */
 const BARE: GuestConfig = { description: '', values: new Map([['memory', '128']]) };
 
-/** The config while the disks are being read from a backup server (Proxmox's source). */
+/** The config while the disks are being read from a backup server, and since 9.3 from a file (Proxmox's source). */
 const LOCKED = changedConfig(BARE, new Map([['lock', 'create']]));
 
 export async function runRestoreVm(
@@ -36,10 +37,14 @@ export async function runRestoreVm(
   caller: Caller,
   request: RestoreVmRequest,
 ): Promise<void> {
+  const { node, vmid } = request;
+  const removesRemains = hasIdentities(world, node) && world.cfs.read(node, vmid) === '';
   try {
     await restore(world, worker, caller, request);
   } catch (error) {
-    if (error instanceof TaskFailure || error instanceof TaskAborted)
+    if (!(error instanceof TaskFailure || error instanceof TaskAborted)) throw error;
+    if (removesRemains && world.nodes.quorate(node)) world.cfs.remove(node, vmid);
+    else
       worker.log(
         `error before or during data restore, some or all disks were not completely restored. VM ${request.vmid} state is NOT cleaned up.`,
       );
@@ -47,7 +52,6 @@ export async function runRestoreVm(
   }
   if (!request.start) return;
   worker.log('Execute autostart');
-  const { node, vmid } = request;
   spawnStart(world, { node, vmid, owner: caller.id, kind: 'qemu' });
 }
 
@@ -76,6 +80,9 @@ async function restore(
   // The map of the drives follows the config as comments.
   const archived = parseConfig(archive.config.replaceAll(/^#qmdump#.*\n?/gm, ''));
   checkArchived(world, caller, request, archived);
+  const mismatch = guests.identities.beginRestore(request, old, archived);
+  if (mismatch !== null) throw new TaskFailure(mismatch);
+  const locks = isPbs(from) || hasIdentities(world, node);
   const source = isPbs(from)
     ? readSnapshot(world, worker, request, { archive, server: from })
     : readFile(world, worker, request, archive);
@@ -85,7 +92,7 @@ async function restore(
     saved.map(([key, value]) => [key, targetOf(world, request, source, volumeIn(value))]),
   );
   removeOld(world, worker, node, old, new Set(targets.keys()));
-  await guests.write(node, vmid, isPbs(from) ? LOCKED : BARE, pid, 'qemu');
+  await guests.write(node, vmid, locks ? LOCKED : BARE, pid, 'qemu');
   const { made, drives } = makeDrives(world, worker, request, { archive, archived, targets });
   try {
     await withLocks(worker.task, isPbs(from) ? [archive] : [], () => source.read(made));
@@ -94,7 +101,7 @@ async function restore(
       storages.removeDisk(volid, node);
       worker.log(`temporary volume '${volid}' successfully removed`);
     }
-    if (isPbs(from)) await guests.write(node, vmid, BARE, pid, 'qemu');
+    if (locks) await guests.write(node, vmid, BARE, pid, 'qemu');
     else worker.log("no lock found trying to remove 'create'  lock");
     throw error;
   }
@@ -104,6 +111,7 @@ async function restore(
     newUuid: () => core.newUuid(),
   });
   await guests.write(node, vmid, withSurvivors(world, node, { old, config, made }), pid, 'qemu');
+  guests.identities.endRestore(request);
   if (request.pool !== undefined) world.attached.pools.set(vmid, request.pool);
   if (archive.firewall !== undefined) world.attached.firewalls.set(vmid, archive.firewall);
   core.event(`${node}: VM ${vmid} (${config.values.get('name') ?? ''}) restored from ${request.archive}`);

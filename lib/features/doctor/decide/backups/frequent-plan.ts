@@ -7,6 +7,7 @@ import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.t
 import { clustersOf, copyVmids } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { allCopies } from '../../../../decide/copies/find-copies.ts';
 import { frequentStorageOf, isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
+import { isAtLeast } from '../../../../model/cluster/node-version.ts';
 import type { BackupJob, JobChange, StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { drillVmid } from '../../../../model/copies/drill.ts';
 import { preferredStandbyVmids } from '../../../../model/copies/standby.ts';
@@ -130,9 +131,7 @@ function obstacleOf(
       return `not all nodes of ${name} could be read`;
     if (typeOf(there, storageInCluster(guest, name, site.base)) !== 'pbs')
       return `${name} has no storage ${storageInCluster(guest, name, site.base)} that the token can see`;
-    const old = there.facts.nodes.find(
-      ({ version }) => version !== null && version.localeCompare(MIN_VERSION, 'en', { numeric: true }) < 0,
-    );
+    const old = there.facts.nodes.find(({ version }) => version !== null && !isAtLeast(version, MIN_VERSION));
     if (old !== undefined) return `${old.name} runs a version before Proxmox VE ${MIN_VERSION}`;
   }
   return costOfGuest(subject, site.cluster) ?? costOnSite(subject, site);

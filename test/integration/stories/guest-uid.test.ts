@@ -1,0 +1,140 @@
+/** Overwrites on Proxmox VE 9.3, which compares the uids of the backup and the guest, and on mixed versions. */
+
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { play } from '../../scenarios/harness/play.ts';
+import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { WorldFile } from '../../scenarios/harness/world.ts';
+import { KINDS, playHome, type Home } from './one-guest.ts';
+
+const NEW = { version: '9.3.1' };
+const OLD = { version: '9.2.11' };
+const META = `rtime=1,uid=${'a'.repeat(20)}`;
+const AWAY = ['cron', 'run failover web --planned --to pve2', 'cron'];
+const BACK = [
+  'run failback web',
+  'expect exit 0',
+  'expect said /replacing the older copy/',
+  'expect answers web',
+];
+
+const WAYS: Readonly<Record<string, Home>> = {
+  'a container': {},
+  'a VM': { kind: 'qemu' },
+  'a container by pct': { failover: 'restoreVia: shell', more: 'shell: { ssh: { user: root } }' },
+};
+
+function nodes(home: object, away: object): NonNullable<Home['world']> {
+  return { nodes: [{ name: 'pve1', ...home }, { name: 'pve2', ...away }, 'pve3'] };
+}
+
+function recordPctArguments({ lab }: Stage): void {
+  const pct = lab.pct.bind(lab);
+  lab.pct = (node, args) => {
+    lab.calls.push(args.join(' '));
+    return pct(node, args);
+  };
+}
+
+for (const [way, home] of Object.entries(WAYS)) {
+  for (const [versions, world, overrides] of [
+    ['within 9.3', nodes(NEW, NEW), 1],
+    ['from 9.2 to 9.3', nodes(NEW, OLD), 1],
+    ['from 9.3 to 9.2', nodes(OLD, NEW), 0],
+    ['to a node whose packages are newer than its version', nodes({ ...OLD, packages: '9.3.1' }, NEW), 1],
+  ] as const)
+    test(`${way} fails back ${versions}`, () =>
+      playHome({ ...home, world }, [
+        recordPctArguments,
+        ...AWAY,
+        'expect 0 calls of /allow-identity-mismatch/',
+        ...BACK,
+        `expect ${overrides} calls of /allow-identity-mismatch/`,
+      ]));
+
+  test(`${way} fails back to 9.2 although its original still has a uid`, () =>
+    playHome({ ...home, world: nodes(OLD, NEW) }, [
+      ...AWAY,
+      ({ lab }) => lab.editConfig(101, (text) => `${text}meta: ${META}\n`),
+      ...BACK,
+    ]));
+}
+
+/** The next restore is sent as an earlier release sends it. */
+function withoutOverride({ labs }: Stage): void {
+  const serve = labs.serve.bind(labs);
+  labs.serve = (node, request, runner) => {
+    const body = request.body.replace('&allow-identity-mismatch=1', '');
+    if (body !== request.body) labs.serve = serve;
+    return serve(node, { ...request, body }, runner);
+  };
+}
+
+for (const kind of KINDS) {
+  const home = { kind, world: NEW, config: { meta: META } };
+  test(`a refused restore does not count as a change of the original (${kind})`, () =>
+    playHome(home, [
+      ...AWAY,
+      withoutOverride,
+      'run failback web',
+      'expect said /another uid/',
+      'expect running web on pve2',
+      'cron',
+      ...BACK,
+      async ({ lab }) =>
+        assert.match(await lab.admin('GET', `/nodes/pve1/${kind}/101/config`, []), new RegExp(META)),
+    ]));
+
+  test(`an original with unique data gets no override (${kind})`, () =>
+    playHome(home, [
+      'cron',
+      'kill pve1',
+      'cron 3',
+      'run failover web --confirm-off pve1',
+      'revive pve1',
+      'cron 3',
+      'run failback web',
+      'expect running web on pve1',
+      'expect 0 calls of /force=1|allow-identity-mismatch/',
+    ]));
+}
+
+const ROOT = join('test', 'scenarios');
+
+function overwritingScenarios(): string[] {
+  return readdirSync(ROOT, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('expected.log'))
+    .filter((path) =>
+      /tar-killed|backup-restored-replacing/.test(path + readFileSync(join(ROOT, path), 'utf8')),
+    )
+    .map((path) => dirname(path));
+}
+
+function upgraded(world: WorldFile, isNew: (node: string) => boolean): WorldFile {
+  const nodesOf = (cluster: Pick<WorldFile, 'nodes'>): WorldFile['nodes'] =>
+    cluster.nodes.map((node) => (isNew(node.name) ? { ...node, ...NEW } : node));
+  return {
+    ...world,
+    nodes: nodesOf(world),
+    others: Object.fromEntries(
+      Object.entries(world.others).map(([name, other]) => [name, { ...other, nodes: nodesOf(other) }]),
+    ),
+  };
+}
+
+const isSoak = process.env['SOAK'] !== undefined;
+const UPGRADES = Object.entries<(node: string) => boolean>({
+  'all nodes': () => true,
+  'only pve1': (node) => node === 'pve1',
+  'all nodes but pve1': (node) => node !== 'pve1',
+});
+for (const name of isSoak
+  ? overwritingScenarios()
+  : ['failback-original-vmid', 'restore-tar-killed', 'vm-failback-breaks-off'])
+  for (const [where, isNew] of isSoak ? UPGRADES : UPGRADES.slice(0, 1))
+    test(`${name} meets its expectations with 9.3 on ${where}`, async () => {
+      const { log } = await play(join(ROOT, name), (world) => upgraded(world, isNew));
+      assert.doesNotMatch(log, /another uid|allow-identity-mismatch:|\bmeta\b/);
+    });

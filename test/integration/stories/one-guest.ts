@@ -1,0 +1,54 @@
+/** A home with the guest `web` (101) on pve1, for tables of stories. */
+
+import type * as z from 'zod';
+import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
+import { playOn } from '../../faults/staged.ts';
+import { withBlocks } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+export interface Home {
+  readonly kind?: GuestKind;
+  /** Lines of web's config. */
+  readonly config?: Readonly<Record<string, string>>;
+  readonly world?: z.input<typeof WorldFile>;
+  /** Keys of `defaults.failover`. */
+  readonly failover?: string;
+  /** Lines at the end of the inventory, which follow web's entry. */
+  readonly more?: string;
+}
+
+export type StoryStep = string | ((stage: Stage) => void | Promise<void>);
+
+export const KINDS: readonly GuestKind[] = ['lxc', 'qemu'];
+/** Without these, an operator confirms each failover. */
+export const AUTOMATIC = { failover: 'auto: true', more: 'nodes: $plugs' } as const;
+
+/** Plays the steps, and checks the invariants after each. */
+export async function playHome(home: Home, steps: readonly StoryStep[]): Promise<void> {
+  const { kind = 'lxc', config = {}, world = {}, failover = 'auto: false', more = '' } = home;
+  const web = { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], config };
+  const list = kind === 'lxc' ? 'containers' : 'vms';
+  const file = WorldFile.parse({
+    backups: [{ vmid: 101, age: '4h' }],
+    ...world,
+    [list]: [web, ...(world[list] ?? [])],
+  });
+  const isPair = file.nodes.length === 2;
+  const inventory = withBlocks(`cluster: home
+api: $${isPair ? 'two' : 'three'}-nodes
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+notify:
+  to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: proxwarden@example.org, to: me@example.org }]
+defaults:
+  backup: { storage: nas }
+  failover: { restoreStorage: local, ${failover} }
+containers:
+  web: { vmid: 101, nodes: [pve2${isPair ? '' : ', pve3'}], checks: [http: 'http://10.0.0.101/'] }
+${more}
+`);
+  const stage = new Stage(file, { inventory });
+  await playOn(stage, async (step) => {
+    for (const next of steps) await (typeof next === 'string' ? step(next) : next(stage));
+  });
+}
