@@ -104,6 +104,10 @@ function risksOf(old: ProtectedGuest | undefined, now: ProtectedGuest | undefine
     false,
     `acceptLoss allows a copy without ${failover.acceptLoss.join(', ')}, which no backup contains`,
   );
+  const without = (failover.runWithout ?? []).filter(
+    (name) => old?.failover.runWithout?.includes(name) !== true,
+  );
+  addIfNew(without.length > 0, false, `runWithout allows a copy without ${without.join(', ')}`);
   addIfNew(
     now.backup.maxAgeMs > (old?.backup.maxAgeMs ?? Number.POSITIVE_INFINITY),
     false,

@@ -1,5 +1,5 @@
 import { DAY_MS } from '../util/units.ts';
-import { changedConfig, formatConfig, formatNet, formatSize, sizeMiB } from './guests/config.ts';
+import { changedConfig, formatConfig, formatNet, formatSize, sizeMiB, parseConfig } from './guests/config.ts';
 import { KINDS, type Kind } from './guests/kind.ts';
 import { isCdrom, isDrive, snippetsIn, volumeIn } from './guests/vm/vm-disks.ts';
 import { guestsOf, type BackupSpec, type GuestSpec } from './spec.ts';
@@ -15,6 +15,8 @@ const DISK_MIB = 512;
 /** Fills a new world from its specification: configs, disks, running copies, backups. */
 export function populate(world: World): void {
   for (const guest of guestsOf(world.spec)) addGuest(world, guest);
+  for (const { name, paths = [] } of world.spec.nodes)
+    for (const volid of paths.filter((path) => !path.startsWith('/'))) world.storages.addFile(volid, name);
   for (const backup of world.spec.backups ?? []) addBackup(world, backup);
 }
 
@@ -51,7 +53,11 @@ function addGuest(world: World, spec: GuestSpec): void {
   for (const [key, value] of values) {
     if (key !== 'rootfs' && volumeIn(value) !== volid) addVolume(world, spec, key, value);
   }
-  const config = changedConfig({ description: '', values }, new Map(), spec.description ?? '');
+  const config = changedConfig(
+    { description: '', values },
+    parseConfig((spec.raw ?? []).join('\n')).values,
+    spec.description ?? '',
+  );
   // If the directory already contains the guest's config, a stopped lab is being restarted and keeps its state.
   if (cfs.find(spec.vmid) === null) cfs.write(spec.node, spec.vmid, formatConfig(config), spec.kind);
   if (world.spec.replicas?.includes(spec.vmid) === true)
@@ -98,7 +104,11 @@ function uuidOf(vmid: number, what: number): string {
  * Adds an extra disk, ISO or snippet from the specification's config lines. Only the guest's node has it, unless its
  * storage is shared.
  */
-function addVolume({ core, storages }: World, spec: GuestSpec, key: string, value: string): void {
+function addVolume(world: World, spec: GuestSpec, key: string, value: string): void {
+  const { core, storages } = world;
+  if (key === 'hookscript')
+    for (const { name, paths } of world.spec.nodes)
+      if (name === spec.node || paths === undefined) storages.addFile(value, name);
   if (key === 'cicustom') {
     for (const volid of snippetsIn(value)) storages.addFile(volid, spec.node);
     return;

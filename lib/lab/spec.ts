@@ -45,6 +45,8 @@ export interface ContainerSpec {
   readonly firewall?: string;
   /** Additional config lines, for example `mp0: /srv/data,mp=/data`. An empty value removes a line. */
   readonly config?: Readonly<Record<string, string>>;
+  /** Raw lines, whose keys may repeat: `lxc.idmap: u 0 100000 1000`. */
+  readonly raw?: readonly string[] | undefined;
 }
 
 /** The behavior of a VM's operating system. Copies of the VM's disk behave the same way. */
@@ -187,6 +189,13 @@ interface NodeSpec {
   readonly swapMiB?: number | undefined;
   /** The node's PCI devices. Default: none is listed, and a VM may refer to any device. */
   readonly pci?: readonly PciSpec[] | undefined;
+  /**
+   * Its devices and directories, and the volume IDs of files other than those of its own guests. Default: every absolute
+   * path and every hookscript.
+   */
+  readonly paths?: readonly string[] | undefined;
+  /** Its network shares by mount point, besides those of storages. An empty value is an empty directory. */
+  readonly shares?: Readonly<Record<string, string>> | undefined;
 }
 
 interface PciSpec {

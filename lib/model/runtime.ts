@@ -147,6 +147,19 @@ export type ShellCommand =
    * no entry for any guest on this node.
    */
   | { readonly kind: 'disarm' }
+  /** Looks up paths or volume IDs; shell/host-paths.ts parses the output. */
+  | { readonly kind: 'read-paths'; readonly paths: readonly string[] }
+  /**
+   * Removes and adds lines of a config, above its snapshots, if the node has quorum and the file still has this SHA-1.
+   * An entry of `remove` is a whole line or a key.
+   */
+  | {
+      readonly kind: 'edit-config';
+      readonly path: string;
+      readonly sha1: string;
+      readonly remove: readonly string[];
+      readonly add: readonly string[];
+    }
   /** Stops a task of root, which a token may not do. */
   | { readonly kind: 'stop-task'; readonly upid: string }
   /** Removes the lock of a backup or of its snapshot, unless a backup or a task of that guest runs on the node. */

@@ -16,6 +16,7 @@ import { ONBOOT_MARK } from '../model/copies/onboot-note.ts';
 import type { ShellCommand } from '../model/runtime.ts';
 import { CHECK_CONTAINER_SCRIPT, askArguments } from './check-container-copy.ts';
 import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './check-vm-copy.ts';
+import { READ_PATHS_SCRIPT } from './host-paths.ts';
 
 /** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
 const WATCH_SECONDS = 2;
@@ -102,26 +103,38 @@ ended 1
 `;
 
 /**
- * Arguments: the path, SHA-1, onboot, the line for the notes. Snapshots follow in separate sections, each with its own
- * onboot. The new file is written beside the old one and renamed, as Proxmox does, so that the node never reads a
- * partial file.
+ * Replaces a config with the output of `print`. Arguments: the path, SHA-1, and those of `print`. The new file is written
+ * beside the old one and renamed, as Proxmox does, so that the node never reads a partial file.
  */
-const SET_ONBOOT = `
-file=$root/$1 sha1=$2 onboot=$3 note=$4 begun=$(date +%s)
+const rewriteConfig = (print: string): string => `
+file=$root/$1 sha1=$2 begun=$(date +%s)
 [ -f "$file" ] || refuse "$file does not exist"
 sum=$(sha1sum <"$file") || refuse "cannot read $file"
 [ "\${sum%% *}" = "$sha1" ] || refuse "$file has changed since it was read"
 new=$file.tmp.$$
 trap 'rm -f "$new"' EXIT
-{
-  { [ -z "$note" ] || printf '#%s\\n' "$note"; } &&
-    printf 'onboot: %s\\n' "$onboot" &&
-    sed -e '/^\\[/,$b' -e '/^#${ONBOOT_MARK}/d' -e '/^onboot:/d' "$file"
-} >"$new" || refuse "cannot write $new"
+{ ${print} } >"$new" || refuse "cannot write $new"
 [ $(($(date +%s) - begun)) -lt ${STALE_SECONDS} ] || refuse "the command was delayed too long on $node"
 mv -f -T "$new" "$file" 2>&1
 ended $?
 `;
+
+/** Further arguments: onboot, the line for the notes. Snapshots follow in separate sections, each with its own onboot. */
+const SET_ONBOOT = rewriteConfig(`
+  { [ -z "$4" ] || printf '#%s\\n' "$4"; } &&
+    printf 'onboot: %s\\n' "$3" &&
+    sed -e '/^\\[/,$b' -e '/^#${ONBOOT_MARK}/d' -e '/^onboot:/d' "$file"
+`);
+
+/** Further arguments: the lines or keys to remove, and the lines to add. */
+const EDIT_CONFIG = rewriteConfig(`
+  remove=$3 add=$4 awk -F: '
+    function finish() { if (!finished++ && ENVIRON["add"] != "") print ENVIRON["add"] }
+    BEGIN { split(ENVIRON["remove"], list, "\\n"); for (i in list) gone[list[i]] }
+    /^\\[/ { finish() }
+    finished || !($0 in gone || $1 in gone)
+    END { finish() }' "$file"
+`);
 
 /**
  * Disarms this node's watchdog. That is dangerous if the node has lost contact with another one: it would keep running
@@ -308,6 +321,16 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       return call(`${QUORUM}${MOVE_CONFIG}`, order.from, order.to, order.sha1);
     case 'set-onboot':
       return call(`${QUORUM}${SET_ONBOOT}`, order.path, order.sha1, order.onboot ? '1' : '0', order.note);
+    case 'edit-config':
+      return call(
+        `${QUORUM}${EDIT_CONFIG}`,
+        order.path,
+        order.sha1,
+        order.remove.join('\n'),
+        order.add.join('\n'),
+      );
+    case 'read-paths':
+      return call(READ_PATHS_SCRIPT, ...order.paths);
     case 'disarm':
       return call(`${QUORUM}${DISARM}`);
     case 'stop-orphan':

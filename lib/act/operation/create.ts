@@ -1,5 +1,6 @@
 import { revisionOf } from '../../model/inventory/checkout.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { toStoredGuest } from '../../model/inventory/protected-guest-schema.ts';
 import type { Operation, OperationData, OperationKind } from '../../model/operation.ts';
 import { newOperationId, type OperationDraft } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
@@ -40,7 +41,7 @@ export function createOperation(
     reason: given.reason,
     inventory: inventory.digest,
     ...revisionOf(inventory),
-    entry: guest,
+    entry: toStoredGuest(guest),
     action: given.action,
     attempt: 0,
     steps: given.lost?.steps ?? [],

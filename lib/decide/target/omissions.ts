@@ -116,14 +116,18 @@ export function isDiskDevice(path: string): boolean {
   return DISK_DEVICES.test(path) || /^\/dev\/[^/]+\/./.test(path);
 }
 
+/** The first field of a raw line. As in fstab, a space is written as \040. */
+export function mountEntrySource(entry: string): string {
+  return (entry.trim().split(/\s+/)[0] ?? '').replaceAll('\\040', ' ');
+}
+
 /**
  * The source of a raw `lxc.mount.entry` line, if it may contain data that is in no backup: a directory, a disk, or a
  * remote export. Null: it only exposes kernel data, or devices other than disks.
  */
-function mountEntryDataSource(entry: string): string | null {
-  const [written = '', , type = ''] = entry.trim().split(/\s+/);
-  // As in fstab, a space is written as \040.
-  const source = written.replaceAll('\\040', ' ');
+export function mountEntryDataSource(entry: string): string | null {
+  const [, , type = ''] = entry.trim().split(/\s+/);
+  const source = mountEntrySource(entry);
   if (source === '' || VIRTUAL_FILESYSTEMS.test(type)) return null;
   if (/^\/dev(\/|$)/.test(source)) return isDiskDevice(source) ? source : null;
   // A source without a path and a type belongs to the kernel.

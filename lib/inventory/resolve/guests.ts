@@ -135,6 +135,8 @@ function resolveGuest(
   );
   // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const hasShortInterval = intervalMs < MINUTE_MS;
+  const shares = get((s) => s.failover?.shares);
+  const runWithout = get((s) => s.failover?.runWithout);
   const guest: ProtectedGuest = {
     name,
     file: part.file,
@@ -193,6 +195,9 @@ function resolveGuest(
       ...resolveNodeStorages(cluster, layers, shared),
       restoreVia: get((s) => s.failover?.restoreVia) ?? 'api',
       acceptLoss: [...new Set(get((s) => s.failover?.acceptLoss) ?? [])],
+      ...(shares === undefined ? {} : { shares }),
+      ...(runWithout === undefined ? {} : { runWithout }),
+      ...(get((s) => s.failover?.fewerCores) === true ? { fewerCores: true } : {}),
       ...shared.claims.claimPool(part, name, {
         vmid: input.vmid,
         vmids: input.failover?.vmids,
@@ -207,7 +212,7 @@ function resolveGuest(
     hooks: { before: resolveHooks('before', layers, shared), after: resolveHooks('after', layers, shared) },
   };
   if (guest.failover.identity === 'same-vmid') requireShell(cluster, layers, 'identity', shared);
-  if (guest.failover.restoreVia === 'shell') requireShell(cluster, layers, 'restoreVia', shared);
+  if (guest.failover.restoreVia !== 'api') requireShell(cluster, layers, 'restoreVia', shared);
   warnAboutUnsupportedTargets(guest, shared);
   const { standby } = mode === 'protect' ? resolveStandby(guest, layers, shared) : {};
   if (standby === undefined) return guest;

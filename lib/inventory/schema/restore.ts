@@ -52,10 +52,10 @@ export const restoreShape = {
     .describe('Overrides `restoreStorage` per node.')
     .meta({ written: [{ pve2: 'local-zfs' }] }),
   restoreVia: z
-    .enum(['api', 'shell'])
+    .enum(['api', 'auto', 'shell'])
     .optional()
     .describe(
-      'shell: run `pct restore` as root, for settings that a token cannot restore (containers only, needs `shell`). Default api.',
+      'auto: use the root shell for a guest with settings that a token cannot restore, check or remove. shell: always run `pct restore` as root (containers only). Both need `shell`. Default api.',
     ),
   acceptLoss: z
     .array(
@@ -73,6 +73,34 @@ export const restoreShape = {
       'Mount points, disks, passed-through devices or exclude-path that no backup contains and that a copy may lack. Default none.',
     )
     .meta({ written: [['mp1']] }),
+  shares: z
+    .record(
+      f.text(/^\/[^\n\0]+$/, 'the absolute path of a bind mount on the node', '/mnt/media'),
+      f.text(/^(\/\/|[^/\n\0]+[:=])[^\n\0]+$/, 'a network share', '10.0.0.9:/export/media'),
+    )
+    .optional()
+    .describe(
+      'Bind mounts of network shares: the path on the node, and the share that a target must have there. Needs `restoreVia: auto`. Default none.',
+    )
+    .meta({ written: [{ '/mnt/media': '10.0.0.9:/export/media' }] }),
+  runWithout: z
+    .array(
+      f.text(
+        /^((mp|dev|usb|hostpci|serial|parallel)(0|[1-9]\d{0,2})|hookscript|cicustom|\/[^\n\0]+)$/,
+        'a bind mount (mp0), a device (dev0, usb0, hostpci0), hookscript, cicustom or the path in a raw line',
+        'dev0',
+      ),
+    )
+    .max(256)
+    .optional()
+    .describe(
+      'Devices and files that a copy runs without if its node lacks them, and bind mounts that stay with their node. Default none.',
+    )
+    .meta({ written: [['dev0', '/dev/nvidia0']] }),
+  fewerCores: z
+    .boolean()
+    .optional()
+    .describe('Lowers a VM’s vCPUs to the logical processors of a smaller target. Default false.'),
 };
 
 /** The bridges of one node, by the name of their network. */

@@ -85,6 +85,16 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
       return { kind, from: first, to: second, sha1: third };
     case 'set-onboot':
       return { kind, path: first, sha1: second, onboot: third === '1', note: fourth };
+    case 'edit-config':
+      return {
+        kind,
+        path: first,
+        sha1: second,
+        remove: third.match(/.+/g) ?? [],
+        add: fourth.match(/.+/g) ?? [],
+      };
+    case 'read-paths':
+      return { kind, paths: args };
     case 'stop-task':
       return { kind, upid: first };
     case 'unlock':

@@ -5,6 +5,7 @@ import type { Kind } from './kind.ts';
 export interface GuestConfig {
   /** Every line ends with a newline; empty if there is no description. */
   readonly description: string;
+  /** A raw key that repeats has one line for each value. */
   readonly values: ReadonlyMap<string, string>;
   /** Changes that a running VM applies at its next start; null: the key is removed. */
   readonly pending?: ReadonlyMap<string, string | null>;
@@ -60,7 +61,8 @@ function parseSection(text: string): GuestConfig {
       const match = /^([a-z][\w.-]*):\s*(.*?)\s*$/i.exec(line);
       if (match?.[1] === undefined || match[2] === undefined) continue;
       const [, key, value] = match;
-      if (key !== ENVIRONMENT) values.set(key, value);
+      const earlier = key.startsWith('lxc.') ? values.get(key) : undefined;
+      if (key !== ENVIRONMENT) values.set(key, earlier === undefined ? value : `${earlier}\n${value}`);
       else values.set('env', [...(values.get('env')?.split('\0') ?? []), value].join('\0'));
     }
   }
@@ -91,11 +93,12 @@ export function withPending(config: GuestConfig): GuestConfig {
 export function formatConfig(config: GuestConfig): string {
   const lines = config.description === '' ? [] : config.description.replace(/\n$/, '').split('\n');
   const comment = lines.map((line) => `#${encodeText(line)}`);
-  const keys = [...config.values.keys()].filter((key) => key !== 'env').toSorted();
+  const keys = [...config.values.keys()].filter((key) => key !== 'env' && !key.startsWith('lxc.')).toSorted();
   const environment = config.values.get('env')?.split('\0') ?? [];
   return [
     ...comment,
     ...keys.map((key) => `${key}: ${config.values.get(key) ?? ''}`),
+    ...rawLines(config).map(([key, value]) => `${key}: ${value}`),
     ...environment.map((value) => `${ENVIRONMENT}: ${value}`),
     ...(config.pending === undefined || config.pending.size === 0 ? [] : formatPending(config.pending)),
     ...[...(config.snapshots ?? [])].flatMap(([name, guestConfig]) => [
@@ -105,6 +108,13 @@ export function formatConfig(config: GuestConfig): string {
     ]),
     '',
   ].join('\n');
+}
+
+/** The `lxc.*` lines, grouped by key. */
+export function rawLines({ values }: GuestConfig): [string, string][] {
+  return [...values]
+    .filter(([key]) => key.startsWith('lxc.'))
+    .flatMap(([key, all]) => all.split('\n').map((value): [string, string] => [key, value]));
 }
 
 export function digestOf(text: string): string {
@@ -124,8 +134,8 @@ export function configForApi(
   const data: Record<string, string | number | string[][]> = { digest: digestOf(text) };
   if (config.description !== '')
     data['description'] = kind === 'lxc' ? config.description : config.description.trimEnd();
-  const raw = [...config.values].filter(([key]) => key.startsWith('lxc.'));
-  if (raw.length > 0) data['lxc'] = raw.map(([key, value]) => [key, value]);
+  const raw = rawLines(config);
+  if (raw.length > 0) data['lxc'] = raw;
   for (const [key, value] of config.values)
     if (!key.startsWith('lxc.'))
       data[key] = INTEGERS[kind].has(key) && /^-?\d+$/.test(value) ? Number(value) : value;

@@ -9,6 +9,7 @@ import type { ServiceSpec } from '../spec.ts';
 import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
 import type { World } from '../world.ts';
 import { parseConfig } from './config.ts';
+import { lookUpPath } from './host-paths.ts';
 import { configPath, KINDS, parseConfigPath, type Kind } from './kind.ts';
 
 /** Recognises the configs that an interrupted restore leaves behind, like the script in lib/shell/scripts.ts. */
@@ -137,6 +138,12 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       core.changed();
       return ended(0);
     }
+    case 'read-paths':
+      return ended(
+        0,
+        order.paths.map((path, index) => [index, ...lookUpPath(world, node, path)].join('\t')).join('\n'),
+      );
+    case 'edit-config':
     case 'set-onboot': {
       const { path } = order;
       await nodes.settled(node);
@@ -145,8 +152,9 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       const config = parseConfigPath(path);
       if (text === null || config === null) return refuse(`/etc/pve/${path} does not exist`);
       if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${path} has changed since it was read`);
-      cfs.write(config.node, config.vmid, withOnboot(text, order));
-      core.event(`/etc/pve: ${path} gets onboot: ${Number(order.onboot)}`);
+      const isEdit = order.kind === 'edit-config';
+      cfs.write(config.node, config.vmid, isEdit ? withLines(text, order) : withOnboot(text, order));
+      core.event(`/etc/pve: ${path} ${isEdit ? 'edited by root' : `gets onboot: ${Number(order.onboot)}`}`);
       core.changed();
       return ended(0);
     }
@@ -217,6 +225,15 @@ function withOnboot(text: string, { onboot, note }: Extract<QuickOrder, { kind: 
     ...lines.slice(0, end).filter((line) => !/^(#proxwarden-onboot|onboot:)/.test(line)),
     ...lines.slice(end),
   ].join('\n');
+}
+
+function withLines(text: string, { remove, add }: Extract<QuickOrder, { kind: 'edit-config' }>): string {
+  const [own = '', ...sections] = text.split(/^(?=\[)/m);
+  const kept = own
+    .trimEnd()
+    .split('\n')
+    .filter((line) => !remove.includes(line) && !remove.includes(line.split(':')[0] ?? ''));
+  return [...kept, ...add, sections.join('')].join('\n');
 }
 
 /** The check result, in the format of lib/shell/check-container-copy.ts. */

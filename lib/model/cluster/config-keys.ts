@@ -26,6 +26,8 @@ export interface KeyRule {
   readonly startsProgram?: RegExp;
   /** A raw line that can mount data. */
   readonly mounts?: true;
+  /** A raw line whose value starts with a file of the node. */
+  readonly namesFile?: true;
 }
 
 /** Key names, separated by white space, and their rule. `[n]` stands for a number, and `.*` for any suffix. */
@@ -137,7 +139,7 @@ const RAW_LINES: Rows = [
   [
     `lxc.hook.autodev lxc.hook.clone lxc.hook.destroy lxc.hook.mount lxc.hook.post-stop lxc.hook.pre-mount lxc.hook.pre-start
      lxc.hook.stop lxc.include lxc.seccomp.notify.proxy lxc.seccomp.profile`,
-    { ...unchecked('the file that it names'), ...LEFT_BEHIND },
+    { ...unchecked('the file that it names'), ...LEFT_BEHIND, namesFile: true },
   ],
   ['lxc.apparmor.profile', { ...unchecked('that profile', /^(?!unconfined$|generated$)/), ...LEFT_BEHIND }],
   ['lxc.idmap', { ...unchecked('those IDs in /etc/subuid and /etc/subgid'), ...LEFT_BEHIND }],

@@ -100,6 +100,8 @@ export const ArchivedConfig = z.object({
   /** Detached disks (`unused0`, …). No backup contains them, and they are deleted with the guest. */
   unused: z.array(Mount).optional(),
   nets: z.array(Net),
+  /** The values, as written, of the keys that a copy may have to do without or that only root may set; absent: none. */
+  written: z.record(z.string(), z.string()).optional(),
   /** Keys that are unknown, or whose needs the API does not show (config-keys.ts); absent: none. */
   unchecked: z.array(z.string()).optional(),
   startup: Startup.optional(),

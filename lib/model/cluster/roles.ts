@@ -39,6 +39,9 @@ const ROLE_PRIVILEGES = {
   ProxWardenDisks: {
     'VM.Config.Disk': 'restore each volume to its own storage',
   },
+  ProxWardenCores: {
+    'VM.Config.CPU': 'give a VM fewer cores on a smaller node',
+  },
   ProxWardenStore: {
     'Datastore.Audit': 'list backups and free space',
     'Datastore.AllocateSpace': 'write backups and disks',
@@ -87,6 +90,8 @@ export interface OptionalRoles {
   readonly changesBridges?: boolean;
   /** A container has volumes on several storages. */
   readonly namesDisks?: boolean;
+  /** A VM has `failover.fewerCores`, and no root shell sets them. */
+  readonly changesCores?: boolean;
 }
 
 export interface Grant {
@@ -103,7 +108,7 @@ export interface Grant {
 export function grantsFor(
   storages: readonly string[],
   zones: readonly string[] = [],
-  { isPaired = false, changesBridges = false, namesDisks = false }: OptionalRoles = {},
+  { isPaired = false, changesBridges = false, namesDisks = false, changesCores = false }: OptionalRoles = {},
 ): Grant[] {
   const places: readonly (readonly [string, Role])[] = [
     ['/', 'ProxWardenSee'],
@@ -113,6 +118,7 @@ export function grantsFor(
     ['/vms', 'ProxWarden'],
     ['/vms', 'ProxWardenVm'],
     ...(changesBridges ? [['/vms', 'ProxWardenBridges'] as const] : []),
+    ...(changesCores ? [['/vms', 'ProxWardenCores'] as const] : []),
     ...(namesDisks ? [['/vms', 'ProxWardenDisks'] as const] : []),
     ...[...new Set(storages)].map((storage) => [`/storage/${storage}`, 'ProxWardenStore'] as const),
     ...['localnetwork', ...zones].map((zone) => [`/sdn/zones/${zone}`, 'PVESDNUser'] as const),
@@ -148,11 +154,12 @@ export function aclCommand(path: string, role: string, who: string): string {
  */
 export function grantCommand(path: string, anyOf: readonly string[], who: string): string {
   const ownRole = Object.entries(ROLE_PRIVILEGES).flatMap(([role, held]) => {
-    // The drill role is only for its pool, and most clusters lack the roles for bridges and disks.
-    const privilege =
-      role === 'ProxWardenDrill' || role === 'ProxWardenBridges' || role === 'ProxWardenDisks'
-        ? undefined
-        : anyOf.find((name) => name in held);
+    // The drill role is only for its pool, and most clusters lack the roles for bridges, disks and cores.
+    const privilege = ['ProxWardenDrill', 'ProxWardenBridges', 'ProxWardenDisks', 'ProxWardenCores'].includes(
+      role,
+    )
+      ? undefined
+      : anyOf.find((name) => name in held);
     return privilege === undefined ? [] : [{ role, privilege }];
   })[0];
   const privilege = ownRole?.privilege ?? anyOf[0] ?? '';

@@ -203,8 +203,13 @@ export interface ProtectedGuest {
     readonly mountStorage: Readonly<Record<string, string>>;
     /** The storages that differ on single nodes, by `CLUSTER/NODE`. Read them through `guestForTarget`. */
     readonly nodeStorages?: Readonly<Record<string, DiskStorages>> | undefined;
-    /** `shell`: `pct restore` as root on the target, for what a token cannot restore. */
-    readonly restoreVia: 'api' | 'shell';
+    /** `shell`: `pct restore` as root on the target, for what a token cannot restore. `auto`: only if needed. */
+    readonly restoreVia: 'api' | 'auto' | 'shell';
+    /** The network share that a target must have, by the path of a bind mount. */
+    readonly shares?: Readonly<Record<string, string>> | undefined;
+    /** The names of the settings (cluster/host-settings.ts) that a copy may leave behind. */
+    readonly runWithout?: readonly string[] | undefined;
+    readonly fewerCores?: boolean | undefined;
     /** Mount points (and `lxc.mount.entry`) whose content is in no backup, and which a copy may lack. */
     readonly acceptLoss: readonly string[];
     /**

@@ -110,34 +110,42 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     // Journals of an earlier version lack it.
     keep: z.record(z.enum(RETENTION_KEYS), z.int()).nullable().default(null),
   }),
-  failover: z.object({
-    auto: z.boolean(),
-    identity: z.enum(['new-vmid', 'same-vmid']),
-    proof: z.enum(['fenced', 'stopped', 'offline-accepted']),
-    returnRisk: z.enum(['refused', 'accepted']),
-    autostart: z.enum(['pve', 'proxwarden']).default('pve'),
-    unseenRisk: z.enum(['refused', 'accepted']).default('refused'),
-    cooldownMs: z.number(),
-    // Journals of an earlier version lack it.
-    maxPerDay: z.int().default(2),
-    restoreStorage: z.string(),
-    // Journals of an earlier version lack these.
-    mountStorage: z.record(z.string(), z.string()).default({}),
-    nodeStorages: z
-      .record(
-        z.string(),
-        z.object({ restoreStorage: z.string(), mountStorage: z.record(z.string(), z.string()) }),
-      )
-      .optional(),
-    restoreVia: z.enum(['api', 'shell']).default('api'),
-    acceptLoss: z.array(z.string()).default([]),
-    vmids: z.array(z.int()),
-    othersVmids: z.array(z.int()).optional(),
-    placement: z.enum(['order', 'spread']).default('order'),
-    maxAttempts: z.int(),
-    verifyMs: z.number(),
-    restart: z.int(),
-  }),
+  failover: z
+    .object({
+      auto: z.boolean(),
+      identity: z.enum(['new-vmid', 'same-vmid']),
+      proof: z.enum(['fenced', 'stopped', 'offline-accepted']),
+      returnRisk: z.enum(['refused', 'accepted']),
+      autostart: z.enum(['pve', 'proxwarden']).default('pve'),
+      unseenRisk: z.enum(['refused', 'accepted']).default('refused'),
+      cooldownMs: z.number(),
+      // Journals of an earlier version lack it.
+      maxPerDay: z.int().default(2),
+      restoreStorage: z.string(),
+      // Journals of an earlier version lack these.
+      mountStorage: z.record(z.string(), z.string()).default({}),
+      nodeStorages: z
+        .record(
+          z.string(),
+          z.object({ restoreStorage: z.string(), mountStorage: z.record(z.string(), z.string()) }),
+        )
+        .optional(),
+      restoreVia: z.enum(['api', 'shell']).default('api'),
+      acceptLoss: z.array(z.string()).default([]),
+      isShellAuto: z.literal(true).optional(),
+      shares: z.record(z.string(), z.string()).optional(),
+      runWithout: z.array(z.string()).optional(),
+      fewerCores: z.boolean().optional(),
+      vmids: z.array(z.int()),
+      othersVmids: z.array(z.int()).optional(),
+      placement: z.enum(['order', 'spread']).default('order'),
+      maxAttempts: z.int(),
+      verifyMs: z.number(),
+      restart: z.int(),
+    })
+    .transform(({ isShellAuto, ...failover }) =>
+      isShellAuto ? { ...failover, restoreVia: 'auto' as const } : failover,
+    ),
   bridges: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   vmidShare: z.object({ index: z.int(), count: z.int() }).optional(),
   // Journals of an earlier version have no other clusters.
@@ -155,3 +163,11 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     .default({}),
   hooks: z.object({ before: z.array(Hook), after: z.array(Hook) }),
 });
+
+/** The entry as a journal stores it. Earlier releases reject `restoreVia: auto`, and must not use the shell for it. */
+export function toStoredGuest(guest: ProtectedGuest): unknown {
+  const { failover } = guest;
+  return failover.restoreVia === 'auto'
+    ? { ...guest, failover: { ...failover, restoreVia: 'api', isShellAuto: true } }
+    : guest;
+}

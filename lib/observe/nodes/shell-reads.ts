@@ -1,12 +1,16 @@
 /** Uses a root shell on a node to read facts that the API does not provide. Read-only. */
 
 import * as z from 'zod';
+import type { HostPaths } from '../../model/cluster/host-settings.ts';
 import { AutostartGuest } from '../../model/cluster/two-node.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
+import { parseHostPaths } from '../../shell/host-paths.ts';
 import { plainText } from '../../util/text.ts';
 import type { ViewDeps } from '../cluster/view.ts';
 
-export type ShellReadDeps = Pick<ViewDeps, 'cluster' | 'runtime' | 'signal'>;
+export type ShellReadDeps = Pick<ViewDeps, 'runtime' | 'signal'> & {
+  readonly cluster: Pick<ViewDeps['cluster'], 'shell'>;
+};
 
 export interface NodeAddress {
   readonly node: string;
@@ -29,6 +33,16 @@ export async function readAutostartGuests(
     return { type: kindLabel === 'VM' ? 'qemu' : 'lxc', vmid: Number(vmid), name: plainText(name, 80) };
   });
   return z.array(AutostartGuest).safeParse(guests).data ?? null;
+}
+
+/** What the node has at these paths or volume IDs; null: there is no shell, or the command failed. */
+export async function readHostPaths(
+  deps: ShellReadDeps,
+  at: NodeAddress,
+  paths: readonly string[],
+): Promise<HostPaths | null> {
+  const reply = await shellOutput(deps, at, { kind: 'read-paths', paths });
+  return reply === null ? null : parseHostPaths(paths, reply);
 }
 
 /** The output of a command in the node's root shell; null: there is no shell, or the command failed. */

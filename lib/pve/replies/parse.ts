@@ -106,8 +106,10 @@ function decodeText(text: string): string {
 
 export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): ConfigFacts {
   const { values } = guest;
+  const facts = type === 'lxc' ? restoreFacts(guest) : vmFacts(guest);
   const config = {
-    ...(type === 'lxc' ? restoreFacts(guest) : vmFacts(guest)),
+    ...facts,
+    ...writtenValues(values, facts),
     ...uncheckedKeys(guest, type),
     ...startupOf(values),
     ...(hasUid(guest) ? { hasUid: true as const } : {}),
@@ -140,6 +142,20 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
 
 export function hasUid({ values }: GuestConfig): boolean {
   return parsePropertyString(values['meta'] ?? '')['uid'] !== undefined;
+}
+
+function writtenValues(
+  values: GuestConfig['values'],
+  { mounts, devices, vm }: ArchivedConfig,
+): Pick<ArchivedConfig, 'written'> {
+  const parts = vm?.media ?? [...devices, ...mounts.filter(({ kind }) => kind !== 'volume')];
+  // A NUMA layout names each vCPU, so their number can't be lowered.
+  const cores = vm?.cpus === undefined || 'numa0' in values ? [] : ['sockets', 'cores', 'vcpus'];
+  const entries = [...parts.map(({ key }) => key), 'features', 'cicustom', ...cores].flatMap((key) => {
+    const value = values[key];
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  return entries.length === 0 ? {} : { written: Object.fromEntries(entries) };
 }
 
 function startupOf(values: GuestConfig['values']): Pick<ArchivedConfig, 'startup'> {

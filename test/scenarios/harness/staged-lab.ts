@@ -158,9 +158,15 @@ export class StagedLab extends Lab {
     const early = this.#spring('before', name, node);
     if (early === 'lost') return lost;
     if (typeof early === 'number') await this.#clock.sleep(early);
-    const writes = ['move-config', 'set-onboot', 'disarm', 'stop-orphan', 'lower-votes', 'unlock'].includes(
-      order.kind,
-    );
+    const writes = [
+      'move-config',
+      'set-onboot',
+      'edit-config',
+      'disarm',
+      'stop-orphan',
+      'lower-votes',
+      'unlock',
+    ].includes(order.kind);
     if (writes) this.rules?.shell(order, runner);
     const result = await super.shell(node, order);
     if (isDead(runner)) return new Promise(() => undefined);

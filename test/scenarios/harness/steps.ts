@@ -107,7 +107,7 @@ const sentences: readonly Sentence[] = [
     shown: true,
   },
   { pattern: /^(fill|drain) (\S+?)(?: on (\S+))?$/, act: room, shown: true },
-  { pattern: /^(unmount|mount) ([\w-]+)(?: (?:from|on) (\S+))?$/, act: reach },
+  { pattern: /^(unmount|mount) ([\w/-]+)(?: (?:from|on) (\S+))?$/, act: reach },
   { pattern: /^server ([\w-]+) (.+)$/, act: (s, storage, how) => s.lab.storages.servers.set(storage, how) },
   {
     pattern: /^backups of (\d+) on ([\w-]+) belong to (\S+)$/,

@@ -48,6 +48,8 @@ const Node = z.union([
     cpus: z.number().optional(),
     kvm: z.boolean().optional(),
     swapMiB: z.number().optional(),
+    paths: z.array(z.string()).optional(),
+    shares: z.record(z.string(), z.string()).optional(),
     pci: z.array(z.strictObject({ id: z.string(), class: z.string(), name: z.string() })).optional(),
   }),
 ]);
@@ -68,6 +70,7 @@ const Container = z.strictObject({
   shutdownSeconds: z.number().default(3),
   serves: z.array(Service).default([]),
   config: z.record(z.string(), z.string()).default({}),
+  raw: z.array(z.string()).optional(),
   pool: z.string().optional(),
   /** Roles by user. */
   acl: z.record(z.string(), z.string()).default({}),
@@ -260,6 +263,8 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
         cpus: 'cpus' in node ? node.cpus : undefined,
         kvm: 'kvm' in node ? node.kvm : undefined,
         swapMiB: 'swapMiB' in node ? node.swapMiB : undefined,
+        paths: 'paths' in node ? node.paths : undefined,
+        shares: 'shares' in node ? node.shares : undefined,
         pci: 'pci' in node ? node.pci : undefined,
       };
     }),

@@ -7,7 +7,7 @@ import { isDirectory, isPbs, isSubvolume } from '../../storage/types.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
-import { changedConfig, formatSize, parseConfig, parseProperties } from '../config.ts';
+import { changedConfig, formatSize, parseConfig, parseProperties, rawLines } from '../config.ts';
 import type { GuestConfig } from '../config.ts';
 import { spawnStart } from '../power.ts';
 import { checkArchivedConfig, restoredConfig, storedNet, takenBy } from './create.ts';
@@ -254,8 +254,8 @@ function destroyOld(
 }
 
 /** Skips raw LXC lines with a warning for callers other than root (Proxmox's source; unmeasured). */
-function skipRawLines(worker: Worker, { values }: GuestConfig): void {
-  const lines = [...values].filter(([key]) => key.startsWith('lxc.'));
+function skipRawLines(worker: Worker, config: GuestConfig): void {
+  const lines = rawLines(config);
   if (lines.length === 0) return;
   worker.warn('skipping custom lxc options, restore manually as root:');
   worker.log('--------------------------------');

@@ -2,6 +2,7 @@
 
 import { TaskFailure } from '../../tasks.ts';
 import { parseProperties, type GuestConfig } from '../config.ts';
+import { demandHostPaths } from '../host-paths.ts';
 import { demandBridgesHere, endShutdowns, type PowerDriver } from '../power-driver.ts';
 
 /** Measured on a real cluster, in milliseconds. */
@@ -18,6 +19,7 @@ export const containers: PowerDriver = {
       const volid = parseProperties(config.values.get('rootfs') ?? '').get('') ?? '';
       if (storages.disk(volid, node) === undefined) throw new TaskFailure(`volume '${volid}' does not exist`);
       demandBridgesHere(world, node, config);
+      demandHostPaths(world, node, vmid, config);
       await guests.starts.pass(worker, node, vmid);
       if (guests.copy(node, vmid) !== undefined) throw new TaskFailure(`CT ${vmid} already running`);
       // The container may have been deleted meanwhile.

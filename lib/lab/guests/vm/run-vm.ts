@@ -4,6 +4,7 @@ import { TaskFailure } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 import { withPending, type GuestConfig } from '../config.ts';
 import { demandHardware } from '../hardware.ts';
+import { demandHostPaths } from '../host-paths.ts';
 import { demandBridgesHere, endShutdowns, type PowerDriver } from '../power-driver.ts';
 import { withoutState } from './hibernation.ts';
 import { demandMachine } from './machine-types.ts';
@@ -40,6 +41,7 @@ export const vms: PowerDriver = {
       else checkLock(config);
       if (copy !== undefined) throw new TaskFailure(`VM ${vmid} already running`);
       if (drivesOf(config).some(([, value]) => isCloudInit(value))) worker.log('generating cloud-init ISO');
+      demandHostPaths(world, node, vmid, config);
       demandStartable(world, node, config);
       await worker.sleep(guests.starts.takesMs());
       const next = resumed ? withoutState(world, node, config) : withPending(config);

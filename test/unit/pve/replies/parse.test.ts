@@ -98,6 +98,13 @@ test('reads every setting that can break a restore', () => {
   ].join('\n');
   const mount = { kind: 'volume', backup: true, options: {} };
   assert.deepEqual(configFacts(configFromText(text)).config, {
+    written: {
+      dev0: '/dev/dri/renderD128,gid=44',
+      dev1: 'path=/dev/ttyUSB0,mode=0660',
+      features: 'nesting=1,keyctl=1,fuse=0,mount=nfs;cifs',
+      mp0: '/srv/data,mp=/data,backup=1,ro=1',
+      mp3: '/dev/sdb,mp=/disk',
+    },
     unchecked: ['dev0', 'dev1', 'hookscript', 'lxc.mount.entry'],
     privileged: true,
     protection: true,

@@ -1,0 +1,71 @@
+/** Lists what ties a guest to root or to its node, and chooses between the API and the root shell. Pure. */
+
+import { keyRule } from '../../model/cluster/config-keys.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import type { HostSetting } from '../../model/cluster/host-settings.ts';
+import { mappingPath } from '../../model/cluster/resource-mappings.ts';
+import { mountValue } from './mounts.ts';
+import { isDiskDevice, mountEntryDataSource, mountEntrySource } from './omissions.ts';
+
+/** Every node has these. */
+const KERNEL_DEVICES = /^\/dev\/(net(\/tun)?|fuse|kmsg|null|zero|u?random)\/?$/;
+
+export const CORE_KEYS: readonly string[] = ['sockets', 'cores', 'vcpus'];
+
+/** Mapped devices are not listed, because the cluster resolves them on each node. */
+export function hostSettings(config: ArchivedConfig): HostSetting[] {
+  const { mounts, devices, hookscript, raw, vm, written = {} } = config;
+  const of = (
+    kind: HostSetting['kind'],
+    key: string,
+    value: string,
+    paths: readonly string[],
+  ): HostSetting => ({
+    kind,
+    name: key,
+    lines: [{ key, value: written[key] ?? value }],
+    paths,
+  });
+  const cores = Object.entries(written).flatMap(([key, value]) =>
+    CORE_KEYS.includes(key) ? [{ key, value }] : [],
+  );
+  return [
+    ...(config.privileged ? [{ kind: 'privileged', name: 'privileged', lines: [], paths: [] } as const] : []),
+    ...mounts
+      .filter(({ kind, key }) => kind !== 'volume' && key.startsWith('mp'))
+      .map((mount) => of('mount', mount.key, mountValue(mount, ''), [mount.source])),
+    ...devices
+      .filter((device) => mappingPath(device) === null && !KERNEL_DEVICES.test(device.path))
+      .map(({ key, path }) =>
+        of(isDiskDevice(path) ? 'mount' : 'device', key, path, path.startsWith('/') ? [path] : []),
+      ),
+    ...raw.map(rawSetting),
+    ...(hookscript === null ? [] : [of('file', 'hookscript', hookscript, [hookscript])]),
+    ...(vm?.snippets === undefined ? [] : [of('file', 'cicustom', '', vm.snippets)]),
+    ...(vm?.media ?? []).map(({ key, source }) => of('image', key, `${source},media=cdrom`, [source])),
+    ...(cores.length === 0 ? [] : [{ kind: 'cores', name: 'cores', lines: cores, paths: [] } as const]),
+  ];
+}
+
+function rawSetting(line: ArchivedConfig['raw'][number]): HostSetting {
+  const { key, value } = line;
+  const rule = keyRule('lxc', key);
+  const path = mountEntrySource(value);
+  const isMount = rule?.mounts === true;
+  if (!path.startsWith('/') || !(isMount || rule?.namesFile === true))
+    return { kind: 'raw', name: key, lines: [], paths: [] };
+  if (KERNEL_DEVICES.test(path)) return { kind: 'raw', name: path, lines: [], paths: [] };
+  const options = value.trim().split(/\s+/)[3]?.split(',') ?? [];
+  return {
+    kind: isMount ? (mountEntryDataSource(value) === null ? 'device' : 'mount') : 'file',
+    name: path,
+    lines: [line],
+    paths: [path],
+    ...(isMount && options.includes('optional') ? { isOptional: true } : {}),
+  };
+}
+
+/** Whether a token's restore drops or refuses the setting. */
+export function needsRootRestore({ kind, lines }: HostSetting): boolean {
+  return kind === 'privileged' || kind === 'raw' || lines.some(({ key }) => /^(mp\d|lxc\.)/.test(key));
+}
