@@ -1,11 +1,12 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
+import { obstacleFlags } from '../lib/features/setup/cli/obstacle-flags.ts';
 import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
 
 export const init = defineCommand({
   flags: (y) =>
-    peerFlags(commonFlags(y))
+    obstacleFlags(peerFlags(commonFlags(y)))
       .option('endpoint', {
         type: 'string',
         array: true,

@@ -258,7 +258,6 @@ test('VMs get suitable checks, and comments on what a restore cannot recover', a
   assert.match(result.text, /- runs: true # REVIEW: only the guest status is checked/);
   assert.equal(guests['desk']?.checks[0]?.kind, 'agent');
   assert.match(told, /well-known ports of 4 guests/);
-  assert.match(result.text, /REVIEW: usb0 is a device of its node .*: use a resource mapping/);
   assert.match(
     result.text,
     /address of this VM is unknown, because the guest agent is not available \(not enabled /,

@@ -22,7 +22,6 @@ const UNREAD: SurveyedGuest = {
   addresses: [],
   dynamic: false,
   gateways: [],
-  obstacles: [],
   checks: [],
 };
 const READ = { ...UNREAD, managedByHa: false, problem: null, macs: [MAC] };

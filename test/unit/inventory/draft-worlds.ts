@@ -77,7 +77,6 @@ const guest: fc.Arbitrary<SurveyedGuest> = fc.record({
   addresses: fc.array(address, { maxLength: 3 }),
   dynamic: fc.boolean(),
   gateways: fc.array(address, { maxLength: 1 }),
-  obstacles: fc.array(word, { maxLength: 2 }),
   checks: fc.array(
     fc.tuple(check, note).map(([one, about]) => ({ check: one, ...about })),
     { maxLength: 2 },

@@ -38,7 +38,6 @@ const GUEST: SurveyedGuest = {
   addresses: ['10.0.0.53'],
   dynamic: false,
   gateways: [],
-  obstacles: [],
   checks: [{ check: { tcp: '10.0.0.53:53' } }],
 };
 
@@ -221,10 +220,7 @@ test('writes the expected file for a small cluster', () => {
   const text = textOf({
     ...SURVEYED,
     lacksThirdVote: true,
-    guests: [
-      { ...GUEST, obstacles: ['feature keyctl cannot be set with a token'] },
-      { ...GUEST, vmid: 105, hostname: 'tpl', template: true },
-    ],
+    guests: [GUEST, { ...GUEST, vmid: 105, hostname: 'tpl', template: true }],
     canaries: [{ canary: 'ping:10.0.0.1', note: 'gateway of the guests', silent: null }],
   });
   assert.match(
@@ -240,7 +236,6 @@ test('writes the expected file for a small cluster', () => {
   assert.ok(
     text.includes(`guests:
   # dns on pve1, 10.0.0.53
-  # REVIEW: feature keyctl cannot be set with a token
   dns:
     vmid: 101
     nodes: [ pve2, pve1 ]

@@ -15,6 +15,7 @@ import { initDirectories } from './init/directories.ts';
 import { protectAddedGuests, runGuidedSetup } from './init/guided/steps.ts';
 import { init } from './init/init.ts';
 import { writeSchemaFile } from './init/inventory-file.ts';
+import { settleNewGuests } from './init/obstacles/settle.ts';
 import { offerPairSetup } from './init/pair/pair.ts';
 import { runSingleStep, tellPeer } from './init/single-steps.ts';
 import { initJson, initSummary } from './init/summary.ts';
@@ -87,9 +88,10 @@ async function endUnguided(args: InitArgs, result: InitResult, context: InitCont
     );
   else printOut(io, initSummary(result, shown(result.file, context), inventoryFlag(result, context), true));
   if (args.dryRun) return EXIT.ok;
+  const code = await settleNewGuests(result, { ...context, asker: null });
   if (result.draft.standalone) await offerPairSetup({ ...context, asker: null });
   for (const text of result.advice ?? []) printErr(io, text);
-  return EXIT.ok;
+  return code;
 }
 
 async function continueGuided(
@@ -106,14 +108,16 @@ async function continueGuided(
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
   const practises = isLab(result.draft.endpoints);
+  const guided = {
+    ...context,
+    asker: prompterFor(
+      invocation,
+      `${file} has been written; run \`proxwarden doctor${where}\` to see what is left to do`,
+    ),
+  };
+  const settled = await settleNewGuests(result, guided);
   const { lines, code } = await (result.isNew ? runGuidedSetup : protectAddedGuests)({
-    context: {
-      ...context,
-      asker: prompterFor(
-        invocation,
-        `${file} has been written; run \`proxwarden doctor${where}\` to see what is left to do`,
-      ),
-    },
+    context: guided,
     result,
     async run(words) {
       await shareWithService(context);
@@ -128,7 +132,7 @@ async function continueGuided(
   for (const text of result.advice ?? []) printOut(io, text);
   if (practises && where !== '')
     io.out(`To use this inventory in all commands, run:\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
-  return code;
+  return code === EXIT.ok ? settled : code;
 }
 
 function shown(path: string, { invocation: { cwd } }: InitContext): string {

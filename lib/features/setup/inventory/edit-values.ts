@@ -1,20 +1,29 @@
 /** Sets a value in the text of an inventory file, and changes nothing else. Pure. */
 
-import { isMap, isNode, isScalar, parseDocument, type YAMLMap } from 'yaml';
+import { isMap, isNode, isScalar, parseAllDocuments, type YAMLMap } from 'yaml';
 
 /**
  * `value`: YAML in flow style. Returns null if the path leads through an alias, or if the edit would remove a comment or
- * an anchor.
+ * an anchor. `cluster` selects one of several documents.
  */
-export function withValue(text: string, path: readonly string[], value: string): string | null {
-  const document = parseDocument(text);
+export function withValue(
+  text: string,
+  path: readonly string[],
+  value: string,
+  cluster?: string,
+): string | null {
+  const documents = parseAllDocuments(text);
+  const own = documents.filter((each) => each.get('cluster') === cluster);
+  const document = own.find((each) => each.hasIn(path.slice(0, 2))) ?? own[0] ?? documents[0];
+  if (document === undefined) return null;
   const depth = path.findLastIndex((_, length) => length === 0 || document.hasIn(path.slice(0, length)));
   const map: unknown = depth === 0 ? document.contents : document.getIn(path.slice(0, depth), true);
   const [key, ...below] = path.slice(depth);
   if (!isMap(map) || key === undefined) return null;
   const entry = `${key}: ${below.reduceRight((inner, name) => `{ ${name}: ${inner} }`, value)}`;
   const pair = map.items.find((item) => isScalar(item.key) && item.key.value === key);
-  if (pair === undefined) return withEntry(text, map, entry);
+  // A new key would hide the one that a merge supplies.
+  if (pair === undefined) return map.has('<<') ? null : withEntry(text, map, entry);
   const [from, to] = [isScalar(pair.key) ? pair.key.range?.[0] : undefined, endOf(text, pair.value)];
   if (from === undefined || to === undefined || /[#&]/.test(text.slice(from, to))) return null;
   return `${text.slice(0, from)}${entry}${text.slice(to)}`;

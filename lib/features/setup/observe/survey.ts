@@ -3,7 +3,6 @@
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
 import { mainDiskOf } from '../../../decide/target/disk-layout.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { parseHost } from '../../../inventory/addresses.ts';
 import { haSid, storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { GuestView, ProbeResult } from '../../../model/cluster/observation.ts';
@@ -127,7 +126,6 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
     addresses: [],
     dynamic: false,
     gateways: [],
-    obstacles: [],
     checks: [],
   };
   try {
@@ -159,13 +157,6 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
       macs: facts.macs,
       dynamic,
       gateways: networks.flatMap(({ gateways }) => gateways),
-      obstacles: guestIssues(
-        { vmid, failover: { restoreVia: 'api', acceptLoss: [], restoreStorage: '', mountStorage: {} } },
-        facts.config,
-        UNKNOWN_PRIVILEGES,
-      ).map(({ what, fix }) =>
-        guest.type === 'qemu' && fix !== null ? plainText(`${what}: ${fix}`, 380) : plainText(what, 200),
-      ),
     };
   } catch (error) {
     rethrowUnlessRequestFailed(error, deps.signal);

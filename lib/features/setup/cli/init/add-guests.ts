@@ -125,7 +125,7 @@ function partnersOf(cluster: string, { guests }: Inventory): string[] {
 }
 
 /** Null: ProxWarden has not run here yet. */
-function readExistingState({ stateDir, invocation }: InitContext): State | null {
+export function readExistingState({ stateDir, invocation }: InitContext): State | null {
   if (!existsSync(stateDir)) return null;
   const { clock } = invocation.runtime;
   return openState(stateDir, { clock }).read();

@@ -14,6 +14,7 @@ import { setUpFrequentBackups } from './backups/frequent-backups.ts';
 import { installBootHold } from './boot-hold.ts';
 import { enableAutoFailover } from './enable-auto.ts';
 import { existingInventory } from './inventory-file.ts';
+import { settleObstacles } from './obstacles/settle.ts';
 import { tellOtherNode } from './pair/mutual.ts';
 import { setUpPair } from './pair/pair.ts';
 import type { InitArgs, InitContext } from './types.ts';
@@ -22,6 +23,7 @@ import type { InitArgs, InitContext } from './types.ts';
 type SingleStep = (args: InitArgs, context: InitContext) => Promise<ExitCode | null>;
 
 const STEPS: readonly SingleStep[] = [
+  obstacles,
   frequentBackups,
   pair,
   bootHold,
@@ -46,6 +48,33 @@ export async function runSingleStep(args: InitArgs, context: InitContext): Promi
 /** The other node of a mutual pair needs each change of the inventory too. */
 export async function tellPeer(args: InitArgs, context: InitContext): Promise<void> {
   if (!args.json && !args.dryRun) await tellOtherNode(context);
+}
+
+async function obstacles(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  const answers = [args.rootShell, args.keepShares, args.withoutDevices, args.fewerCores, args.dropMount];
+  const existing =
+    answers.some(Boolean) && (args.endpoint[0] ?? args.peer) === undefined
+      ? existingInventory(context)
+      : null;
+  if (existing === null) return null;
+  if ([args.rights, args.bootHold, args.auto, args.print, args.frequentBackups, args.pair].some(Boolean))
+    throw new InputError(
+      '--rights, --boot-hold, --auto, --print, --frequent-backups and --pair are separate steps: run one at a time',
+    );
+  const clusters =
+    args.cluster === undefined
+      ? Object.keys(existing.clusters)
+      : [selectCluster(existing, args.cluster).name];
+  const code = await settleObstacles(
+    args.json || args.dryRun ? { ...context, asker: null } : context,
+    clusters,
+  );
+  tellDone(
+    context.invocation.io,
+    args.dryRun ? 'nothing was changed' : 'run `proxwarden audit` to see which guests would recover',
+  );
+  await tellPeer(args, context);
+  return code;
 }
 
 async function frequentBackups(args: InitArgs, context: InitContext): Promise<ExitCode | null> {

@@ -33,6 +33,12 @@ export interface InitFlags {
   readonly peerToken?: string | undefined;
   readonly peerPasswordFile?: string | undefined;
   readonly pair?: PairMode | undefined;
+  readonly rootShell?: boolean | undefined;
+  readonly keepShares?: boolean | undefined;
+  readonly withoutDevices?: boolean | undefined;
+  readonly fewerCores?: boolean | undefined;
+  /** Each as `GUEST:mp0`. */
+  readonly dropMount?: readonly string[] | undefined;
 }
 
 /** The command line of `init`. */

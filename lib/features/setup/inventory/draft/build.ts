@@ -196,6 +196,5 @@ function remarksOf(
       'Only monitored, because there is no target node. To add another stand-alone node, run `proxwarden init` again.',
     );
   if (!guest.onboot && targets.length > 0) remarks.push('This guest does not start at boot (onboot=0).');
-  for (const obstacle of guest.obstacles.slice(0, 5)) remarks.push(`REVIEW: ${obstacle}`);
   return remarks;
 }

@@ -128,8 +128,6 @@ export interface SurveyedGuest {
   /** An address of the guest comes from DHCP or the like. */
   readonly dynamic: boolean;
   readonly gateways: readonly string[];
-  /** Parts of the guest that a token cannot restore, or that no backup contains. */
-  readonly obstacles: readonly string[];
   /** For a running VM: why its guest agent does not respond; null: it responds. */
   readonly silentAgent?: string | null | undefined;
   /** Checks for the ports that responded on the guest's first address. */

@@ -73,6 +73,9 @@ async function currentToken(context: InitContext): Promise<{
   await api.close();
   const optional = {
     isPaired: cluster.pair !== undefined,
+    changesCores: Object.values(inventory?.guests ?? {}).some(
+      ({ failover }) => failover.fewerCores === true && failover.restoreVia === 'api',
+    ),
     changesBridges: Object.values(inventory?.guests ?? {}).some((guest) =>
       mayChangeBridges(guest, cluster.name),
     ),
