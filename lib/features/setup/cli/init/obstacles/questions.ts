@@ -80,7 +80,7 @@ async function askAboutData(open: readonly Obstacle[], context: InitContext): Pr
   const kept = labels.find((label) => !chosen.includes(label));
   if (kept !== undefined)
     log(
-      `Move the data to a network share or to a volume with backup=1. To drop a mount instead, run for example \`proxwarden init --drop-mount ${shellWord(kept)}\`.`,
+      `To keep the data, put it on a volume with backup=1, or on a network share and run \`proxwarden init --root-shell\`. To drop a mount instead, run for example \`proxwarden init --drop-mount ${shellWord(kept)}\`.`,
     );
   return open.filter((obstacle) => chosen.includes(labelOf(obstacle)));
 }
