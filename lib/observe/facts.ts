@@ -76,6 +76,7 @@ const NODE: Lifetimes<NodeView> = {
   bootedAt: 'evidence',
   netstat: 'evidence',
   maintenance: 'evidence',
+  isIsolated: 'evidence',
 };
 
 const STORAGE: Lifetimes<StorageView> = {

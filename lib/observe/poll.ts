@@ -13,6 +13,7 @@ import type { TimeoutCache } from './checks/timeout-cache.ts';
 import { readOfflineLineages } from './cluster/offline-configs.ts';
 import { clusterView, type ViewDeps } from './cluster/view.ts';
 import type { ObserveInput } from './input.ts';
+import { withIsolatedNodes } from './nodes/isolated.ts';
 import { pingNode } from './nodes/node-ping.ts';
 import { withPairView } from './nodes/pair.ts';
 import { readHostOnClusterNode, viewOfSurvivor } from './nodes/two-node-survivor.ts';
@@ -30,7 +31,8 @@ async function pollNodes(
   deps: ViewDeps,
   input: Pick<ResolvedInput, 'inventory' | 'state'>,
 ): Promise<ClusterView> {
-  const view = await viewOfSurvivor(withLastKnownMembers(await clusterView(deps), input.state), deps, input);
+  const polled = await withIsolatedNodes(await clusterView(deps), input.state, deps);
+  const view = await viewOfSurvivor(withLastKnownMembers(polled, input.state), deps, input);
   const host = await readHostOnClusterNode(view, deps);
   const lineages = await readOfflineLineages(view, input, deps);
   const pings = (view.remembered === undefined ? [] : view.nodes).map(async ({ name, ip }) => ({

@@ -4,10 +4,11 @@
  */
 
 import type { Bridge } from '../model/cluster/guest-config.ts';
-import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/cluster/ha.ts';
+import type { HaEntry, HaGroup, HaManagerStatus, HaRule } from '../model/cluster/ha.ts';
 import type { NodeHardware } from '../model/cluster/node-hardware.ts';
 import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/cluster/observation.ts';
 import type { WitnessReport } from '../model/cluster/pair.ts';
+import type { Sentinel } from '../model/cluster/sentinel.ts';
 import type { BackupView, StorageView, StorageStatus, Volume } from '../model/cluster/storage.ts';
 import type { CallOptions } from './http/transport.ts';
 import type { TaskListEntry } from './replies/guest.ts';
@@ -82,9 +83,10 @@ export interface PveReads {
     }
   >;
   version(options?: CallOptions): Promise<string>;
+  /** Sentinels are listed apart, since they count as guests nowhere. */
   resources(
     options?: CallOptions,
-  ): Promise<{ nodes: NodeResource[]; guests: GuestView[]; storages: StorageView[] }>;
+  ): Promise<{ nodes: NodeResource[]; guests: GuestView[]; sentinels: GuestView[]; storages: StorageView[] }>;
   /** True if the node's API responds through the current endpoint. False on 595/596, or a refused or timed-out call. */
   nodeAnswers(node: string, options?: CallOptions): Promise<boolean>;
   /**
@@ -96,6 +98,8 @@ export interface PveReads {
     url: string,
     options?: CallOptions,
   ): Promise<WitnessReport & { readonly isOpen?: boolean }>;
+  /** Whether a node reports all its guests as stopped, through its own endpoint. Works without quorum. */
+  runsNoGuest(node: string, endpoint: string, options?: CallOptions): Promise<boolean>;
   netstat(node: string, options?: CallOptions): Promise<number[]>;
   /** Facts about a possible target node: its bridges (those that the token may use), and its processor. */
   nodeFacts(
@@ -110,11 +114,10 @@ export interface PveReads {
 
   haResources(options?: CallOptions): Promise<HaEntry[]>;
   haGroups(options?: CallOptions): Promise<HaGroup[]>;
-  /**
-   * The last status that the LRMs wrote about themselves. `masterAt`: when the manager wrote its own state, epoch ms;
-   * null: never.
-   */
-  haLrms(options?: CallOptions): Promise<{ masterAt: number | null; words: LrmStatus[] }>;
+  /** The last status that the HA manager and the LRMs wrote about themselves. */
+  haLrms(options?: CallOptions): Promise<HaManagerStatus>;
+  /** Whether the HA manager knows `disarm-ha`, which came during 9.1. */
+  haCanDisarm(options?: CallOptions): Promise<boolean>;
   /** Nodes that are in HA maintenance mode, or for which it was requested. */
   haMaintenance(options?: CallOptions): Promise<string[]>;
   /**
@@ -175,15 +178,17 @@ export interface PveApi extends PveReads {
   readonly accounts: Accounts;
   readonly agent: GuestAgent;
   createHaGroup(group: string, nodes: string[], options?: CallOptions): Promise<void>;
-  /** Creates a strict rule: the resources run on these nodes or not at all. 9.x only. */
+  /** Creates a rule. Unless `strict` is false, the resources run on these nodes or not at all. 9.x only. */
   createHaRule(
     rule: string,
-    settings: { nodes: string[]; resources: string[]; comment: string },
+    settings: { nodes: string[]; resources: string[]; comment: string; strict?: false },
     options?: CallOptions,
   ): Promise<void>;
   deleteHaRule(rule: string, options?: CallOptions): Promise<void>;
   createHaResource(sid: string, settings: NewHaResource, options?: CallOptions): Promise<void>;
-  setHaState(sid: string, state: 'ignored' | 'disabled', options?: CallOptions): Promise<void>;
+  setHaState(sid: string, state: 'ignored' | 'disabled' | 'started', options?: CallOptions): Promise<void>;
+  /** Requests that all watchdogs are armed, or disarmed with the HA resources frozen. */
+  setHaArmed(isArmed: boolean, options?: CallOptions): Promise<void>;
   setHaComment(sid: string, comment: string, options?: CallOptions): Promise<void>;
   deleteHaResource(sid: string, options?: CallOptions): Promise<void>;
   deleteHaGroup(group: string, options?: CallOptions): Promise<void>;
@@ -199,6 +204,7 @@ export interface PveApi extends PveReads {
   vzdump(node: string, request: VzdumpRequest, options?: CallOptions): Promise<string>;
   restore(node: string, request: RestoreRequest, options?: CallOptions): Promise<string>;
   createVm(node: string, request: NewVm, options?: CallOptions): Promise<string>;
+  createSentinel(sentinel: Sentinel, options?: CallOptions): Promise<string>;
   start(node: string, vmid: number, options?: CallOptions): Promise<string>;
   stop(node: string, vmid: number, options?: CallOptions): Promise<string>;
   /** Resumes a paused or stalled VM. */

@@ -1,5 +1,6 @@
 /** The calls that change Proxmox VE's HA manager: entries, groups and rules. */
 
+import { sentinelName, sentinelNotes, type Sentinel } from '../model/cluster/sentinel.ts';
 import type { PveApi } from './api.ts';
 import { path } from './calls.ts';
 import type { Call } from './http/transport.ts';
@@ -79,7 +80,7 @@ export function createHaRuleCall(rule: string, settings: Parameters<PveApi['crea
       type: 'node-affinity',
       nodes: settings.nodes.join(','),
       resources: settings.resources.join(','),
-      strict: true,
+      strict: settings.strict ?? true,
       comment: settings.comment,
     },
     what: `creation of HA rule ${rule}`,
@@ -93,5 +94,35 @@ export function deleteHaRuleCall(rule: string): Call {
     path: path('cluster', 'ha', 'rules', rule),
     what: `removal of HA rule ${rule}`,
     node: null,
+  };
+}
+
+/** Only the mode `freeze` keeps autostart blocks effective. */
+export function setHaArmedCall(isArmed: boolean): Call {
+  return {
+    method: 'POST',
+    path: path('cluster', 'ha', 'status', isArmed ? 'arm-ha' : 'disarm-ha'),
+    params: isArmed ? {} : { 'resource-mode': 'freeze' },
+    what: `${isArmed ? 'arming' : 'disarming'} the HA watchdogs`,
+    node: null,
+  };
+}
+
+/** `freeze` keeps the VM paused, so it never uses its memory. */
+export function createSentinelCall({ node, vmid }: Sentinel): Call {
+  return {
+    method: 'POST',
+    path: path('nodes', node, 'qemu'),
+    params: {
+      vmid,
+      name: sentinelName(node),
+      description: sentinelNotes(node),
+      freeze: true,
+      kvm: false,
+      vga: 'none',
+      tablet: false,
+    },
+    what: `creation of the sentinel VM ${vmid} on ${node}`,
+    node,
   };
 }

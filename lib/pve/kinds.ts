@@ -32,7 +32,7 @@ export function createGuestKindCache({ read }: Pick<EndpointRotation, 'read'>): 
   async function resources(options?: CallOptions): ReturnType<PveApi['resources']> {
     const call = getCall('reading the cluster’s resources', null, '/cluster/resources');
     const found = resourcesFrom(await read(call, ResourcesReply, options));
-    for (const { vmid, type } of found.guests) kinds.set(vmid, type);
+    for (const { vmid, type } of [...found.guests, ...found.sentinels]) kinds.set(vmid, type);
     return found;
   }
 

@@ -1,7 +1,7 @@
 /** Reads every fence of the given nodes for display, including fences that only operators use. Read-only. */
 
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
+import { readWatchdog } from '../../decide/nodes/watchdog.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
@@ -74,13 +74,14 @@ async function rowsOf(
   const key = nodeKey(place);
   switch (config.driver) {
     case 'ha-watchdog': {
-      if (view === null || view.via === null) return [row('unknown', 'no quorate node responds')];
-      const { power, detail } = readWatchdog(state.read().watchdogs[key], view, place.node);
+      const cluster = context.inventory.clusters[place.cluster];
+      if (cluster === undefined || view?.via == null) return [row('unknown', 'no quorate node responds')];
+      const { power, detail, isArmed } = readWatchdog({ state: state.read(), cluster, view }, place.node);
       return [
         row(
           power,
           detail,
-          online === true && !isArmed(view, place.node) ? 'cannot prove that the node is fenced' : null,
+          online === true && isArmed !== true ? 'cannot prove that the node is fenced' : null,
         ),
       ];
     }

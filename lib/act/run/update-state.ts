@@ -21,7 +21,7 @@ import { otherInstance } from '../../decide/instances.ts';
 import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
-import { updateWatchdogs } from '../../decide/nodes/watchdog.ts';
+import { updateWatchdogs, watchdogNodes } from '../../decide/nodes/watchdog.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
@@ -203,7 +203,7 @@ function recordClusters(s: State, inventory: Inventory, observation: Observation
     for (const node of view.nodes)
       if (node.version !== undefined)
         s.nodeVersions[nodeKey({ cluster: view.cluster, node: node.name })] = node.version;
-    updateWatchdogs(s.watchdogs, view, watchdogNodes(inventory, view.cluster));
+    updateWatchdogs(s.watchdogs, view, watchdogNodes(inventory.clusters[view.cluster]));
     const { standalone } = view;
     if (view.via !== null) {
       const quorum = lastQuorumOf(view, s.clusters[view.cluster]?.quorum, now);
@@ -266,12 +266,6 @@ function forgetRemovedGuests(state: State, { guests }: Inventory, now: number): 
 function recordHostHeartbeat(state: State, host: string, now: number): void {
   state.runners[host] = now;
   for (const [name, at] of Object.entries(state.runners)) if (now - at > WEEK_MS) delete state.runners[name];
-}
-
-function watchdogNodes({ clusters }: ActContext['inventory'], cluster: string): string[] {
-  return Object.entries(clusters[cluster]?.nodes ?? {})
-    .filter(([, { fence }]) => fence.some(({ driver }) => driver === 'ha-watchdog'))
-    .map(([node]) => node);
 }
 
 /** Stores the entries of failed-over guests, in case they are later removed from the inventory. */

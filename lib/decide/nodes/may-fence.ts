@@ -49,7 +49,11 @@ export function whyNotFence(
     return `ProxWarden runs on the other node of a two-node cluster without a QDevice, so ${name} will not be fenced`;
   const not = alone ? whyNotContinueAlone(view, { inventory, observation, state }) : null;
   if (not !== null) return `${not.why}, so ${name} will not be fenced`;
-  if (node.apiAnswers !== false || view.endpoints.some((e) => e.ok && e.node === name))
+  if (
+    node.apiAnswers !== false ||
+    node.isIsolated === true ||
+    view.endpoints.some((e) => e.ok && e.node === name)
+  )
     return `the API of ${name} responds, so the node will not be fenced`;
   const split = endpointDisagreement(view);
   if (split !== null) return `${split}, so ${name} will not be fenced`;

@@ -132,7 +132,9 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 3,
     when: (e) => e.off !== null,
     rests: ({ node, off }) => [
-      `node ${node} does not respond, and ${off?.driver === 'manual' ? 'is powered off' : `its ${off?.driver ?? ''} fence reports power off`} (${off?.detail ?? ''})`,
+      off?.driver === 'ha-watchdog'
+        ? `node ${node} is offline; ${off.detail}`
+        : `node ${node} does not respond, and ${off?.driver === 'manual' ? 'is powered off' : `its ${off?.driver ?? ''} fence reports power off`} (${off?.detail ?? ''})`,
     ],
     raise: () => [],
   },

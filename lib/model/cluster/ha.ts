@@ -38,3 +38,14 @@ export const LrmStatus = z.object({
   timestamp: z.number(),
 });
 export type LrmStatus = Immutable<z.infer<typeof LrmStatus>>;
+
+export const HaManagerStatus = z.object({
+  /** When the manager wrote this, epoch ms by its own clock; null: never. */
+  masterAt: z.number().nullable(),
+  words: z.array(LrmStatus),
+  /** The manager's resources, in its own states: `started`, `freeze`, `migrate` … */
+  services: z.array(z.object({ sid: z.string(), node: z.string(), state: z.string() })).default([]),
+  /** `disarming` or `disarmed`; absent: HA is armed. */
+  disarm: z.string().optional(),
+});
+export type HaManagerStatus = Immutable<z.infer<typeof HaManagerStatus>>;

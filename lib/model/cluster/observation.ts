@@ -11,7 +11,7 @@ import { FenceStatus } from './fence-status.ts';
 import { Bridge } from './guest-config.ts';
 import { GuestKind } from './guest-kind.ts';
 import { GuestView, GuestDetail } from './guest-view.ts';
-import { HaEntry, HaGroup, HaRule, LrmStatus } from './ha.ts';
+import { HaEntry, HaGroup, HaManagerStatus, HaRule } from './ha.ts';
 import { NodeHardware } from './node-hardware.ts';
 import { NodeVersion } from './node-version.ts';
 import { OutdatedEntry } from './outdated-view.ts';
@@ -100,6 +100,11 @@ export const NodeView = z.object({
   leftOut: z.array(z.string()).optional(),
   /** The node is in HA maintenance mode; undefined: it is not, or that is unknown (`haProblem`). */
   maintenance: z.boolean().optional(),
+  /**
+   * Its watchdog has reset the node, which now reports no quorum and no running guest. It can start nothing, and its
+   * configs are outdated, so the rest of the view shows it as not responding.
+   */
+  isIsolated: z.literal(true).optional(),
 });
 export type NodeView = Immutable<z.infer<typeof NodeView>>;
 
@@ -184,14 +189,8 @@ export const ClusterView = z.object({
   haIgnoresEntries: z.boolean().optional(),
   /** Why the HA entries could not be read, in which case missing ones prove nothing; undefined: they were read. */
   haProblem: z.string().optional(),
-  /**
-   * The HA manager's own state, read only where a fence is `ha-watchdog`. `masterAt`: when the manager wrote it,
-   * epoch ms by its own clock.
-   */
-  lrms: z
-    .object({ masterAt: z.number().nullable(), words: z.array(LrmStatus) })
-    .nullable()
-    .default(null),
+  /** The HA manager's own state, read only where a watchdog matters. */
+  lrms: HaManagerStatus.nullable().default(null),
   /** Whether the token may write HA entries (Sys.Console on `/`); null: not read. */
   mayGuard: z.boolean().nullable(),
   /**

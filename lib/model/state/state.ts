@@ -22,6 +22,7 @@ import { NetworkPosition } from './network-position.ts';
 import { Outage } from './outage.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
+import { BootCheck, WatchdogRecord } from './watchdog.ts';
 
 /** A copy's tags and lineage line (null: an original has none). */
 const CachedCopy = z.object({
@@ -300,20 +301,9 @@ export const StoredState = z.object({
   /** By `cluster/node`: the last daily check of a pair's node. Without one, the node is not fenced. */
   pairChecks: z.record(z.string(), PairCheck).optional(),
   /** By `cluster/node`: armed watchdogs of the HA manager (decide/nodes/watchdog.ts). */
-  watchdogs: z
-    .record(
-      z.string(),
-      z.object({
-        /** When the node's LRM was last seen active, with a resource, while the node was online. */
-        armedAt: z.number(),
-        /**
-         * Since when the node has been seen offline, the HA manager's own time then, and the time that the LRM last
-         * wrote; null: online.
-         */
-        offline: z.object({ since: z.number(), masterAt: z.number(), word: z.number() }).nullable(),
-      }),
-    )
-    .default({}),
+  watchdogs: z.record(z.string(), WatchdogRecord).default({}),
+  /** By `cluster/node`, for nodes with a sentinel. */
+  bootChecks: z.record(z.string(), BootCheck).optional(),
   /** Starts of automatic failovers within the last hour. */
   failovers: z.array(z.number()),
   /**

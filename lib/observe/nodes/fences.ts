@@ -1,7 +1,7 @@
 /** Reads the fences of unresponsive nodes, and operators' confirmations for those nodes. Read-only. */
 
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { readWatchdog } from '../../decide/nodes/watchdog.ts';
+import { readWatchdog, watchdogNodes } from '../../decide/nodes/watchdog.ts';
 import { fenceDoubt, type FenceDoubt } from '../../decide/nodes/wrong-plug.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { fenceDrivers, readPower } from '../../fence/driver.ts';
@@ -79,15 +79,15 @@ function distrustOffReading({ power, detail }: PowerRead, { why }: FenceDoubt): 
 export function watchdogReads(
   view: ClusterView,
   nodes: readonly string[],
-  { watchdogs }: State,
+  state: State,
   { cluster }: Pick<ViewDeps, 'cluster'>,
 ): FenceStatus[] {
   return nodes
-    .filter((node) => cluster.nodes[node]?.fence.some((c) => c.driver === 'ha-watchdog') === true)
+    .filter((node) => watchdogNodes(cluster).includes(node))
     .map((node) => ({
       node,
       driver: 'ha-watchdog',
       at: view.at,
-      ...readWatchdog(watchdogs[nodeKey({ cluster: cluster.name, node })], view, node),
+      ...readWatchdog({ state, cluster, view }, node),
     }));
 }

@@ -194,6 +194,8 @@ export const HaManagerReply = z.looseObject({
   manager_status: z.looseObject({
     timestamp: lenient(seconds),
     node_status: omitted(z.record(z.string(), text), {}),
+    service_status: lenient(z.record(z.string(), lenient(z.looseObject({ node: text, state: text })))),
+    disarm: omitted(z.looseObject({ state: lenient(text) })),
     node_request: omitted(z.record(z.string(), omitted(z.looseObject({ maintenance: omitted(flag) }))), {}),
   }),
   lrm_status: omitted(
@@ -204,6 +206,8 @@ export const HaManagerReply = z.looseObject({
     {},
   ),
 });
+
+export const NodeGuestsReply = listOf(z.looseObject({ status: text }));
 
 const Volume = z.looseObject({
   volid: text,

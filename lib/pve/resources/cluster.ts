@@ -3,6 +3,7 @@
 import type * as z from 'zod';
 import type { Bridge } from '../../model/cluster/guest-config.ts';
 import type { EndpointView, GuestView } from '../../model/cluster/observation.ts';
+import { isSentinelVm } from '../../model/cluster/sentinel.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { messageOf } from '../../util/errors.ts';
 import type { NodeResource, PveApi } from '../api.ts';
@@ -62,6 +63,7 @@ function failureOf(error: unknown): FullEndpointView['failure'] {
 export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
   nodes: NodeResource[];
   guests: GuestView[];
+  sentinels: GuestView[];
   storages: StorageView[];
 } {
   const nodes: NodeResource[] = [];
@@ -104,7 +106,12 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
         ...loadOf(entry),
       });
   }
-  return { nodes, guests, storages };
+  return {
+    nodes,
+    guests: guests.filter((guest) => !isSentinelVm(guest)),
+    sentinels: guests.filter(isSentinelVm),
+    storages,
+  };
 }
 
 type GuestResource = Extract<z.infer<typeof ResourcesReply>[number], { readonly vmid: number }>;

@@ -5,6 +5,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { guestKindOfVolid } from '../../model/cluster/volid.ts';
 import type { PveApi } from '../api.ts';
 import * as calls from '../calls.ts';
+import { createSentinelCall } from '../ha-calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { isOverruleRefused, RequestError } from '../http/failure.ts';
 import type { Call, CallOptions } from '../http/transport.ts';
@@ -16,7 +17,16 @@ const CONFIG_TIMEOUT_MS = 15_000;
 
 type Methods = Pick<
   PveApi,
-  'vzdump' | 'restore' | 'createVm' | 'start' | 'stop' | 'resume' | 'shutdown' | 'destroy' | 'setConfig'
+  | 'vzdump'
+  | 'restore'
+  | 'createVm'
+  | 'createSentinel'
+  | 'start'
+  | 'stop'
+  | 'resume'
+  | 'shutdown'
+  | 'destroy'
+  | 'setConfig'
 >;
 
 /** `timeoutMs`: the deadline of one request. */
@@ -50,6 +60,7 @@ export function guestChangeMethods(
       kinds.set(request.vmid, 'qemu');
       return upidOf(calls.createVmCall(node, request), options);
     },
+    createSentinel: (sentinel, options) => upidOf(createSentinelCall(sentinel), options),
     start: (node, vmid, options) =>
       kinds.withKind(vmid, options, (guest) => upidOf(calls.powerCall(node, guest, 'start'), options)),
     stop: (node, vmid, options) =>

@@ -22,6 +22,8 @@ type Methods = Pick<
   | 'haRules'
   | 'haIgnoresEntries'
   | 'haLrms'
+  | 'haCanDisarm'
+  | 'setHaArmed'
   | 'createHaGroup'
   | 'createHaRule'
   | 'createHaResource'
@@ -31,6 +33,8 @@ type Methods = Pick<
   | 'deleteHaGroup'
   | 'deleteHaRule'
 >;
+
+const ARMED_CALL = getCall('reading whether HA is armed', null, '/cluster/ha/status/current');
 
 export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'write'>): Methods {
   async function send(call: Call, options?: CallOptions): Promise<void> {
@@ -58,8 +62,7 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
       return reply.map(({ group, nodes, restricted }) => ({ group, nodes: nodeNames(nodes), restricted }));
     },
     async haIgnoresEntries(options) {
-      const call = getCall('reading whether HA is armed', null, '/cluster/ha/status/current');
-      return ignoresEntries(await read(call, HaStatusReply, options));
+      return ignoresEntries(await read(ARMED_CALL, HaStatusReply, options));
     },
     async haRules(options) {
       const call = getCall('reading the HA rules', null, '/cluster/ha/rules');
@@ -84,8 +87,16 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
             ? []
             : [{ node, state, mode: mode ?? 'unknown', timestamp }],
         ),
+        services: Object.entries(manager.service_status ?? {}).flatMap(([sid, service]) =>
+          service === undefined ? [] : [{ sid, node: service.node, state: service.state }],
+        ),
+        ...(manager.disarm === undefined ? {} : { disarm: manager.disarm.state ?? 'unknown' }),
       };
     },
+    async haCanDisarm(options) {
+      return (await read(ARMED_CALL, HaStatusReply, options)).some(({ type }) => type === 'fencing');
+    },
+    setHaArmed: (isArmed, options) => send(calls.setHaArmedCall(isArmed), options),
     createHaGroup: (group, nodes, options) => send(calls.createHaGroupCall(group, nodes), options),
     createHaRule: (rule, settings, options) => send(calls.createHaRuleCall(rule, settings), options),
     createHaResource: (sid, settings, options) => send(calls.createHaResourceCall(sid, settings), options),

@@ -14,6 +14,7 @@ import {
   HaStatusReply,
   NetstatReply,
   NetworkReply,
+  NodeGuestsReply,
   NodeMachineReply,
   NodeStatusReply,
 } from '../replies/schemas.ts';
@@ -30,7 +31,14 @@ const REACH_MS = 5000;
 
 type Methods = Pick<
   PveApi,
-  'endpointView' | 'nodeAnswers' | 'reachFrom' | 'netstat' | 'nodeFacts' | 'powerNode' | 'setOnbootDelay'
+  | 'endpointView'
+  | 'nodeAnswers'
+  | 'reachFrom'
+  | 'netstat'
+  | 'runsNoGuest'
+  | 'nodeFacts'
+  | 'powerNode'
+  | 'setOnbootDelay'
 >;
 
 /** `send`: for requests that go only to the current endpoint, and whose failures don't count against it. */
@@ -126,6 +134,22 @@ export function nodeMethods(
       );
       const reply = await read(call, NetstatReply, options);
       return [...new Set(reply.map((entry) => entry.vmid))].toSorted((a, b) => a - b);
+    },
+    async runsNoGuest(node, endpoint, options) {
+      const list = <T>(name: string, reply: z.ZodType<T>): Promise<T> =>
+        rotation.sendTo(
+          endpoint,
+          getCall(`reading the guests of ${node}`, node, path('nodes', node, name)),
+          reply,
+          options,
+        );
+      // Only its network interface shows a guest that runs without a config.
+      const [interfaces, ...guests] = await Promise.all([
+        list('netstat', NetstatReply),
+        list('lxc', NodeGuestsReply),
+        list('qemu', NodeGuestsReply),
+      ]);
+      return interfaces.length === 0 && guests.flat().every(({ status }) => status === 'stopped');
     },
     async nodeFacts(node, options) {
       // Vnets are only listed with this parameter.

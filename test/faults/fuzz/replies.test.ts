@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import * as fc from 'fast-check';
 import * as z from 'zod';
-import { HaEntry, HaGroup, HaRule, LrmStatus } from '../../../lib/model/cluster/ha.ts';
+import { HaEntry, HaGroup, HaRule, HaManagerStatus } from '../../../lib/model/cluster/ha.ts';
 import { EndpointView, GuestDetail, GuestView, PowerTask } from '../../../lib/model/cluster/observation.ts';
 import { BackupView, StorageView } from '../../../lib/model/cluster/storage.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
@@ -32,7 +32,7 @@ const SHAPES: Readonly<Record<string, z.ZodType>> = {
   haGroups: z.array(HaGroup),
   haRules: z.array(HaRule),
   haIgnoresEntries: z.boolean(),
-  haLrms: z.object({ masterAt: z.number().nullable(), words: z.array(LrmStatus) }),
+  haLrms: HaManagerStatus,
   powerTasks: z.array(PowerTask),
   nodePowerTasks: z.array(PowerTask),
   version: z.string(),

@@ -69,8 +69,6 @@ export const GUESTS: readonly Fault[] = [
     'fence-not-armed',
     (p) =>
       yaml(p, /( {2}pve1:\n {4}fence:\n) {6}- http:\n.*\n.*\n/, '$1      - ha-watchdog\n      - manual\n'),
-    // The watchdog has not been measured on 9.x, so its status is not read either.
-    'fence-silent',
   ],
   ['fence-manual', (p) => void (p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '', 'pve6'))],
   [

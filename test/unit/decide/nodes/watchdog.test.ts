@@ -1,127 +1,147 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { updateWatchdogs, readWatchdog } from '../../../../lib/decide/nodes/watchdog.ts';
+import { updateWatchdogs, readWatchdog, type WatchdogInput } from '../../../../lib/decide/nodes/watchdog.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
-import type { State } from '../../../../lib/model/state/state.ts';
+import { sentinelComment } from '../../../../lib/model/cluster/sentinel.ts';
 import { at, MINUTE, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';
 
-const SECOND = 1000;
-
-/** pve1 has an HA resource beside dns, and its LRM last wrote this. */
-function armed(patch: { state?: string; mode?: string; service?: string; version?: string } = {}): World {
-  const w = world().has({ name: 'vpn', vmid: 150 });
-  w.view.version = patch.version ?? '8.4.21';
-  if (patch.service !== 'none')
-    w.view.ha.push({ sid: 'ct:150', state: patch.service ?? 'started', group: null, comment: '' });
-  const words = ['pve1', 'pve2', 'pve3'].map((node) => ({
-    node,
-    state: patch.state ?? 'active',
-    mode: patch.mode ?? 'active',
-    timestamp: 7,
-  }));
-  w.view.lrms = { masterAt: NOW, words };
-  return w;
+/** A poll that differs from one of an armed pve1. All times are in seconds. */
+interface Poll {
+  readonly at: number;
+  readonly online: boolean;
+  /** When the LRM last wrote its status. Default: 0. */
+  readonly wrote?: number;
+  /** The HA manager's clock. Default: `at`. */
+  readonly master?: number;
+  readonly state?: string;
+  readonly mode?: string;
+  readonly service?: { readonly node: string; readonly state: string };
+  readonly disarm?: string;
+  readonly but?: (w: World, state: WatchdogInput['state']) => unknown;
 }
 
-interface Story {
-  readonly before?: World;
-  readonly after?: World;
-  /** The polls, in seconds since the last one that saw the node online. */
-  readonly looks?: readonly number[];
-  /** How far the HA manager's clock is behind that of the ProxWarden host. */
-  readonly masterLag?: number;
-  /** The time that the LRM last wrote, at the last poll. */
-  readonly word?: number;
+const on = (time: number, rest: Partial<Poll> = {}): Poll => ({ at: time, online: true, ...rest });
+const off = (time: number, rest: Partial<Poll> = {}): Poll => ({ at: time, online: false, ...rest });
+const outage = (from: number, rest: Partial<Poll> = {}): Poll[] => [off(from, rest), off(from + 180, rest)];
+
+/** The reading at the last poll. Each poll is recorded, as by a scheduled run. */
+function readingAfter(polls: readonly Poll[], version: string): string {
+  const known: WatchdogInput['state'] = { watchdogs: {} };
+  const readings = polls.map(({ wrote = 0, state = 'active', mode = 'active', service, disarm, ...poll }) => {
+    const w = poll.online ? world() : world().dies('pve1');
+    const { view } = w;
+    const sid = 'vm:999980001';
+    view.version = version;
+    view.at = NOW + poll.at * 1000;
+    view.ha.push({ sid, state: 'started', group: null, comment: sentinelComment('pve1') });
+    view.lrms = {
+      masterAt: NOW + (poll.master ?? poll.at) * 1000,
+      words: [{ node: 'pve1', state, mode, timestamp: NOW / 1000 + wrote }],
+      services: [{ sid, node: 'pve1', state: 'started', ...service }],
+      disarm,
+    };
+    poll.but?.(w, known);
+    const input: WatchdogInput = { state: known, view, cluster: { shell: { kind: 'local' } } };
+    const read = readWatchdog(input, 'pve1');
+    updateWatchdogs(known.watchdogs, view, ['pve1']);
+    assert.deepEqual(readWatchdog(input, 'pve1'), read);
+    return `${read.power}: ${read.detail}`;
+  });
+  return readings.at(-1) ?? '';
 }
 
-/** Returns the watchdog's state at the last poll. Each poll is recorded, as by a cron run. */
-function told({ before = armed(), after = armed(), looks = [60, 260], masterLag = 0, word = 7 }: Story) {
-  const known: State['watchdogs'] = {};
-  updateWatchdogs(known, before.view, ['pve1']);
-  after.dies('pve1');
-  let read = readWatchdog(known['home/pve1'], after.view, 'pve1');
-  for (const [index, seconds] of looks.entries()) {
-    const last = index === looks.length - 1;
-    const { lrms } = after.view;
-    assert.ok(lrms !== null);
-    after.view.at = NOW + seconds * SECOND;
-    lrms.masterAt = NOW + (seconds - (last ? masterLag : 0)) * SECOND;
-    if (last) lrms.words = lrms.words.map((w) => ({ ...w, timestamp: word }));
-    read = readWatchdog(known['home/pve1'], after.view, 'pve1');
-    updateWatchdogs(known, after.view, ['pve1']);
-  }
-  return read;
-}
+const FENCED = /^off: /;
+const NOT_ARMED = /^unknown: .* was not seen armed/;
+const unread: Partial<Poll> = { but: (w) => (w.view.lrms = null) };
 
-const TABLE: readonly (readonly [string, 'off' | 'unknown', RegExp, Story])[] = [
-  ['armed, and not responding for more than three minutes', 'off', /has had 3 min 20 s without quorum/, {}],
-  ['exactly three minutes', 'off', /3 min/, { looks: [60, 240] }],
-  ['a second less', 'unknown', /counts as fenced in 1 s$/, { looks: [60, 239] }],
-  ['seen offline for the first time', 'unknown', /in 3 min$/, { looks: [60] }],
+const TABLE: readonly (readonly [string, RegExp, readonly Poll[]])[] = [
+  ['armed, then offline for three minutes', FENCED, [on(0), ...outage(60)]],
+  ['a second less', /^unknown: .* fenced in 1 s$/, [on(0), off(60), off(239)]],
+  ['the last status was written after the last poll', FENCED, [on(0), ...outage(60, { wrote: 40 })]],
+  ['never seen online', NOT_ARMED, outage(60)],
+  ['seen only without quorum', NOT_ARMED, [on(0, { but: (w) => (w.view.quorate = false) }), ...outage(60)]],
+  ...[
+    ...['wait_for_agent_lock', 'lost_agent_lock', 'new'].map((state) => ({ state })),
+    ...['restart', 'shutdown', 'maintenance', 'disarm', 'new'].map((mode) => ({ mode })),
+    ...['disarming', 'disarmed', 'new'].map((disarm) => ({ disarm })),
+  ].flatMap((status): typeof TABLE => [
+    [`${JSON.stringify(status)} at the last online poll`, NOT_ARMED, [on(0), on(10, status), ...outage(60)]],
+    [`${JSON.stringify(status)} now`, /^unknown: .*(not |dis)armed/, [on(0), off(60), off(240, status)]],
+  ]),
+  ...[
+    ...['stopped', 'request_stop', 'freeze', 'migrate', 'fence', 'recovery'].map((state) => ({
+      node: 'pve1',
+      state,
+    })),
+    { node: 'pve2', state: 'started' },
+  ].map(
+    (service) =>
+      [
+        `the sentinel was in ${service.state} on ${service.node}`,
+        NOT_ARMED,
+        [on(0), on(10, { service }), ...outage(60)],
+      ] as const,
+  ),
   [
-    'it was not seen before',
-    'unknown',
-    /was not seen armed/,
-    { before: armed({ state: 'wait_for_agent_lock' }) },
+    'the manager has already recovered the sentinel',
+    /fenced in 40 s$/,
+    [on(0), off(10), off(150, { service: { node: 'pve2', state: 'started' } })],
   ],
   [
-    'active, but without a resource that keeps it armed',
-    'unknown',
-    /was not seen armed/,
-    { before: armed({ service: 'none' }) },
-  ],
-  ['only an autostart block', 'unknown', /was not seen armed/, { before: armed({ service: 'disabled' }) }],
-  [
-    'the last LRM status is idle',
-    'unknown',
-    /its HA service \(LRM\) last reported wait_for/,
-    { after: armed({ state: 'wait_for_agent_lock' }) },
+    'disarmed as the node failed, and armed again',
+    NOT_ARMED,
+    [on(0), off(60, { disarm: 'disarming' }), off(240)],
   ],
   [
-    'it was shutting down',
-    'unknown',
-    /its HA service \(LRM\) last reported shutdown mode/,
-    { after: armed({ mode: 'shutdown' }) },
+    'disarmed after the reset, and armed again',
+    FENCED,
+    [on(0), off(60), off(300, { disarm: 'disarmed' }), off(400)],
   ],
-  ['the LRM has written its status since, so the node had recovered', 'unknown', /in 3 min$/, { word: 8 }],
+  ['nine minutes without a poll', FENCED, [on(0), ...outage(540)]],
+  ['more than nine minutes', /^unknown: .* disarmed in between/, [on(0), ...outage(541)]],
+  ['back with the status from before its boot', NOT_ARMED, [on(0), off(10), on(40), on(50), ...outage(60)]],
   [
-    'the host’s clock has jumped, but the manager’s has not',
-    'unknown',
-    /counts as fenced in 3 min$/,
-    { masterLag: 200 },
+    'back with a new status',
+    FENCED,
+    [on(0), off(10), on(40), on(50, { wrote: 45 }), ...outage(60, { wrote: 45 })],
   ],
-  ['the host’s clock was set back', 'unknown', /in 3 min 10 s|in 3 min$/, { looks: [60, 50] }],
+  ['the same status for 90 s', FENCED, [on(0), on(90), ...outage(100)]],
+  ['the same status for longer', NOT_ARMED, [on(0), on(91, { master: 0 }), ...outage(100)]],
+  ['an hour-old status at the first poll', NOT_ARMED, [on(3600), ...outage(3610)]],
+  ['a new status between two offline polls', /fenced in 3 min$/, [on(0), off(60), off(240, { wrote: 100 })]],
+  ['only the host’s clock has advanced', /fenced in 3 min$/, [on(0), off(60), off(240, { master: 60 })]],
+  ['only the manager’s clock has advanced', /fenced in 3 min$/, [on(0), off(60), off(50, { master: 240 })]],
+  ['a read failed as the node failed', FENCED, [on(0), on(50, unread), ...outage(60)]],
+  ['a read failed while the node was back', NOT_ARMED, [on(0), off(10), on(50, unread), ...outage(60)]],
+  ['another host records an earlier poll late', FENCED, [on(0), off(10), on(8), off(190)]],
+  ['another host’s clock is a little behind', FENCED, [on(10), ...outage(8)]],
   [
-    'there was no poll for ten minutes, so it may have gone idle',
-    'unknown',
-    /disarmed in between/,
-    { looks: [600, 900] },
+    'an earlier release has rewritten the record',
+    NOT_ARMED,
+    [on(0), ...outage(60, { but: (_, { watchdogs }) => delete watchdogs['home/pve1']?.status })],
   ],
-  ['Proxmox VE 9', 'unknown', /has not been tested on Proxmox VE 9/, { after: armed({ version: '9.1.2' }) }],
 ];
-for (const [what, power, detail, story] of TABLE)
-  test(`a watchdog reports ${power}: ${what}`, () => {
-    const read = told(story);
-    assert.deepEqual([read.power, detail.test(read.detail)], [power, true], read.detail);
+for (const [what, expected, polls] of TABLE)
+  test(`the proof of a watchdog: ${what}`, () => {
+    for (const version of ['8.4.21', '9.2.11', '9.9.0']) assert.match(readingAfter(polls, version), expected);
   });
 
-test('the timer resets when the node is back online with an active LRM', () => {
-  const known: State['watchdogs'] = {};
-  updateWatchdogs(known, armed().view, ['pve1']);
-  updateWatchdogs(known, armed().dies('pve1').view, ['pve1']);
-  assert.notEqual(known['home/pve1']?.offline, null);
-  updateWatchdogs(known, armed().view, ['pve1']);
-  assert.equal(known['home/pve1']?.offline, null);
-  updateWatchdogs(known, armed({ state: 'wait_for_agent_lock' }).view, ['pve1']);
-  assert.equal(known['home/pve1'], undefined);
-});
+const checked =
+  (lacksHold: boolean, hasTwoNode: boolean): NonNullable<Poll['but']> =>
+  (_, state) =>
+    (state.bootChecks = { 'home/pve1': { at: NOW, lacksHold, hasTwoNode } });
 
-test('nothing is recorded without quorum', () => {
-  const known: State['watchdogs'] = {};
-  updateWatchdogs(known, armed().but((w) => (w.view.quorate = false)).view, ['pve1']);
-  assert.deepEqual(known, {});
-});
+for (const [detail, but] of [
+  [/^unknown: .* not been set up/, (w: World) => (w.view.ha = [])],
+  [/^unknown: .* boot hold has been removed/, checked(true, false)],
+  [/^unknown: .* two_node/, checked(false, true)],
+] as const)
+  test(`only Proxmox VE 9 requires the setup: ${detail.source}`, () => {
+    const polls = [on(0), ...outage(60, { but })];
+    assert.match(readingAfter(polls, '9.2.11'), detail);
+    assert.match(readingAfter(polls, '8.4.21'), FENCED);
+  });
 
 test('a watchdog’s proof is contradicted by any response, but not by a plug that is on', () => {
   const proof = (w: World) =>

@@ -2,7 +2,6 @@
 
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
-import { isArmed } from '../../../../decide/nodes/watchdog.ts';
 import { hasMisreported, waitsForRehearsal } from '../../../../decide/nodes/wrong-plug.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
@@ -137,7 +136,7 @@ function checkMissingFences({ name: cluster, config, view, containers }: Cluster
     if (fences.some((f) => f.driver === 'ha-watchdog')) {
       const read =
         view === null ? null : view.fences.find((f) => f.node === node && f.driver === 'ha-watchdog');
-      if (view === null || isArmed(view, node)) return [];
+      if (view === null || read?.isArmed === true) return [];
       return [
         {
           ...finding(

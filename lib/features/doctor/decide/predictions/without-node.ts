@@ -1,7 +1,6 @@
 /** Simulates what the other nodes of a cluster see when one is gone, and whether they still have quorum. Pure. */
 
 import { quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
-import { isArmed } from '../../../../decide/nodes/watchdog.ts';
 import { EMPTY_VIEW } from '../../../../model/cluster/empty-view.ts';
 import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import type { SurvivingNode } from '../../../../model/cluster/two-node.ts';
@@ -46,7 +45,7 @@ export function viewWithoutNode(
     details: view.details.filter((d) => d.node !== node),
     // The node has been unreachable for long enough for its watchdog to fire.
     fences: view.fences.map((f) =>
-      f.node === node && f.driver === 'ha-watchdog' && isArmed(view, node)
+      f.node === node && f.isArmed === true
         ? { ...f, at, power: 'off', detail: 'its armed watchdog has expired' }
         : f,
     ),

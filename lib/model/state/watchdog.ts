@@ -1,0 +1,24 @@
+/** What the state records for fencing with the HA watchdog (decide/nodes/watchdog.ts). */
+
+import * as z from 'zod';
+
+/** Earlier releases drop the optional fields. Without `status`, the record proves nothing. */
+export const WatchdogRecord = z.object({
+  /** The last poll that showed the node online, if its watchdog was armed then; otherwise 0. */
+  armedAt: z.number(),
+  /**
+   * Since when the node has been seen offline, the HA manager's own time then, and the time that the LRM last wrote;
+   * null: online.
+   */
+  offline: z.object({ since: z.number(), masterAt: z.number(), word: z.number() }).nullable(),
+  /** The LRM's newest timestamp, and when it was first seen. A spent one may date from before a boot. */
+  status: z.object({ timestamp: z.number(), seenAt: z.number(), isSpent: z.boolean() }).optional(),
+  /** The node's uptime at the last poll that showed it armed. */
+  uptime: z.object({ at: z.number(), seconds: z.number() }).optional(),
+  /** When the node booted, if it was armed shortly before. Removed once that has been reported. */
+  rebootedAt: z.number().optional(),
+});
+export type WatchdogRecord = z.infer<typeof WatchdogRecord>;
+
+/** What the root shell last showed on a node. `at`: the last attempt. */
+export const BootCheck = z.object({ at: z.number(), lacksHold: z.boolean(), hasTwoNode: z.boolean() });
