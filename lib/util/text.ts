@@ -69,9 +69,9 @@ export function counted(number: number, what: string): string {
   return `${number} ${what}${number === 1 ? '' : 's'}`;
 }
 
-/** `guest` → `Guest`, `BACK ON` → `Back on`. */
+/** `guest` → `Guest`. */
 export function capitalize(text: string): string {
-  return text.slice(0, 1).toUpperCase() + text.slice(1).toLowerCase();
+  return text.slice(0, 1).toUpperCase() + text.slice(1);
 }
 
 /** How long ago or ahead something is, in its largest unit: `3 days`, `1 hour`, `20 minutes`. `ms` is not negative. */

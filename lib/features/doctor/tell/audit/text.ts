@@ -113,7 +113,7 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
           ? []
           : [
               markdownTable(
-                AUDIT_COLUMNS.map(capitalize),
+                AUDIT_COLUMNS.map((title) => capitalize(title.toLowerCase())),
                 rows.map((row) => row.map(escapeMarkdown)),
               ),
             ]),
