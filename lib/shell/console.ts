@@ -60,7 +60,7 @@ export async function runInConsole(
     if (!(error instanceof DeadlineError)) throw error;
     throw new PveError(`${what}: no response within ${formatDuration(TIMEOUT_MS)}`, { outcome: 'unknown' });
   } finally {
-    socket?.close();
+    socket?.close(1000);
     login.close();
     await transport.close();
   }
@@ -74,7 +74,8 @@ function enterScript(
 ): Promise<{ output: string; exitCode: number } | null> {
   // Encoded, the line works in any login shell, and its echo contains no marker.
   const marked = Buffer.from(`echo proxwarden: begun\n(\n${script}\n)\necho proxwarden: ended $?\n`);
-  const line = ` echo ${marked.toString('base64')} | base64 -d | sh; exit\n`;
+  // The shell ends with the connection. After an `exit`, the proxy would discard its last output.
+  const line = ` echo ${marked.toString('base64')} | base64 -d | sh\n`;
   let screen = '';
   socket.binaryType = 'arraybuffer';
   return new Promise((resolve) => {

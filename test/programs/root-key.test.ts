@@ -20,7 +20,10 @@ import { password } from '../secrets.ts';
 
 const TICKET = 'PVEVNC:6B034DAF::a+b/c==';
 
-/** Speaks the protocol of termproxy. Each output byte gets a frame, so that every marker arrives in pieces. */
+/**
+ * Speaks the protocol of termproxy, which loses the last output of a shell that exits. Each output byte gets a frame, so
+ * that every marker arrives in pieces.
+ */
 function serveTerminal(socket: Duplex, home: string): void {
   const shell = spawn('script', ['-qc', 'sh -i', '/dev/null'], {
     env: { HOME: home, PATH: '/usr/bin:/bin' },
@@ -42,7 +45,7 @@ function serveTerminal(socket: Duplex, home: string): void {
     if (text === `root@pam:${TICKET}\n`) {
       send(Buffer.from('OK'));
       shell.stdout.on('data', send);
-    } else if (Number(size) === input.length) shell.stdin.write(input);
+    } else if (Number(size) === input.length && !input.endsWith(' exit\n')) shell.stdin.write(input);
     else socket.end();
   });
 }
