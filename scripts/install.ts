@@ -23,6 +23,11 @@ export const install = defineCommand({
         describe:
           "also run `sync` every minute; whoever can push to the branch gets the service's privileges (--sync=false ends it)",
       })
+      .option('all-nodes', {
+        type: 'boolean',
+        describe:
+          'after `init --all-nodes`: also give the other nodes this version, the hooks and the service [with --sync]',
+      })
       .option('print', {
         type: 'boolean',
         default: false,

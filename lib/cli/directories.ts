@@ -2,7 +2,14 @@
 
 import { realpathSync, existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import {
+  hasSharedInventory,
+  INCOMPLETE_MARK,
+  isSharedInventory,
+  NODE_INVENTORY,
+} from '../inventory/read/shared-inventory.ts';
 import { installedDirs } from '../system/service-paths.ts';
+import { ALL_NODES_DIRS } from '../system/shared-files.ts';
 import type { LogLevel } from './arguments/options.ts';
 import type { Invocation } from './command.ts';
 import { findLabDir } from './lab-directory.ts';
@@ -41,6 +48,7 @@ export function stateDir(args: CommonArgs, invocation: Invocation, system?: Dire
   const dirs = systemDirs(args, invocation, system);
   if (dirs !== null) return dirs.state;
   const inventory = inventoryDir(args, invocation, system);
+  if (isSharedInventory(inventory)) return ALL_NODES_DIRS.state;
   const service = system ?? installedDirs();
   if (service !== null && isSameDir(inventory, service.inventory)) return service.state;
   // The lab's inventory has its state beside it, so that the lab never mixes with a real installation.
@@ -74,8 +82,17 @@ function systemDirs(
   system?: DirectoryPair,
 ): DirectoryPair | null {
   if (isInventoryChosen(args, invocation)) return null;
-  const dirs = system ?? installedDirs() ?? SYSTEM_DIRS;
-  return existsSync(dirs.inventory) ? dirs : null;
+  const dirs = system ?? installedDirs() ?? dirsWithoutService();
+  // The shared inventory is absent while pmxcfs is stopped.
+  return isSharedInventory(dirs.inventory) || existsSync(dirs.inventory) ? dirs : null;
+}
+
+/** Other nodes may run the service, or a line in a crontab may use the shared state. */
+function dirsWithoutService(): DirectoryPair {
+  if (hasSharedInventory()) return ALL_NODES_DIRS;
+  const { state } = ALL_NODES_DIRS;
+  const isInUse = existsSync(join(state, 'state.json.gz')) && !existsSync(INCOMPLETE_MARK);
+  return isInUse && process.getuid?.() === 0 ? { ...SYSTEM_DIRS, state } : SYSTEM_DIRS;
 }
 
 /** Whether a flag, the environment or the working directory selects an inventory. */
@@ -87,6 +104,8 @@ export function isInventoryChosen(
 }
 
 export function hasInventory(folder: string): boolean {
+  // This node's clone is only the source of the shared inventory.
+  if (hasSharedInventory() && isSameDir(resolve(folder, 'inventory'), NODE_INVENTORY)) return false;
   try {
     return readdirSync(resolve(folder, 'inventory')).some((name) => /\.ya?ml$/.test(name));
   } catch {

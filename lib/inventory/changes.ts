@@ -4,6 +4,7 @@ import { nodeKey } from '../model/cluster/node-key.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { getOwn } from '../util/lists.ts';
 import { formatDuration } from '../util/units.ts';
+import { localPartOf } from './read/shared-inventory.ts';
 
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
 
@@ -181,8 +182,8 @@ function asWritten(guest: ProtectedGuest | undefined): object | undefined {
 function withoutLocations(value: object | undefined, { inventory }: InventoryVersion): unknown {
   if (value === undefined) return undefined;
   const json = JSON.stringify({ ...value, file: undefined, line: undefined }, (_, item: unknown) =>
-    typeof item === 'string' && item.startsWith(`${inventory.dir}/`)
-      ? item.slice(inventory.dir.length + 1)
+    typeof item === 'string' && item.startsWith(`${localPartOf(inventory.dir)}/`)
+      ? item.slice(localPartOf(inventory.dir).length + 1)
       : item,
   );
   const copy: unknown = JSON.parse(json);

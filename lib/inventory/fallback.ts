@@ -12,6 +12,7 @@ import { formatProblem, type InventoryProblem } from './problems.ts';
 import { digestOfProgram, execPaths, programName, programDigests, guestPrograms } from './program-digests.ts';
 import type { InventoryDirectory } from './read/files.ts';
 import { RawInventoryIndex } from './read/raw-index.ts';
+import { localPartOf } from './read/shared-inventory.ts';
 import { readYaml, type JsonMap } from './read/yaml.ts';
 import { entryPathMatcher } from './resolve/entries.ts';
 import { allowedPrograms, FileFinder, type LookupResult } from './resolve/programs.ts';
@@ -134,7 +135,7 @@ class LenientFinder extends FileFinder {
   readonly #dir: string;
   constructor(root: string, allowed: readonly string[]) {
     super(root, allowed);
-    this.#dir = root;
+    this.#dir = localPartOf(root);
   }
 
   override program(written: string): LookupResult {

@@ -8,6 +8,7 @@ import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../model/inventory/probe.ts';
+import { localPartOf } from './read/shared-inventory.ts';
 
 /** Absolute paths of all programs that an inventory names. */
 export function inventoryPrograms({ clusters, guests, notify }: Inventory): string[] {
@@ -36,7 +37,7 @@ export function programDigests(inventory: Inventory): Record<string, string> {
 
 /** The name that `programDigests` gives to a program. */
 export function programName(path: string, dir: string): string {
-  const relativePath = relative(dir, path);
+  const relativePath = relative(localPartOf(dir), path);
   return relativePath.startsWith('..') ? path : relativePath;
 }
 

@@ -52,7 +52,11 @@ export async function rootShell(
  * The ssh arguments up to and including the host; null if ProxWarden runs on that node. If ssh can't be used, returns a
  * result with the reason.
  */
-function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult | null {
+export function sshTarget({
+  shell,
+  node,
+  host,
+}: Pick<ShellRequest, 'shell' | 'node' | 'host'>): string[] | ShellResult | null {
   if (!/^[0-9A-Za-z]([0-9A-Za-z.:_-]*[0-9A-Za-z])?$/.test(host))
     return { kind: 'not-sent', why: `${JSON.stringify(host)} is not a valid SSH address` };
   const commonOptions = [
@@ -67,7 +71,7 @@ function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult 
   ].flatMap((option) => option.split(' '));
   if (shell.kind === 'local') {
     if (hostname().split('.')[0] === node) return null;
-    // Uses the same host keys as the nodes of a cluster among themselves (PVE::SSHInfo of 8.2 and later; unmeasured).
+    // Uses the same host keys as the nodes of a cluster among themselves (PVE::SSHInfo of 8.2 and later).
     const known = [`/etc/pve/nodes/${node}/ssh_known_hosts`, '/etc/pve/priv/known_hosts'].join(' ');
     return [
       ...commonOptions,

@@ -9,6 +9,7 @@ import { InputError } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { InventoryError } from '../problems.ts';
 import { findClone } from './clone.ts';
+import { localPartOf } from './shared-inventory.ts';
 
 const GIT_TIMEOUT_MS = 30_000;
 
@@ -30,7 +31,7 @@ export async function readInventoryVersion<T>(
   const folder = resolve(cwd, version);
   return existsSync(folder)
     ? read(folder)
-    : withGitVersion({ ref: version, flag, dir }, runtime, signal, read);
+    : withGitVersion({ ref: version, flag, dir: localPartOf(dir) }, runtime, signal, read);
 }
 
 /**

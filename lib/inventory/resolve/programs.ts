@@ -8,6 +8,7 @@ import { dirname, isAbsolute, join, normalize, relative, sep } from 'node:path';
 import { trySyscall } from '../../util/errors.ts';
 import { printable } from '../../util/text.ts';
 import { errorCode } from '../read/files.ts';
+import { localPartOf } from '../read/shared-inventory.ts';
 
 /** The variable that allows programs outside the inventory directory on this host: absolute paths separated by `:`. */
 const ALLOWED_HOOKS = 'PROXWARDEN_ALLOWED_HOOKS';
@@ -33,16 +34,23 @@ export interface FileLookup {
 export class FileFinder {
   readonly sought: FileLookup[] = [];
   readonly #root: string;
+  readonly #local: string;
   readonly #allowed: readonly string[];
   readonly #snapshot: string | undefined;
   constructor(root: string, allowed: readonly string[], snapshot?: string) {
     this.#snapshot = snapshot;
     this.#root = root;
+    this.#local = localPartOf(root);
     this.#allowed = allowed;
   }
 
   program(written: string): LookupResult {
-    const found = findProgram(this.#root, this.#allowed, written);
+    let found = findProgram(this.#local, this.#allowed, written);
+    if (this.#local !== this.#root && !isAbsolute(written) && !existsSync(join(this.#local, written)))
+      found = {
+        message: `does not exist in ${this.#local} on this node`,
+        fix: 'put it there on one node, and run `proxwarden install --all-nodes` on that node',
+      };
     // In this order, because `sync` may start at any time, and saves the snapshot before it changes a file.
     return this.#note('program', written, this.#programInSnapshot(written) ?? found);
   }
@@ -51,16 +59,17 @@ export class FileFinder {
     const snapshot = this.#snapshot;
     if (snapshot === undefined || isAbsolute(written) || !existsSync(snapshot)) return null;
     const found = findProgram(snapshot, this.#allowed, written);
-    if ('path' in found) return { path: join(this.#root, relative(snapshot, found.path)) };
+    if ('path' in found) return { path: join(this.#local, relative(snapshot, found.path)) };
     // A program that git does not track is a link to the original there.
-    const [saved, original] = [snapshot, this.#root].map((dir) =>
+    const [saved, original] = [snapshot, this.#local].map((dir) =>
       trySyscall(() => realpathSync(join(dir, written))),
     );
     return saved === original ? null : found;
   }
 
   place(written: string): LookupResult {
-    return this.#note('place', written, resolveInside(this.#root, written));
+    const dir = existsSync(join(this.#local, written)) ? this.#local : this.#root;
+    return this.#note('place', written, resolveInside(dir, written));
   }
 
   #note(kind: FileLookup['kind'], written: string, found: LookupResult): LookupResult {

@@ -6,18 +6,28 @@ import { inventoryDir } from '../../../cli/directories.ts';
 import { main, type Commands } from '../../../cli/main.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
+import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
 import { shellQuote } from '../../../system/sh.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { counted, shellWord } from '../../../util/text.ts';
 import { keepOutOfGit } from '../install/git.ts';
 import { serviceLacksRoot, shareWithService } from './init/access/service-access.ts';
+import {
+  checkAllNodesFlag,
+  extendToAllNodes,
+  INSTALL_ON_ALL_NODES,
+  offerAllNodes,
+  sharedContext,
+} from './init/all-nodes.ts';
 import { initDirectories } from './init/directories.ts';
+import { readinessLines } from './init/guided/readiness.ts';
+import { diagnoseSetup } from './init/guided/setup.ts';
 import { protectAddedGuests, runGuidedSetup } from './init/guided/steps.ts';
 import { init } from './init/init.ts';
 import { writeSchemaFile } from './init/inventory-file.ts';
 import { settleNewGuests } from './init/obstacles/settle.ts';
 import { offerPairSetup } from './init/pair/pair.ts';
-import { runSingleStep, tellPeer } from './init/single-steps.ts';
+import { tellDone, runSingleStep, tellPeer } from './init/single-steps.ts';
 import { initJson, initSummary } from './init/summary.ts';
 import type { InitArgs, InitContext, InitResult } from './init/types.ts';
 
@@ -38,19 +48,60 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     await shareWithService(context);
   }
   if (code !== EXIT.ok || !(await serviceLacksRoot(context))) return code;
-  const io = { ...invocation.io, out: context.log };
-  return main(['install', '--inventory', context.dir], commands, { ...invocation, io });
+  return runAside(['install', '--inventory', context.dir], context, commands);
+}
+
+/** Runs another command. Its output must not mix with the result of `init`, which may be JSON. */
+function runAside(
+  words: readonly string[],
+  { invocation }: InitContext,
+  commands: Commands,
+): Promise<ExitCode> {
+  const { io } = invocation;
+  return main(words, commands, { ...invocation, io: { ...io, out: (text) => io.err(text) } });
 }
 
 async function runSteps(args: InitArgs, context: InitContext, commands: Commands): Promise<ExitCode> {
-  const single = await runSingleStep(args, context);
+  checkAllNodesFlag(args, context);
+  // With the flag, a single step follows on the shared inventory.
+  const early = args.allNodes === true ? await extendInstallation(args, context, commands) : null;
+  const isBare = args.endpoint.length === 0 && args.peer === undefined && !args.json;
+  return (
+    early ??
+    (await runSingleStep(args, context)) ??
+    (isBare ? await extendInstallation(args, context, commands) : null) ??
+    runWholeSetup(args, context, commands)
+  );
+}
+
+/** null: there is no inventory to extend to all nodes, or the operator has declined. */
+async function extendInstallation(
+  args: InitArgs,
+  context: InitContext,
+  commands: Commands,
+): Promise<ExitCode | null> {
+  const code = await extendToAllNodes(context, (words) => runAside(words, context, commands));
+  if (code !== EXIT.ok) return code;
+  const shared = sharedContext(context);
+  const single = await runSingleStep(args, shared);
   if (single !== null) return single;
-  const result = await writeInventory(context);
-  const code = isGuided(args, result, context)
-    ? await continueGuided(args, result, context, commands)
-    : await endUnguided(args, result, context);
+  const text = readinessLines(await diagnoseSetup(shared, undefined), false).join('\n');
+  tellDone(context.invocation.io, text);
+  return EXIT.ok;
+}
+
+async function runWholeSetup(args: InitArgs, first: InitContext, commands: Commands): Promise<ExitCode> {
+  const written = await writeInventory(first);
+  const guided = isGuided(args, written, first);
+  const moved = await offerAllNodes(written, guided ? first : { ...first, asker: null });
+  const context = moved === null ? first : sharedContext(first);
+  const code = guided
+    ? await continueGuided(args, moved ?? written, context, commands)
+    : await endUnguided(args, moved ?? written, context);
   await tellPeer(args, context);
-  return code;
+  return moved === null || guided || code !== EXIT.ok
+    ? code
+    : runAside(INSTALL_ON_ALL_NODES, context, commands);
 }
 
 async function writeInventory(context: InitContext): Promise<InitResult> {
@@ -106,7 +157,9 @@ async function continueGuided(
   printOut(io, initSummary(result, file, where, false));
   // If no directory was given, `install` determines the owner of the state automatically.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
-  const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
+  const folders = isSharedInventory(dir)
+    ? ['--inventory', dir, '--state', context.stateDir]
+    : [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
   const practises = isLab(result.draft.endpoints);
   const guided = {
     ...context,

@@ -9,16 +9,23 @@ import { openInventory } from '../../../cli/session.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { slowPollingWarning } from '../../../decide/health/poll-rate.ts';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';
+import { isSharedInventory, localPartOf } from '../../../inventory/read/shared-inventory.ts';
 import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
 import { secretLocations } from '../../../inventory/secret-locations.ts';
+import { installHoldCommand } from '../../../model/cluster/boot-hold.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { hasLocalShell } from '../../../model/inventory/local-shell.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import { stateLocation } from '../../../state/directory/location.ts';
+import { assertQuorum } from '../../../state/directory/members.ts';
 import { directoryOwner } from '../../../state/directory/owner.ts';
 import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
+import { registerNode } from '../../../state/installed-nodes.ts';
+import { openState } from '../../../state/store.ts';
 import { ENVIRONMENT_FILE, SERVICE_DIRS } from '../../../system/service-paths.ts';
+import { ALL_NODES_DIRS } from '../../../system/shared-files.ts';
 import { toJson } from '../../../tell/formats/json.ts';
+import { realPath } from '../../../util/directory.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import { MINUTE_MS, parseDuration } from '../../../util/units.ts';
@@ -31,9 +38,12 @@ import {
   managedFileStatus,
   writeManagedFile,
 } from '../install/managed-files.ts';
+import { disableCronFile, manualCronFiles } from '../install/nodes/manual-cron.ts';
 import { checkRootOwns, repairOwners } from '../install/root-owned.ts';
 import { checkedShell } from '../install/run.ts';
 import {
+  type InstalledFile,
+  type SyncConfig,
   RUN_DURATION,
   pathHiddenByPrivateTmp,
   serviceFiles,
@@ -52,6 +62,8 @@ import {
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
 import { installWrapper } from '../install/wrapper.ts';
+import { localHostName } from './init/connect/local-node.ts';
+import { installOnOtherNodes } from './other-nodes.ts';
 import { rootShellWarnings } from './root-shell-warning.ts';
 import { kindOf } from './service-kind.ts';
 
@@ -62,38 +74,29 @@ interface InstallArgs extends CommonArgs {
   readonly user: string | undefined;
   readonly every: string | undefined;
   readonly sync?: boolean | undefined;
+  readonly allNodes?: boolean | undefined;
   readonly print: boolean;
 }
 
+interface InstallPlan {
+  readonly kind: SchedulerKind;
+  readonly dir: string;
+  /** `dir` is the scheduler's own directory, so the service is started. */
+  readonly own: boolean;
+  readonly inventory: Inventory;
+  readonly job: ServiceConfig;
+  readonly sync: SyncConfig | null;
+  readonly files: readonly InstalledFile[];
+  /** A flag or the environment names the state directory. */
+  readonly isNamed: boolean;
+  /** The owner's cron files that the service replaces. */
+  readonly replaced: readonly string[];
+}
+
 export async function runInstall(args: InstallArgs, invocation: Invocation): Promise<ExitCode> {
-  const { io, runtime } = invocation;
-  const kind = kindOf(args);
-  const own = args.dir === undefined;
-  if (own && !args.print && process.geteuid?.() !== 0)
-    throw new InputError(`only root may write to ${SERVICE_DIRS[kind]}`, {
-      hint: 'run the command with sudo',
-    });
-  const dir = args.dir ?? SERVICE_DIRS[kind];
-  // A repeated `install` keeps the installed scheduler kind and settings.
-  const there = readInstalledSettings(dir, kind);
-  const isSystemWide = own || inventoryDir(args, invocation) === SYSTEM_DIRS.inventory;
-  if (isSystemWide && !args.print && process.geteuid?.() === 0)
-    for (const user of new Set([SERVICE_USER, there?.user ?? SERVICE_USER]))
-      printWarnings(io, await repairOwners(runtime, user));
-  const inventory = await openInventory(args, invocation);
-  const every = paceToInstall(args.every, there?.every, inventory);
-  const isNamed = args.state !== undefined || runtime.env['PROXWARDEN_STATE'] !== undefined;
-  const here = stateDir(args, invocation);
-  const state = isNamed ? here : (there?.state ?? here);
-  const job = {
-    ...(await jobOf({ named: args.user, installed: there?.user }, state, invocation, inventory)),
-    every,
-  };
-  const wantsSync = args.sync ?? scheduledInventory(dir, kind) === inventory.dir;
-  const sync = wantsSync ? await planSync(runtime, inventory.dir, dir, kind) : null;
-  const files = serviceFiles(kind, job, sync);
-  if (sync !== null && args.sync === true) printWarnings(io, [sync.warning, ...rootShellWarnings(inventory)]);
-  printWarnings(io, lateness(inventory, every));
+  const { io } = invocation;
+  const plan = await planInstall(args, invocation);
+  const { kind, dir, own, job, sync, files } = plan;
   const hidden = pathHiddenByPrivateTmp(kind, job);
   const why = `the service would not see ${hidden ?? ''}, because it has a private /tmp`;
   if (args.print) {
@@ -105,15 +108,118 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     throw new InputError(why, {
       hint: 'use a directory outside /tmp and /var/tmp, such as /var/lib/proxwarden',
     });
-  if (own) refuseBoth(kind);
-  const stale = files.filter((file) => managedFileStatus(dir, file) !== 'same');
+  const tell = (text: string): void => {
+    if (!args.json) printOut(io, text);
+  };
+  const isShared = isSharedInventory(job.inventory);
+  const written = await writeService(plan, invocation, tell);
+  if (written.length > 0 && !isShared && (plan.isNamed || job.state !== realPath(stateDir(args, invocation))))
+    tell(`when you run commands manually, add --state ${shellWord(job.state)}`);
+  if (own && isShared) await joinNodes(job, invocation);
+  if (own) await verifyService(plan, invocation, tell);
+  // A merge must reach the cluster whichever node is down.
+  if (own && isShared && (args.allNodes ?? args.sync !== undefined))
+    await installOnOtherNodes(job, sync !== null, invocation);
+  if (args.json) io.out(toJson({ kind, dir, written, user: job.user }));
+  return EXIT.ok;
+}
+
+async function planInstall(args: InstallArgs, invocation: Invocation): Promise<InstallPlan> {
+  const { io, runtime } = invocation;
+  const own = args.dir === undefined;
+  const wanted = inventoryDir(args, invocation);
+  const isShared = isSharedInventory(wanted);
+  if (args.allNodes === true && !(own && isShared))
+    throw new InputError('--all-nodes needs the inventory that all nodes share, and no --dir', {
+      hint: 'run `proxwarden init --all-nodes` as root on a node',
+    });
+  const replaced = own && isShared ? manualCronFiles() : [];
+  const kind = replaced.length > 0 && !args.cron && isSystemdRunning() ? 'systemd' : kindOf(args);
+  const dir = args.dir ?? SERVICE_DIRS[kind];
+  const isRoot = process.geteuid?.() === 0;
+  if (own && !args.print && !isRoot)
+    throw new InputError(`only root may write to ${dir}`, { hint: 'run the command with sudo' });
+  // A repeated `install` keeps the installed scheduler kind and settings.
+  const there = replaced.length > 0 ? null : readInstalledSettings(dir, kind);
+  if ((own || wanted === SYSTEM_DIRS.inventory) && !args.print && isRoot)
+    for (const user of new Set([SERVICE_USER, there?.user ?? SERVICE_USER]))
+      printWarnings(io, await repairOwners(runtime, user));
+  const inventory = await openInventory(args, invocation);
+  const every = paceToInstall(args.every, there?.every, inventory);
+  const isNamed = args.state !== undefined || runtime.env['PROXWARDEN_STATE'] !== undefined;
+  const kept = isShared ? ALL_NODES_DIRS.state : isNamed ? undefined : there?.state;
+  const users = { named: args.user, installed: there?.user };
+  const job = { ...(await jobOf(users, kept ?? stateDir(args, invocation), invocation, inventory)), every };
+  const wantsSync =
+    args.sync ?? localPartOf(scheduledInventory(dir, kind) ?? '') === localPartOf(inventory.dir);
+  const sync = wantsSync ? await planSync(runtime, inventory.dir, dir, kind) : null;
+  const files = serviceFiles(kind, job, sync);
+  // The node that installs the others has given these warnings.
+  if (sync !== null && args.sync === true && args.allNodes !== false)
+    printWarnings(io, [sync.warning, ...rootShellWarnings(inventory)]);
+  printWarnings(io, lateness(inventory, every));
+  return { kind, dir, own, inventory, job, sync, files, isNamed, replaced };
+}
+
+/** Returns the names of the files that were written. */
+async function writeService(
+  plan: InstallPlan,
+  invocation: Invocation,
+  tell: (text: string) => void,
+): Promise<string[]> {
+  const { kind, dir, own, inventory, job, sync, files, replaced } = plan;
+  const { io, runtime } = invocation;
+  if (own) refuseBoth(kind, replaced);
+  const stale = files.filter(
+    (file) => replaced.includes(`${dir}/${file.name}`) || managedFileStatus(dir, file) !== 'same',
+  );
   const removed = sync === null ? installedSyncFiles(dir, kind) : [];
-  const { variables, secretFiles } = secretLocations(inventory);
+  await prepareAccess(plan, invocation);
+  for (const file of replaced) printWarnings(io, [disableCronFile(file)]);
+  for (const file of stale) writeManagedFile(dir, file);
+  const missing = own ? installWrapper(job) : null;
+  if (missing !== null) printWarnings(io, [missing]);
+  const isLive = kind === 'systemd' && own && isSystemdRunning();
+  const timers = sync === null ? [TIMER_UNIT] : [TIMER_UNIT, SYNC_TIMER];
+  if (sync === null) await removeSync(runtime, dir, kind, isLive);
+  if (isLive) {
+    const $ = checkedShell(runtime);
+    if (stale.length > 0) await $`systemctl daemon-reload`;
+    // This also starts a timer that was stopped manually.
+    await $`systemctl enable --now ${timers}`;
+  }
+  const { variables } = secretLocations(inventory);
+  if (variables.length > 0)
+    printWarnings(io, [
+      kind === 'systemd'
+        ? `the inventory reads ${variables.join(', ')} from the environment; add NAME=value lines to ${ENVIRONMENT_FILE} (mode 600)`
+        : `the inventory reads ${variables.join(', ')} from the environment, which cron does not provide; use file:PATH instead`,
+    ]);
+  if (removed.length > 0) tell('sync is no longer scheduled');
+  if (stale.length + removed.length === 0) tell(`already installed in ${dir}; nothing to change`);
+  if (stale.length > 0) {
+    tell(
+      `wrote ${listed(stale.map(({ name }) => `${dir}/${name}`))}; the service polls every ${job.every ?? 'minute'} as user ${job.user}`,
+    );
+    if (sync !== null) tell(`sync runs every minute as user ${sync.owner}`);
+    if (kind === 'systemd' && !own)
+      tell(
+        `to start the service, run: systemctl daemon-reload && systemctl enable --now ${timers.join(' ')}`,
+      );
+  }
+  return stale.map(({ name }) => name);
+}
+
+async function prepareAccess(
+  { own, inventory, job, sync, isNamed }: InstallPlan,
+  { io, runtime }: Invocation,
+): Promise<void> {
   const uid = await idOf(runtime, job.user, own);
   if (uid !== 0) assertFilesExist(job);
   if (sync !== null) {
     await assertSyncAccess(runtime, job, sync);
-    for (const path of [...secretFiles, ENVIRONMENT_FILE, job.state]) keepOutOfGit(path);
+    for (const path of [...secretLocations(inventory).secretFiles, ENVIRONMENT_FILE, job.state])
+      keepOutOfGit(path);
   }
   if (process.geteuid?.() === 0) {
     const loaded = [
@@ -132,56 +238,30 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
       await assertReadAccess(runtime, { ...job, reads: [...job.reads, ...inventory.files] });
     }
   }
+  // Nothing may be created below the mount point while pmxcfs is stopped.
+  if (isOnClusterFs(job.state)) assertQuorum();
   await ensureWriteAccess(runtime, job, { uid, isUsual: !isNamed });
-  for (const file of stale) writeManagedFile(dir, file);
-  if (own) {
-    const missing = installWrapper(job);
-    if (missing !== null) printWarnings(io, [missing]);
-  }
-  const isLive = kind === 'systemd' && own && isSystemdRunning();
-  const timers = sync === null ? [TIMER_UNIT] : [TIMER_UNIT, SYNC_TIMER];
-  if (sync === null) await removeSync(runtime, dir, kind, isLive);
-  if (isLive) {
-    const $ = checkedShell(runtime);
-    if (stale.length > 0) await $`systemctl daemon-reload`;
-    // This also starts a timer that was stopped manually.
-    await $`systemctl enable --now ${timers}`;
-  }
-  if (variables.length > 0)
-    printWarnings(io, [
-      kind === 'systemd'
-        ? `the inventory reads ${variables.join(', ')} from the environment; add NAME=value lines to ${ENVIRONMENT_FILE} (mode 600)`
-        : `the inventory reads ${variables.join(', ')} from the environment, which cron does not provide; use file:PATH instead`,
-    ]);
-  const tell = (text: string): void => {
-    if (!args.json) printOut(io, text);
-  };
-  if (removed.length > 0) tell('sync is no longer scheduled');
-  if (stale.length + removed.length === 0) tell(`already installed in ${dir}; nothing to change`);
-  if (stale.length > 0) {
-    tell(
-      `wrote ${listed(stale.map(({ name }) => `${dir}/${name}`))}; the service polls every ${every ?? 'minute'} as user ${job.user}`,
-    );
-    if (sync !== null) tell(`sync runs every minute as user ${sync.owner}`);
-    if (kind === 'systemd' && !own)
-      tell(
-        `to start the service, run: systemctl daemon-reload && systemctl enable --now ${timers.join(' ')}`,
-      );
-    if (isNamed || state !== here)
-      tell(`when you run commands manually, add --state ${shellWord(job.state)}`);
-  }
-  if (own) {
-    if (kind === 'systemd' && !isSystemdRunning())
-      throw new FailedError('the service is installed, but was not started because systemd is not running', {
-        hint: 'to use cron instead, run `proxwarden uninstall --systemd`, then `proxwarden install --cron`',
-      });
-    if (sync !== null) printWarnings(io, await trySync(job, sync));
-    await awaitFirstPoll(kind, job.state, runtime, invocation.signal);
-    tell('the service is running, and has completed a poll');
-    if (kind === 'systemd') tell('to follow its log, run: journalctl -u proxwarden -f');
-  }
-  if (args.json) io.out(toJson({ kind, dir, written: stale.map(({ name }) => name), user: job.user }));
-  return EXIT.ok;
+}
+
+/** Installs this node's boot hold, and makes the other nodes expect its polls. */
+async function joinNodes({ state }: ServiceConfig, { runtime }: Invocation): Promise<void> {
+  await checkedShell(runtime)`sh -c ${installHoldCommand()}`;
+  await registerNode(openState(state, runtime), localHostName(runtime), runtime.clock.now());
+}
+
+async function verifyService(
+  { kind, job, sync }: InstallPlan,
+  { io, runtime, signal }: Invocation,
+  tell: (text: string) => void,
+): Promise<void> {
+  if (kind === 'systemd' && !isSystemdRunning())
+    throw new FailedError('the service is installed, but was not started because systemd is not running', {
+      hint: 'to use cron instead, run `proxwarden uninstall --systemd`, then `proxwarden install --cron`',
+    });
+  if (sync !== null) printWarnings(io, await trySync(job, sync));
+  await awaitFirstPoll(kind, job.state, runtime, signal);
+  tell('the service is running, and has completed a poll');
+  if (kind === 'systemd') tell('to follow its log, run: journalctl -u proxwarden -f');
 }
 
 /** The user's uid. Creates the default service user if it is missing. Throws InputError. */
@@ -264,10 +344,10 @@ async function jobOf(
 }
 
 /** Refuses to install a second kind of scheduler. Running both would be harmless, but is never intended. */
-function refuseBoth(kind: SchedulerKind): void {
+function refuseBoth(kind: SchedulerKind, replaced: readonly string[]): void {
   const other: SchedulerKind = kind === 'systemd' ? 'cron' : 'systemd';
   for (const path of other === 'cron' ? ['/etc/cron.d/proxwarden'] : [`/etc/systemd/system/${TIMER_UNIT}`])
-    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+    if (!replaced.includes(path) && lstatSync(path, { throwIfNoEntry: false }) !== undefined)
       throw new InputError(`ProxWarden is already installed for ${other} (${path})`, {
         hint: `run \`proxwarden uninstall --${other}\` first`,
       });

@@ -6,6 +6,7 @@ import { warnThatStateIsLocal } from '../../../cli/instances.ts';
 import { openInventory } from '../../../cli/session.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
+import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
 import { installedDirs, SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
@@ -17,6 +18,7 @@ import { awaitLastRun, serviceEnvironment } from '../install/service-runs.ts';
 import { installedSyncFiles, removeSync } from '../install/sync-schedule.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { removeWrapper } from '../install/wrapper.ts';
+import { finishLeaving, leaveNodes, otherInstalledNodes } from './leave-nodes.ts';
 import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
 import { kindOf } from './service-kind.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
@@ -34,6 +36,11 @@ interface UninstallArgs extends CommonArgs {
 export async function runUninstall(args: UninstallArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;
   if (args.cluster !== undefined) {
+    const others = otherInstalledNodes(stateDir(args, invocation), invocation);
+    if (others.length > 0)
+      throw new BlockedError(`the service on ${listed(others)} still uses the token`, {
+        hint: 'run `proxwarden uninstall` on each node first',
+      });
     const removed = await uninstallFromCluster({
       cluster: args.cluster,
       flags: args,
@@ -118,14 +125,19 @@ async function removeService(
   const hasTimer = units.includes(TIMER_UNIT);
   const wasActive =
     hasTimer && (await uncheckedShell(runtime)`systemctl is-active ${TIMER_UNIT}`).exitCode === 0;
-  let left: Obstacle[];
+  const state = stateDir(args, invocation);
+  const isShared = args.dir === undefined && isOnClusterFs(state);
+  let remaining: string[] = [];
+  let left: Obstacle[] = [];
   try {
     // A run would turn onboot off again. Operations continue, and the timer stays enabled for the next boot.
     if (units.length > 0) await $`systemctl stop ${units.toReversed()}`;
-    left = await restoreOnboot(args, invocation, {
-      asker: args.yes ? null : prompterFor(invocation),
-      partial,
-    });
+    if (isShared) remaining = await leaveNodes(state, partial, invocation);
+    if (remaining.length === 0)
+      left = await restoreOnboot(args, invocation, {
+        asker: args.yes ? null : prompterFor(invocation),
+        partial,
+      });
     printObstacles(invocation, left, partial);
     if (left.length > 0 && !partial)
       throw new BlockedError('the service was not removed, because guests might not start without it', {
@@ -139,8 +151,12 @@ async function removeService(
   for (const name of files) removeManagedFile(dir, { name });
   if (units.length > 0) await $`systemctl daemon-reload`;
   if (scheduler === 'cron') {
-    const hasEnded = await awaitLastRun(stateDir(args, invocation), runtime.clock, signal);
-    const late = await restoreOnboot(args, invocation, { asker: null, partial: true, onlyKnown: true });
+    const hasEnded = await awaitLastRun(state, runtime.clock, signal);
+    if (isShared) remaining = await leaveNodes(state, true, invocation);
+    const late =
+      remaining.length > 0
+        ? []
+        : await restoreOnboot(args, invocation, { asker: null, partial: true, onlyKnown: true });
     if (!hasEnded || late.length > left.length) {
       printObstacles(invocation, late, true);
       throw new FailedError('the service was removed, but its last run may have turned onboot off again', {
@@ -148,5 +164,6 @@ async function removeService(
       });
     }
   }
-  if (left.length === 0) await forgetOnboot(args, invocation);
+  if (left.length + remaining.length === 0) await forgetOnboot(args, invocation);
+  if (isShared && files.length > 0) await finishLeaving(remaining, args, invocation);
 }

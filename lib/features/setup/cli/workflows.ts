@@ -8,6 +8,7 @@ import { writeOutputFile } from '../../../cli/terminal/output-file.ts';
 import { printWarnings, printOut } from '../../../cli/terminal/print.ts';
 import { loadValidParts } from '../../../inventory/load.ts';
 import { findClone } from '../../../inventory/read/clone.ts';
+import { localPartOf } from '../../../inventory/read/shared-inventory.ts';
 import { variablesToPass } from '../../../system/as-user.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import {
@@ -51,7 +52,7 @@ export function runWorkflows(args: WorkflowsArgs, invocation: Invocation): Promi
   const unknown = args.names.filter((name) => !WORKFLOWS.includes(name));
   if (unknown.length > 0)
     throw new InputError(`unknown workflow ${listed(unknown)} (workflows: ${WORKFLOWS.join(', ')})`);
-  const dir = inventoryDir(args, invocation);
+  const dir = localPartOf(inventoryDir(args, invocation));
   const root = existsSync(dir) ? findClone(realpathSync(dir)) : null;
   if (root === null)
     throw new InputError(`${dir} is not a directory in a git repository`, {
@@ -62,7 +63,7 @@ export function runWorkflows(args: WorkflowsArgs, invocation: Invocation): Promi
   if (runAs !== undefined && owner.uid !== 0)
     return runAs(owner, words, { ...variablesToPass(runtime.env), PROXWARDEN_INVENTORY: dir }, signal);
   const paths = writeFiles(root, relative(root, realpathSync(dir)) || '.', args);
-  printWarnings(io, rootShellWarnings(loadValidParts(dir, runtime)));
+  printWarnings(io, rootShellWarnings(loadValidParts(inventoryDir(args, invocation), runtime)));
   if (args.json) io.out(toJson({ repository: root, files: paths }));
   else if (paths.length === 0) printOut(io, `the workflows in ${root} are up to date`);
   else {

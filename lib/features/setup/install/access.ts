@@ -99,8 +99,8 @@ export async function ensureWriteAccess(
           hint: `run \`chown -R ${user} ${shellWord(folder)}\`, or choose another directory with --state`,
         });
       await checkedShell(runtime)`chown -R ${user}: ${folder}`;
-      // The cache names programs, and the earlier owner could write it.
-      rmSync(join(folder, 'inventory.json'), { force: true });
+      // These copies of the inventory name programs, and the earlier owner could write them.
+      for (const name of ['inventory.json', 'last-valid.json']) rmSync(join(folder, name), { force: true });
     }
     // The test restore of `init`, or a strict umask, may have created the parent directory for root alone.
     if (isRoot && uid !== 0 && dirname(folder) === STATE_ROOT && lstatSync(STATE_ROOT).uid === 0)

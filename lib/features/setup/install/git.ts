@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { findClone } from '../../../inventory/read/clone.ts';
+import { localPartOf } from '../../../inventory/read/shared-inventory.ts';
 import { createDirectory, realPath } from '../../../util/directory.ts';
 import { errnoOf, FailedError, trySyscall } from '../../../util/errors.ts';
 import { readRegularFile } from '../../../util/read-file.ts';
@@ -10,7 +11,7 @@ import { rewriteFile } from '../../../util/write-file.ts';
 
 /** The branch and the URL, without credentials, that the clone around `dir` follows; null: there is none. */
 export function remoteOf(dir: string): { readonly url: string; readonly branch: string } | null {
-  const clone = findClone(realPath(dir));
+  const clone = findClone(realPath(localPartOf(dir)));
   if (clone === null) return null;
   const read = (name: string): string => trySyscall(() => textOf(join(clone, '.git', name))) ?? '';
   const sections = read('config').split(/^\[/m);

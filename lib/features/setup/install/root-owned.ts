@@ -11,18 +11,22 @@ import { SERVICE_USER, userId } from './users.ts';
 /** The package's postinst contains the same text, since it must not load anything that `$user` could have written. */
 export const REPAIR_SCRIPT = String.raw`
 etc=/etc/proxwarden var=/var/lib/proxwarden
+# A secret is one line, or an SSH key.
+no_secret='/PRIVATE KEY/ { key = 1 } NF { n++ } /^#!\// { n++ } END { exit key || n < 2 }'
 # Each directory is taken before its content, so that nothing can be replaced meanwhile. Secrets stay with the user,
 # and so does a clone that the user syncs.
 [ ! -d $etc ] || find -H $etc -user "$user" '(' \
   -type d -exec sh -c '[ "$(stat -c %U "$1/.git" 2>&1)" = "$2" ]' sh {} "$user" ';' -prune -o \
   -path $etc/environment -type f -exec chown root: {} ';' -exec chmod 600 {} ';' \
   -printf '%p was writable by %u; check that it contains only your secrets\n' -o \
-  '(' -type d -o -type f '(' -perm /077 -o -iname '*.y*ml' -o -perm /100 -exec grep -qE '^(#!/|.ELF)' {} ';' ')' ')' \
+  '(' -type d -o -type f '(' -perm /077 -o -iname '*.y*ml' -o -exec awk "$no_secret" {} ';' ')' ')' \
   -exec chown "root:$(id -g "$user")" {} ';' -exec chmod g+rX,go-w {} ';' ')'
 # The directory stays with the user if it is the state directory itself.
 if [ "$(stat -Lc %U $var 2>&1)" = "$user" ] && { [ -e $var/state ] || [ ! -e $var/state.json ]; }; then
   chown root: $var
   chmod 755 $var
+  # With a state in /etc/pve, root would load these copies of an inventory.
+  find -H $var -maxdepth 1 -user "$user" -regex '.*/\(inventory.json\|last-valid.json\|record\)' -exec rm -r {} +
 fi
 for link in $etc/environment $var/state; do
   if [ -L $link ] && [ "$(stat -c %U $link)" = "$user" ]; then

@@ -1,6 +1,7 @@
 /** Generates the files of `install`: a systemd service with its timer, or a cron entry. Pure. */
 
 import { createHash } from 'node:crypto';
+import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
 import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 import { InputError } from '../../../util/errors.ts';
 import { printable } from '../../../util/text.ts';
@@ -108,7 +109,7 @@ LimitCORE=0
 NoNewPrivileges=true
 # The home directory stays accessible, for git's credentials.
 ProtectSystem=full
-ReadWritePaths=${systemdQuote(clone)}
+ReadWritePaths=${systemdQuote(clone)}${isSharedInventory(inventory) ? ' /etc/pve' : ''}
 `;
   const timer = `[Unit]
 Description=ProxWarden sync, every minute

@@ -3,6 +3,7 @@
 import { rmSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { findClone, readSyncRecord, syncPath } from '../../../inventory/read/clone.ts';
+import { isSharedInventory, localPartOf } from '../../../inventory/read/shared-inventory.ts';
 import { SERVICE_FILES } from '../../../system/service-paths.ts';
 import { InputError, trySyscall } from '../../../util/errors.ts';
 import { readRegularText } from '../../../util/read-file.ts';
@@ -33,7 +34,7 @@ export async function planSync(
   dir: string,
   kind: SchedulerKind,
 ): Promise<SyncConfig & { readonly warning: string }> {
-  const clone = requireClone(inventory);
+  const clone = requireClone(localPartOf(inventory));
   const remote = remoteOf(clone);
   if (remote === null)
     throw new InputError(`the clone ${clone} has no remote, or is not on a branch`, {
@@ -41,10 +42,13 @@ export async function planSync(
     });
   const { uid } = statSync(join(clone, '.git'));
   const owner = await userName(runtime, uid);
+  const hint = `run \`chown -R root: ${shellWord(clone)}\``;
   if (owner === null)
     throw new InputError(`the clone ${clone} belongs to user ${uid}, who does not exist on this host`, {
-      hint: `run \`chown -R root: ${shellWord(clone)}\``,
+      hint,
     });
+  if (uid !== 0 && isSharedInventory(inventory))
+    throw new InputError(`only root can update ${inventory}, but the clone belongs to ${owner}`, { hint });
   return { clone, owner, service: resolve(dir, SERVICE_FILES[kind][0]), warning: pushWarning(remote) };
 }
 
@@ -100,7 +104,7 @@ export async function removeSync(
   if (hasTimer) await $`systemctl disable --now ${SYNC_TIMER}`;
   for (const name of names) removeManagedFile(dir, { name });
   if (hasTimer) await $`systemctl daemon-reload`;
-  const clone = inventory === undefined ? null : findClone(inventory);
+  const clone = inventory === undefined ? null : findClone(localPartOf(inventory));
   // The recorded commit would become outdated. An unfinished fast-forward still needs its record.
   if (clone !== null && readSyncRecord(clone)?.applying === null) rmSync(syncPath(clone, 'sync.json'));
 }

@@ -137,7 +137,7 @@ async function autoFailover(args: InitArgs, context: InitContext): Promise<ExitC
   return EXIT.ok;
 }
 
-function tellDone(io: Io, text: string): void {
+export function tellDone(io: Io, text: string): void {
   if (io.json === true) io.out(toJson({ text }));
   else printOut(io, text);
 }

@@ -25,6 +25,8 @@ export interface InitFlags {
   readonly tokenFile: string | undefined;
   /** Accepts the default answer to every question, and continues to the end. */
   readonly yes: boolean;
+  /** Answers whether to run on all nodes of this host's cluster. */
+  readonly allNodes?: boolean | undefined;
   /** Writes `auto: true`. */
   readonly auto: boolean;
   /** The endpoint of a second stand-alone node, and what differs for it. */

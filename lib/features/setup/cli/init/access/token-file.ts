@@ -4,6 +4,7 @@ import { accessSync, constants, existsSync, rmSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { findLabDir } from '../../../../../cli/lab-directory.ts';
+import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
 import { readSecret } from '../../../../../inventory/secrets.ts';
 import { createDirectory } from '../../../../../util/directory.ts';
 import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
@@ -42,7 +43,7 @@ export function freeTokenPath(cluster: string, value: string | null, dir: string
 }
 
 export function defaultTokenPath(cluster: string, dir: string, n = 1): string {
-  return join(findLabDir(dir) ?? defaultTokenDir(), `${cluster}${n === 1 ? '' : `-${n}`}.token`);
+  return join(findLabDir(dir) ?? defaultTokenDir(dir), `${cluster}${n === 1 ? '' : `-${n}`}.token`);
 }
 
 /** The token that an earlier `init` has left in that file; null: there is no usable one. */
@@ -67,8 +68,9 @@ function readTokenFile(path: string): string | null {
   }
 }
 
-/** The token directory. Root and the Debian package's user, who owns it, use the system-wide one. */
-function defaultTokenDir(): string {
+/** The token directory. A user who can write to the system-wide one uses it. */
+function defaultTokenDir(inventory: string): string {
+  if (isSharedInventory(inventory)) return dirname(inventory);
   const system = '/etc/proxwarden';
   if (process.getuid?.() === 0) return system;
   try {

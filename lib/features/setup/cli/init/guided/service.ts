@@ -1,8 +1,10 @@
 /** Offers the service, and `sync` with it. */
 
+import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
 import { EXIT, type ExitCode } from '../../../../../util/errors.ts';
 import { remoteOf } from '../../../install/git.ts';
 import { pushWarning } from '../../../install/sync-schedule.ts';
+import { INSTALL_ON_ALL_NODES } from '../all-nodes.ts';
 import { askOrDefault } from '../ask.ts';
 import type { InitContext } from '../types.ts';
 import type { GuidedSetup, SetupOutcome } from './setup.ts';
@@ -13,6 +15,18 @@ export async function startMonitoring({ context, run, isLab }: GuidedSetup): Pro
     lines: [`The guests are not monitored yet. ${advice} \`proxwarden install\`.`],
     code,
   });
+  if (isSharedInventory(context.dir)) {
+    const words = [...INSTALL_ON_ALL_NODES, ...(await offerSync(context))];
+    context.log('\nInstalling the service on this node …');
+    return (await run(words)) === EXIT.ok
+      ? { lines: [], code: EXIT.ok }
+      : {
+          lines: [
+            'Not all nodes run ProxWarden yet. Fix the error above, then run `proxwarden install --all-nodes`.',
+          ],
+          code: EXIT.failed,
+        };
+  }
   if (!isLab) {
     if (process.geteuid?.() !== 0) return unmonitored('As root, run', EXIT.failed);
     context.log('\nThe ProxWarden service polls the guests every 10 s, and starts when this host boots.');

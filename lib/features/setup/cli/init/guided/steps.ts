@@ -1,6 +1,7 @@
 /** The order of the steps that lead from a new inventory to monitored guests. Each asks at most one kind of question. */
 
 import { loadInventory } from '../../../../../inventory/load.ts';
+import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
 import { EXIT } from '../../../../../util/errors.ts';
 import { offerFrequentJob } from '../backups/frequent-backups.ts';
 import { offerBootHold } from '../boot-hold.ts';
@@ -20,7 +21,9 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   if (result.draft.standalone) await offerPairSetup(context);
   const diagnosed = await fixAndTest(setup, undefined);
   await offerFrequentJob(context, diagnosed.inventory, diagnosed.facts);
-  await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
+  // The installation on all nodes includes it.
+  if (!isSharedInventory(context.dir))
+    await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
   applyAutoFlag(setup, diagnosed);
   const service = await startMonitoring(setup);
   const lines = [
@@ -62,7 +65,9 @@ async function closingAssessment(
   // On a stand-alone node, the service's first run may have turned onboot off.
   const { standalone } = result.draft;
   return readinessLines(
-    context.flags.auto || standalone ? await diagnoseSetup(context, undefined) : diagnosed,
+    context.flags.auto || standalone || isSharedInventory(context.dir)
+      ? await diagnoseSetup(context, undefined)
+      : diagnosed,
     standalone,
   );
 }

@@ -1,0 +1,119 @@
+/** Part of `uninstall` with a state on pmxcfs: the other nodes continue, and the last one cleans up. */
+
+import { existsSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { listGuestBackups } from '../../../act/backup/list.ts';
+import type { Invocation } from '../../../cli/command.ts';
+import type { CommonArgs } from '../../../cli/directories.ts';
+import { withSession, type Session } from '../../../cli/session.ts';
+import { printErr, printWarnings } from '../../../cli/terminal/print.ts';
+import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
+import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
+import { installedNodes, unregisterNode } from '../../../state/installed-nodes.ts';
+import { openState } from '../../../state/store.ts';
+import { LOCAL_COPY, SHARED_CONFIG } from '../../../system/shared-files.ts';
+import { BlockedError, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { listed } from '../../../util/text.ts';
+import { localCluster } from '../install/nodes/local-cluster.ts';
+import { ownCluster } from '../install/nodes/own-cluster.ts';
+import { changeBootHold, manualStepLines } from './boot-hold.ts';
+import { localHostName } from './init/connect/local-node.ts';
+
+/** The other members of the cluster that run ProxWarden with this state. */
+export function otherInstalledNodes(state: string, { runtime }: Invocation): string[] {
+  const local = isOnClusterFs(state) && existsSync(state) ? localCluster() : null;
+  if (local === null) return [];
+  return installedNodes(openState(state, runtime).read()).filter(
+    (node) => node !== local.self && local.members.some(({ name }) => name === node),
+  );
+}
+
+/**
+ * Returns the nodes that remain. They are read afterwards, so that one of two nodes that leave together is the last. A
+ * later poll registers this node again. Throws BlockedError without quorum, unless forced.
+ */
+export async function leaveNodes(state: string, force: boolean, invocation: Invocation): Promise<string[]> {
+  const { io, runtime, signal } = invocation;
+  try {
+    const store = openState(state, runtime);
+    store.assertWritable();
+    await unregisterNode(store, localHostName(runtime));
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    if (!force)
+      throw new BlockedError(`the service was not removed (${error.message})`, {
+        hint: 'try again when this node has quorum, or run `proxwarden uninstall --force`',
+      });
+    printWarnings(io, [
+      'the other nodes report this one as stopped until you repeat the command with quorum',
+    ]);
+  }
+  return otherInstalledNodes(state, invocation);
+}
+
+/** After the service has been removed. */
+export async function finishLeaving(
+  remaining: readonly string[],
+  args: CommonArgs,
+  invocation: Invocation,
+): Promise<void> {
+  const { io } = invocation;
+  // It contains copies of the secrets.
+  rmSync(dirname(LOCAL_COPY), { recursive: true, force: true });
+  if (remaining.length > 0)
+    return printErr(
+      io,
+      `ProxWarden still protects the cluster from ${listed(remaining)}. This node keeps its boot hold.`,
+    );
+  printErr(io, 'This was the last node with ProxWarden.');
+  await orWarn('clean up the cluster', invocation, () =>
+    withSession(args, invocation, { despiteBroken: true, quiet: true }, async (session) => {
+      await nameProtectedBackups(session);
+      if (!isSharedInventory(session.inventory.dir)) return;
+      await removeBootHolds(session);
+      printErr(
+        io,
+        `The inventory and its API token remain in ${SHARED_CONFIG}. \`proxwarden uninstall --cluster\` revokes the token; without ProxWarden, use Datacenter > Permissions.`,
+      );
+    }),
+  );
+}
+
+async function removeBootHolds({ inventory, apis, invocation }: Session): Promise<void> {
+  const { io } = invocation;
+  const local = localCluster();
+  const cluster = local === null ? undefined : ownCluster(inventory, local);
+  const api = apis.get(cluster?.name ?? '');
+  if (cluster === undefined || api === undefined) return;
+  const change = await changeBootHold('remove-hold', cluster, api, invocation);
+  if (change.done.length > 0) printErr(io, `Removed the boot hold on ${listed(change.done)}.`);
+  if (change.left.length === 0) return;
+  for (const line of manualStepLines(change, 'To remove the boot hold')) printErr(io, line);
+  io.err(change.command);
+}
+
+async function nameProtectedBackups(session: Session): Promise<void> {
+  const { invocation, inventory } = session;
+  const lines: string[] = [];
+  for (const guest of Object.values(inventory.guests).filter(({ mode }) => mode === 'protect'))
+    await orWarn(`list the protected backups of ${guest.name}`, invocation, async () => {
+      const { backups } = await listGuestBackups(session, guest, { all: false });
+      for (const backup of backups) if (backup.protected) lines.push(`  ${guest.name}: ${backup.volid}`);
+    });
+  if (lines.length === 0) return;
+  printErr(
+    invocation.io,
+    'These backups stay protected, so no job prunes them. To release one, use "Change Protection" on its storage.',
+  );
+  for (const line of lines) invocation.io.err(line);
+}
+
+/** The service is gone by now, so a failure must not keep the package. */
+async function orWarn(what: string, { io, signal }: Invocation, work: () => Promise<void>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    printWarnings(io, [`cannot ${what}: ${error.message}`]);
+  }
+}

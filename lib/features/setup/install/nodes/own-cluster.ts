@@ -1,0 +1,63 @@
+/** Relates the inventory to the cluster of which this host is a node. */
+
+import { X509Certificate } from 'node:crypto';
+import { joinHostPort } from '../../../../inventory/addresses.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import { CLUSTER_FS } from '../../../../state/directory/pmxcfs.ts';
+import { InputError, trySyscall } from '../../../../util/errors.ts';
+import { readRegularText } from '../../../../util/read-file.ts';
+import { hostIn } from '../../../../util/url.ts';
+import { withClusterNodes } from '../../inventory/edit-all-nodes.ts';
+import type { LocalCluster } from './local-cluster.ts';
+
+/** Names such as pve1 are common, so addresses and certificates come first. */
+export function ownCluster(
+  { clusters }: Inventory,
+  { name, self, members }: LocalCluster,
+): Cluster | undefined {
+  const all = Object.values(clusters);
+  return (
+    all.find((cluster) =>
+      members.some((node) => hasEndpoint(cluster, node.ip) || isPinned(cluster, node.name)),
+    ) ?? all.find((cluster) => cluster.name === name && Object.hasOwn(cluster.nodes, self))
+  );
+}
+
+/** The text of the cluster's file with `shell: local`, and with the nodes that have joined. Throws InputError. */
+export function withMembers(text: string, cluster: Cluster, { members }: LocalCluster): string {
+  const { tls, endpoints, nodes, file } = cluster;
+  const joined = members.filter(({ name }) => !Object.hasOwn(nodes, name));
+  // An endpoint may be a DNS name, or another address of its node.
+  const unlisted =
+    endpoints.length < members.length ? joined.filter(({ ip }) => !hasEndpoint(cluster, ip)) : [];
+  const pinned = tls.kind === 'fingerprint' ? (tls.names === undefined ? members : unlisted) : [];
+  const isManual = Object.values(nodes).some(({ fence }) => fence.some(({ driver }) => driver === 'manual'));
+  const edited = withClusterNodes(text, {
+    endpoints: unlisted.flatMap(({ ip }) =>
+      ip === null ? [] : `https://${joinHostPort({ host: ip, port: 8006 })}`,
+    ),
+    fingerprints: pinned.flatMap(({ name }) => (isPinned(cluster, name) ? [] : (fingerprintOf(name) ?? []))),
+    nodes: joined.flatMap(({ name, ip }) => (isManual && ip !== null ? name : [])),
+  });
+  if (edited !== null) return edited;
+  throw new InputError(`cannot add the new nodes to ${file}`, {
+    hint: 'add them to api.endpoints, api.tls and nodes, and run `proxwarden init --all-nodes`',
+  });
+}
+
+function hasEndpoint({ endpoints }: Cluster, ip: string | null): boolean {
+  return endpoints.some((url) => hostIn(url) === ip);
+}
+
+function isPinned({ tls }: Cluster, node: string): boolean {
+  return tls.kind === 'fingerprint' && tls.sha256.includes(fingerprintOf(node) ?? '');
+}
+
+/** That of the certificate which the node's API presents. */
+function fingerprintOf(node: string): string | undefined {
+  const read = (name: string): string | undefined =>
+    trySyscall(
+      () => new X509Certificate(readRegularText(`${CLUSTER_FS}/nodes/${node}/${name}`)).fingerprint256,
+    );
+  return read('pveproxy-ssl.pem') ?? read('pve-ssl.pem');
+}
