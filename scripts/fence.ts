@@ -6,16 +6,19 @@ export const fence = defineCommand({
   flags: (y) =>
     dryRunFlag(commonFlags(y))
       .positional('action', {
-        choices: ['status', 'test', 'confirm', 'off', 'on'] as const,
+        choices: ['status', 'test', 'confirm', 'off', 'on', 'disarm', 'arm'] as const,
         demandOption: true,
         describe:
-          'status and test only read; confirm records that you verified the node is off; off and on switch its power',
+          'status and test only read; confirm records that you verified the node is off; off and on switch its power; disarm and arm switch the HA watchdogs',
       })
-      .positional('node', { type: 'string', describe: 'the node, or CLUSTER/NODE' })
+      .positional('node', {
+        type: 'string',
+        describe: 'the node, or CLUSTER/NODE; with disarm or arm, the cluster',
+      })
       .option('yes', {
         type: 'string',
         requiresArg: true,
-        describe: 'with off or on: repeat the name of the node to confirm',
+        describe: 'with off or on: repeat the name of the node to confirm; with disarm: that of the cluster',
       })
       .option('with', {
         type: 'string',
@@ -39,6 +42,7 @@ export const fence = defineCommand({
       })
       .example('$0 fence status', 'show the power state that each fence device reports')
       .example('$0 fence test pve1', 'test the fence devices of pve1 without switching them')
+      .example('$0 fence disarm', 'keep the HA watchdogs from resetting nodes during network work')
       .example('$0 fence confirm pve1', 'confirm that pve1 is off and will stay off')
       .example(
         '$0 fence off pve1 --dry-run',

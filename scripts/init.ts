@@ -3,10 +3,11 @@ import { defineCommand } from '../lib/cli/command.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
 import { obstacleFlags } from '../lib/features/setup/cli/obstacle-flags.ts';
 import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
+import { watchdogFlags } from '../lib/features/setup/cli/watchdog-flags.ts';
 
 export const init = defineCommand({
   flags: (y) =>
-    obstacleFlags(peerFlags(commonFlags(y)))
+    obstacleFlags(peerFlags(watchdogFlags(commonFlags(y))))
       .option('endpoint', {
         type: 'string',
         array: true,

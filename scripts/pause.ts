@@ -27,6 +27,7 @@ export const pause = defineCommand({
         [
           'During a pause, nothing is failed over, started, restarted or cleaned up automatically, and `failover NAME` needs --despite-pause. To prevent split-brain, an old original that starts again is still stopped.',
           'A running operation is cancelled if it has not yet stopped, powered off or restored anything. Otherwise it runs to its end.',
+          'A pause does not disarm the HA watchdogs. Before network work, also run `proxwarden fence disarm`.',
           'The failure counts are reset when the pause ends. A second `pause` never shortens the first.',
         ].join('\n\n'),
       ),

@@ -11,6 +11,7 @@ export const uninstall = defineCommand({
         describe:
           'remove what `init` created in this cluster instead (user, token, roles, pool, boot hold, start delay)',
       })
+      .option('watchdog', { type: 'boolean', describe: 'only remove watchdog fencing, with its sentinels' })
       .option('password-file', {
         type: 'string',
         requiresArg: true,

@@ -94,6 +94,8 @@ export function createWorld(options: LabOptions): World {
   world.nodes.onBooted = (node) => {
     expireLocksAtBoot(world, node);
     startGuests(world, node);
+    watchdog.look();
+    ha.rebalance();
   };
   world.tasks.onKill = (task) => {
     releaseLocks(world, task);

@@ -111,6 +111,12 @@ export class Lab implements LabControl {
     this.#world.nodes.runDaemon(node, runs);
   }
 
+  /** `systemctl restart pve-ha-lrm`, as an update does. */
+  restartLrm(node: string): void {
+    this.#world.core.event(`node ${node}: pve-ha-lrm restarted`);
+    this.#world.watchdog.restart(node);
+  }
+
   /** Installs or removes a node's boot hold. It takes effect at the next boot. */
   setBootHold(node: string, installed: boolean): void {
     this.#world.nodes.get(node).bootHold = installed;

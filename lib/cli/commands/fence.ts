@@ -13,10 +13,11 @@ import type { CommonArgs } from '../directories.ts';
 import { withSession, type Session } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
+import { setWatchdogs } from './fence-arm.ts';
 
 interface FenceArgs extends CommonArgs {
   readonly dryRun: boolean;
-  readonly action: 'status' | 'test' | 'confirm' | 'off' | 'on';
+  readonly action: 'status' | 'test' | 'confirm' | 'off' | 'on' | 'disarm' | 'arm';
   readonly node: string | undefined;
   readonly yes: string | undefined;
   readonly with: string | undefined;
@@ -28,11 +29,16 @@ interface FenceArgs extends CommonArgs {
 export async function runFence(args: FenceArgs, invocation: Invocation): Promise<ExitCode> {
   const options = {
     lenient: true,
-    despiteBroken: args.action === 'confirm',
+    despiteBroken: ['confirm', 'disarm', 'arm'].includes(args.action),
   };
   return withSession(args, invocation, options, async (session) => {
     const { action, node } = args;
     if (action === 'status' || action === 'test') return overview(session, action, node);
+    if (action === 'disarm' || action === 'arm') {
+      const result = await setWatchdogs(session, { ...args, action, cluster: node });
+      printOut(invocation.io, args.json ? toJson({ ...result, action }, 0) : result.text);
+      return EXIT.ok;
+    }
     if (node === undefined)
       throw new InputError(`missing node name; run \`proxwarden fence ${action} NODE\``);
     const place = resolveNode(session.inventory, node);

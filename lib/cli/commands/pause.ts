@@ -52,6 +52,10 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
     printWarnings(io, [
       `no run has used the state directory ${dir} yet; check that your timer or cron job uses the same one (--state)`,
     ]);
+  if (Object.values(state.watchdogs).some(({ armedAt }) => armedAt !== 0))
+    printWarnings(io, [
+      'a pause does not disarm the HA watchdogs; before network work, run `proxwarden fence disarm`',
+    ]);
   await warnThatStateIsLocal(args, invocation);
   if (JSON.stringify(before) !== JSON.stringify(paused))
     await announce([{ container: null, text }], store.local, args, invocation);

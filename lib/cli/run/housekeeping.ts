@@ -5,6 +5,7 @@ import { releaseBackups } from '../../act/backup/release.ts';
 import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';
 import { checkPairs } from '../../act/fence/check-pairs.ts';
 import { watchPlugs } from '../../act/fence/watch-plugs.ts';
+import { watchWatchdogs } from '../../act/fence/watch-watchdogs.ts';
 import { busyGuests } from '../../act/operation/running.ts';
 import { removeRedundantCopies } from '../../act/original/auto-cleanup.ts';
 import { returnOnboot } from '../../act/original/return-onboot.ts';
@@ -64,6 +65,7 @@ export const CORE_TASKS: readonly HousekeepingTask[] = [
     run: (s, run) => releaseBackups(s, (name) => isBusyOrHeld(run, name)),
   },
   { name: 'read the plugs', needs: [], run: (s, run) => watchPlugs(s, run.observation) },
+  { name: 'check the watchdogs', needs: [], run: (s, run) => watchWatchdogs(s, run.observation) },
   { name: 'check the pairs', needs: [], run: (s, run) => checkPairs(s, run.observation) },
   {
     name: 'record the availability',

@@ -47,9 +47,10 @@ export function updateWatchdogs(
   view: ClusterView,
   nodes: readonly string[],
 ): void {
-  for (const node of view.quorate ? nodes : []) {
+  for (const { name: node } of view.nodes) {
     const place = nodeKey({ cluster: view.cluster, node });
-    known[place] = nextRecord(known[place], view, node);
+    if (nodes.includes(node)) known[place] = nextRecord(known[place], view, node);
+    else delete known[place];
   }
 }
 

@@ -217,7 +217,11 @@ function status({ world, node: viewer }: Call): unknown {
     status: quorate ? 'OK' : `No quorum on node '${viewer}'!`,
   };
   const armed = nodes.all().some(({ name }) => watchdog.armed(name));
-  if (ha.resources.size === 0 && ha.disarmed === null && !armed) return [quorum];
+  const canDisarm = majorOf(world) >= 9 && world.spec.version?.startsWith('9.0.') !== true;
+  if (ha.resources.size === 0 && ha.disarmed === null && !armed) {
+    const standby = { 'armed-state': 'standby', status: 'standby (CRM watchdog standby)' };
+    return [quorum, ...(canDisarm ? [{ ...fencing(ha, viewer), ...standby }] : [])];
+  }
   const at = core.seconds();
   const when = new Date(at * 1000)
     .toUTCString()
@@ -254,7 +258,7 @@ function status({ world, node: viewer }: Call): unknown {
   return [
     quorum,
     { id: 'master', type: 'master', node: master, timestamp: at, status: `${master} (active, ${when})` },
-    ...(majorOf(world) >= 9 ? [fencing(ha, master)] : []),
+    ...(canDisarm ? [fencing(ha, master)] : []),
     ...lrms,
     ...services,
   ];
@@ -265,15 +269,13 @@ function managerStatus({ world, node: viewer }: Call): unknown {
   const { nodes, ha, cfs, core, watchdog } = world;
   const quorum = { node: viewer, quorate: nodes.quorate(viewer) ? '1' : '' };
   const armed = nodes.all().some(({ name }) => watchdog.armed(name));
-  if (ha.resources.size === 0 && ha.maintained.size === 0 && !armed) return { manager_status: {}, quorum };
+  if (ha.resources.size === 0 && ha.maintained.size === 0 && ha.disarmed === null && !armed)
+    return { manager_status: {}, quorum };
   const services = [...ha.resources.values()].filter((resource) => resource.state !== 'ignored');
   return {
     quorum,
     lrm_status: Object.fromEntries(
-      nodes.all().map(({ name }) => {
-        const mode = ha.maintained.has(name) ? { mode: 'maintenance' } : {};
-        return [name, { ...watchdog.word(name), ...mode, results: {} }];
-      }),
+      nodes.all().map(({ name }) => [name, { ...watchdog.word(name), results: {} }]),
     ),
     manager_status: {
       master_node: nodes.all().find((node) => node.member && node.api)?.name ?? viewer,
@@ -292,12 +294,13 @@ function managerStatus({ world, node: viewer }: Call): unknown {
         : {
             node_request: Object.fromEntries([...ha.maintained].map((node) => [node, { maintenance: 1 }])),
           }),
+      ...(ha.disarmed === null ? {} : { disarm: { state: 'disarmed', mode: ha.disarmed } }),
       service_status: Object.fromEntries(
         services.map((resource) => [
           resource.sid,
           {
             node: cfs.find(resource.vmid) ?? '',
-            state: resource.state === 'started' ? 'started' : 'stopped',
+            state: ha.disarmed === 'freeze' ? 'freeze' : resource.state === 'started' ? 'started' : 'stopped',
             uid: resource.sid,
           },
         ]),

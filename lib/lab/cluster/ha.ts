@@ -1,7 +1,9 @@
 import { ApiError } from '../api/http.ts';
 import { KINDS } from '../guests/kind.ts';
 import { spawnHaStop, spawnStart } from '../guests/power.ts';
+import { drivesOf } from '../guests/vm/vm-disks.ts';
 import type { World } from '../world.ts';
+import { connected } from './node-state.ts';
 
 export interface HaResource {
   readonly sid: string;
@@ -68,7 +70,7 @@ export class Ha {
   readonly resources = new Map<string, HaResource>();
   readonly groups = new Map<string, HaGroup>();
   readonly rules = new Map<string, HaRule>();
-  /** Nodes in maintenance mode. The lab does not move their HA resources away. */
+  /** Nodes in maintenance mode. The lab moves only their diskless HA resources away. */
   readonly maintained = new Set<string>();
   /** How HA treats its entries while it is disarmed (9.1); null: it is armed. */
   disarmed: 'freeze' | 'ignore' | null = null;
@@ -111,6 +113,8 @@ export class Ha {
   arm(mode: 'freeze' | 'ignore' | null): void {
     this.disarmed = mode;
     this.#world.core.event(mode === null ? 'HA: armed' : `HA: disarmed, resource mode: ${mode}`);
+    this.#world.watchdog.look();
+    this.rebalance();
   }
 
   /** `ha-manager crm-command node-maintenance`. Refused for a node that is not online (PVE's source, unmeasured). */
@@ -121,6 +125,12 @@ export class Ha {
     if (how === 'enable') this.maintained.add(node);
     else this.maintained.delete(node);
     core.event(`HA: maintenance of node ${node} ${how}d`);
+    this.rebalance();
+  }
+
+  /** Lets the manager reconsider where the started resources run. */
+  rebalance(): void {
+    for (const resource of this.resources.values()) if (resource.state === 'started') this.schedule(resource);
   }
 
   create(resource: Omit<HaResource, 'enrolledAlive' | 'inert' | 'since'>): void {
@@ -254,10 +264,33 @@ export class Ha {
     if (resource.state === 'started') this.schedule(resource);
   }
 
+  /** Moves a started VM without disks to its preferred node, or off a node in maintenance. Returns whether it did. */
+  #migrate(resource: HaResource, owner: string): boolean {
+    const { core, cfs, guests, nodes } = this.#world;
+    const { sid, vmid, state } = resource;
+    const belongs = this.#affinity(resource);
+    if (state !== 'started' || belongs?.strict !== false) return false;
+    if (!sid.startsWith('vm:') || drivesOf(guests.workerConfig(owner, vmid)).length > 0) return false;
+    const usable = nodes
+      .all()
+      .flatMap((node) =>
+        node.member && connected(node) && node.api && !this.maintained.has(node.name) ? [node.name] : [],
+      );
+    const target = [...belongs.nodes, owner, ...usable].find((name) => usable.includes(name));
+    if (target === undefined || target === owner) return false;
+    guests.ended(owner, vmid, '');
+    cfs.move(vmid, owner, target);
+    core.event(`HA: ${sid} moved from ${owner} to ${target}, ${state}`);
+    this.onChange();
+    this.schedule(resource);
+    return true;
+  }
+
   #act(resource: HaResource, owner: string): void {
     const { guests, nodes } = this.#world;
     const node = nodes.get(owner);
     if (resource.inert || !node.api || node.network === 'cut' || !nodes.quorate(owner)) return;
+    if (this.disarmed !== null || this.#migrate(resource, owner)) return;
     const running = guests.copy(owner, resource.vmid) !== undefined;
     const place = { node: owner, vmid: resource.vmid };
     if (resource.state === 'started' && !running)

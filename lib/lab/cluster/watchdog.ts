@@ -1,4 +1,5 @@
 import type { World } from '../world.ts';
+import { connected } from './node-state.ts';
 
 /** Measured (docs/dev/proxmox.md, “Autostart block”), in milliseconds. */
 const TIMES = {
@@ -7,6 +8,9 @@ const TIMES = {
   loss: 8_000,
   /** How long an LRM stays active, with its watchdog armed, after its last resource is gone. */
   idle: 600_000,
+  /** Until the lock of a failed LRM expires, and until a restarted LRM with started resources is active again. */
+  lock: 120_000,
+  restart: 40_000,
 } as const;
 
 /**
@@ -15,7 +19,7 @@ const TIMES = {
  */
 export interface LrmReport {
   readonly state: 'active' | 'wait_for_agent_lock';
-  readonly mode: 'active' | 'shutdown' | 'restart';
+  readonly mode: 'active' | 'shutdown' | 'restart' | 'maintenance' | 'disarm';
   /** Seconds, by the node's clock. */
   readonly timestamp: number;
 }
@@ -30,6 +34,10 @@ export class Watchdog {
   readonly #armed = new Map<string, number | null>();
   readonly #frozen = new Map<string, LrmReport>();
   readonly #modes = new Map<string, LrmReport['mode']>();
+  /** Nodes that had a started resource when they last had quorum. */
+  readonly #serving = new Set<string>();
+  /** LRMs that cannot get their lock yet. */
+  readonly #waiting = new Map<string, () => void>();
   readonly #resets = new Map<string, () => void>();
 
   constructor(world: World) {
@@ -50,14 +58,19 @@ export class Watchdog {
   /** Updates the watchdogs after a change of entries or membership. */
   look(): void {
     const { nodes, ha, cfs, core } = this.#world;
-    for (const { name, power, corosync, silentSince } of nodes.all()) {
+    for (const { name, power, corosync, api, silentSince } of nodes.all()) {
       if (power === 'off' || !corosync) continue;
       const quorate = nodes.quorate(name);
-      const owns = [...ha.resources.values()].some(
+      const own = [...ha.resources.values()].filter(
         (resource) => resource.state !== 'ignored' && !resource.inert && cfs.find(resource.vmid) === name,
       );
       // Without quorum, the node receives no updates and cannot acquire a lock.
-      if (owns && quorate) this.#armed.set(name, null);
+      const isInformed = quorate && connected(nodes.get(name));
+      if (isInformed && own.some(({ state }) => state === 'started')) this.#serving.add(name);
+      else if (isInformed) this.#serving.delete(name);
+      const mayLock = this.#armed.has(name) || (api && isInformed && !this.#waiting.has(name));
+      if (isInformed && ha.disarmed !== null) this.#armed.delete(name);
+      else if (own.length > 0 && quorate && mayLock) this.#armed.set(name, null);
       else if (quorate && this.#armed.get(name) === null) this.#armed.set(name, core.now());
       if (quorate) {
         if (silentSince === null) this.#frozen.delete(name);
@@ -84,15 +97,34 @@ export class Watchdog {
 
   /**
    * `systemctl restart pve-ha-lrm`: the LRM closes the watchdog, and reacquires the lock only if it has an entry to
-   * process.
+   * process. Started resources must be frozen first, which is impossible without quorum.
    */
   restart(node: string): void {
-    this.lost(node);
+    const { nodes } = this.#world;
+    if (this.#serving.has(node)) {
+      if (!nodes.quorate(node) || !connected(nodes.get(node))) return;
+      this.#wait(node, TIMES.restart);
+    }
+    this.#close(node);
     this.look();
   }
 
   /** The node has lost power, and its LRM is gone. */
   lost(node: string): void {
+    if (this.#isArmed(node)) this.#wait(node, TIMES.lock);
+    this.#close(node);
+  }
+
+  #wait(node: string, ms: number): void {
+    this.#waiting.get(node)?.();
+    const end = (): void => {
+      this.#waiting.delete(node);
+      this.look();
+    };
+    this.#waiting.set(node, this.#world.core.after(ms, end));
+  }
+
+  #close(node: string): void {
     this.#armed.delete(node);
     this.#modes.delete(node);
     this.#resets.get(node)?.();
@@ -106,9 +138,13 @@ export class Watchdog {
   }
 
   #live(node: string): LrmReport {
+    const { disarmed, maintained } = this.#world.ha;
+    const mode = disarmed !== null ? 'disarm' : maintained.has(node) ? 'maintenance' : 'active';
+    // A clean shutdown leaves the state `active` behind.
+    const isActive = this.#modes.has(node) ? this.#serving.has(node) : this.#isArmed(node);
     return {
-      state: this.#isArmed(node) ? 'active' : 'wait_for_agent_lock',
-      mode: this.#modes.get(node) ?? 'active',
+      state: isActive ? 'active' : 'wait_for_agent_lock',
+      mode: this.#modes.get(node) ?? mode,
       timestamp: this.#world.core.seconds(),
     };
   }

@@ -32,6 +32,7 @@ import type { Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
 import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
+import { watchdogAlerts } from './watchdog-alerts.ts';
 
 /** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;
@@ -52,6 +53,7 @@ export function alertsOf(
     ...visibilityAlerts(result, inventory),
     ...poweredOffAlerts(result, inventory, now),
     ...distrustedFenceAlerts(result, inventory),
+    ...watchdogAlerts(result, inventory),
     ...lowSpaceAlerts(result, inventory),
     ...pauseAlerts(result, inventory, now),
     ...dailyCheckAlerts(result),
@@ -62,7 +64,7 @@ export function alertsOf(
 
 /** Whether `status` lists the alert at its top. The other alerts are visible in its tables and notes. */
 export function isShownInStatus(key: string): boolean {
-  return /^(container|down|sight|ahead|again|space|distrusted)( |$)/.test(key);
+  return /^(container|down|sight|ahead|again|space|distrusted|disarmed|unarmed|reset)( |$)/.test(key);
 }
 
 /** Why a guest is not protected, and the operator's next step. */

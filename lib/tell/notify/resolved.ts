@@ -66,6 +66,20 @@ export function resolutionOf(
         : otherwise;
     case 'distrusted':
       return resolved(`the fence device of ${node} is no longer distrusted`);
+    case 'disarmed':
+      return general(`the watchdogs of ${subject} are no longer disarmed`);
+    case 'unarmed':
+    case 'reset':
+      // These also end when the node or its cluster goes out of sight, which is no good news.
+      if (!up.has(subject) || open.some((other) => other.startsWith('disarmed ')))
+        return {
+          title: `the state of ${name} has changed`,
+          text: 'run `proxwarden status`',
+          follows: 'needs-person',
+        };
+      return kind === 'reset'
+        ? { ...resolved(nodeIsBackTitle(node)), joins: 'return' }
+        : resolved(`the watchdog of ${node} requires no action`);
     case 'boot':
       return resolved(`no node of cluster ${subject} has to be powered off first`);
     case 'sight': {

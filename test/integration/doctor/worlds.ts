@@ -19,6 +19,7 @@ import {
   type Fault,
 } from './plants.ts';
 import { twins } from './twins.ts';
+import { WATCHDOGS } from './watchdogs.ts';
 
 /** Times of four runs, `seconds` apart. */
 function runs(seconds: number): number[] {
@@ -355,4 +356,5 @@ export const WORLDS: readonly Fault[] = [
     'only-runs',
   ],
   ...GUESTS,
+  ...WATCHDOGS,
 ];

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { readQuestions } from '../../../lib/features/phone/state/questions.ts';
 import type { QuickOrder } from '../../../lib/lab/guests/shell.ts';
 import type { LabRequest, RunningCopy } from '../../../lib/lab/types.ts';
+import { SENTINEL_VMIDS } from '../../../lib/model/cluster/sentinel.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import type { Clock } from '../../../lib/util/clock.ts';
@@ -130,7 +131,9 @@ export class Rules {
     if (call.endsWith('/status/start') && age > FRESH_MS)
       this.#break(`1: ${call} on reads that are ${age} ms old`);
     const type = taskOf(call, form);
-    if (type !== null && !isJournalled(this.#journals(runner), type))
+    // The setup has no journal: it finds its sentinels in the cluster.
+    const isSentinel = SENTINEL_VMIDS.includes(Number(form.get('vmid') ?? /\/qemu\/(\d+)/.exec(call)?.[1]));
+    if (type !== null && !isSentinel && !isJournalled(this.#journals(runner), type))
       this.#break(`6: ${call} is not in any journal`);
   }
 

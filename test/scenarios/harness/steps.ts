@@ -89,6 +89,7 @@ const sentences: readonly Sentence[] = [
     shown: true,
   },
   { pattern: /^put the saved config back$/, act: putConfigBack },
+  { pattern: /^restart the LRM of (\S+)$/, act: (s, node) => s.labs.of(node).restartLrm(node) },
   { pattern: /^maintain (\S+)$/, act: (s, node) => s.labs.of(node).maintain(node, 'enable') },
   { pattern: /^unmaintain (\S+)$/, act: (s, node) => s.labs.of(node).maintain(node, 'disable') },
   { pattern: /^break (\S+)$/, act: (s, name) => s.labs.serving(name).breakService(name) },

@@ -25,6 +25,7 @@ import { revokeCommand } from '../install/ssh-key.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
 import { withRootClient } from './init/access/update-privileges.ts';
 import type { InitContext } from './init/types.ts';
+import { withdrawWatchdog } from './watchdog.ts';
 
 export interface UninstallContext extends Pick<InitContext, 'asker' | 'invocation' | 'stateDir' | 'log'> {
   readonly inventory: Inventory;
@@ -76,7 +77,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
       {
         hint:
           another === undefined
-            ? `choose another state directory with --state; to remove a boot hold, run \`${removeHoldCommand()}\` on each node`
+            ? `choose another state directory with --state; to remove a boot hold, run \`proxwarden uninstall --watchdog\`, then \`${removeHoldCommand()}\` on each node`
             : `add --cluster ${Object.keys(created).join(' or --cluster ')}`,
       },
     );
@@ -124,18 +125,19 @@ async function confirmRemoval(
   await beforeRemoval?.();
 }
 
-/** Returns what was removed, and prints the command for nodes that no root shell reaches. */
+/** Also removes the sentinels, which rely on it. Returns what was removed, and prints the command for nodes that no root shell reaches. */
 async function removeBootHold(
   { invocation, log }: UninstallContext,
   cluster: Cluster,
   api: PveReads,
 ): Promise<string[]> {
+  const sentinels = await withdrawWatchdog(cluster, invocation);
   const change = await changeBootHold('remove-hold', cluster, api, invocation);
   if (change.left.length > 0) {
     for (const line of manualStepLines(change, 'To remove the boot hold, if it is installed')) log(line);
     invocation.io.err(change.command);
   }
-  return change.done.length === 0 ? [] : [`boot hold on ${listed(change.done)}`];
+  return change.done.length === 0 ? sentinels : [...sentinels, `boot hold on ${listed(change.done)}`];
 }
 
 /** Removes the key that `init` has authorized. Without root's password, or after a failure, prints the command. */

@@ -18,10 +18,12 @@ import { awaitLastRun, serviceEnvironment } from '../install/service-runs.ts';
 import { installedSyncFiles, removeSync } from '../install/sync-schedule.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { removeWrapper } from '../install/wrapper.ts';
+import { selectCluster } from './init/access/update-privileges.ts';
 import { finishLeaving, leaveNodes, otherInstalledNodes } from './leave-nodes.ts';
 import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
 import { kindOf } from './service-kind.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
+import { uninstallWatchdog, withdrawAllWatchdogs } from './watchdog.ts';
 
 interface UninstallArgs extends CommonArgs {
   readonly systemd: boolean;
@@ -31,10 +33,18 @@ interface UninstallArgs extends CommonArgs {
   readonly passwordFile: string | undefined;
   readonly yes: boolean;
   readonly force: boolean;
+  readonly watchdog?: boolean | undefined;
 }
 
 export async function runUninstall(args: UninstallArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;
+  if (args.watchdog === true) {
+    const inventory = await openInventory(args, invocation);
+    const removed = await uninstallWatchdog(inventory, selectCluster(inventory, args.cluster), invocation);
+    if (args.json) io.out(toJson({ removed }));
+    else printOut(io, `removed: ${removed.join(', ') || 'nothing (already removed)'}`);
+    return EXIT.ok;
+  }
   if (args.cluster !== undefined) {
     const others = otherInstalledNodes(stateDir(args, invocation), invocation);
     if (others.length > 0)
@@ -165,5 +175,6 @@ async function removeService(
     }
   }
   if (left.length + remaining.length === 0) await forgetOnboot(args, invocation);
+  if (remaining.length === 0) await withdrawAllWatchdogs(args, invocation);
   if (isShared && files.length > 0) await finishLeaving(remaining, args, invocation);
 }

@@ -49,7 +49,10 @@ export const vms: PowerDriver = {
       if (resumed) worker.log('Resumed VM, removing state');
       if (resumed || config.pending !== undefined)
         await guests.write(node, vmid, next, worker.task.pid, 'qemu');
-      guests.began(node, vmid, `started by ${who}`, { resumed });
+      guests.began(node, vmid, `started by ${who}`, {
+        resumed,
+        state: config.values.get('freeze') === '1' ? 'prelaunch' : 'running',
+      });
       const hook = config.values.get('hookscript');
       if (hook !== undefined) world.core.event(`${node}: hookscript ${hook} of VM ${vmid} ran as root`);
     });

@@ -159,3 +159,4 @@
 'reconcile: write identity': adopt-mistyped-vmid
 'reconcile: release pve*/*@*': adopt-mistyped-vmid
 'reconcile: stop copy': current-copy-boots-beside-its-rival
+'HA: ProxWarden sentinel of pve*: the owner accepts watchdog resets, and the node has the boot hold': watchdog-qdevice

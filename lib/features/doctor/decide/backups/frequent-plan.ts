@@ -8,6 +8,7 @@ import { clustersOf, copyVmids } from '../../../../decide/copies/clusters-and-vm
 import { allCopies } from '../../../../decide/copies/find-copies.ts';
 import { frequentStorageOf, isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { isAtLeast } from '../../../../model/cluster/node-version.ts';
+import { sentinelsIn } from '../../../../model/cluster/sentinel.ts';
 import type { BackupJob, JobChange, StorageDefinition } from '../../../../model/cluster/storage.ts';
 import { drillVmid } from '../../../../model/copies/drill.ts';
 import { preferredStandbyVmids } from '../../../../model/copies/standby.ts';
@@ -219,7 +220,8 @@ function exclusions(
       .slice(0, 2),
     ...[drillVmid(subject.guest.vmid, []) ?? []].flat(),
   ]);
-  return [...new Set([...(view?.guests ?? []).map(({ vmid }) => vmid), ...others])]
+  const present = view === null ? [] : [...view.guests, ...sentinelsIn(view.ha)];
+  return [...new Set([...present.map(({ vmid }) => vmid), ...others])]
     .filter((vmid) => !wanted.has(vmid))
     .toSorted((a, b) => a - b);
 }

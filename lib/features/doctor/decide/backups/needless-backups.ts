@@ -1,5 +1,6 @@
 /** Finds copies that a job over all guests backs up needlessly: idle standbys and test copies. Pure. */
 
+import { sentinelsIn } from '../../../../model/cluster/sentinel.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import { drillVmid } from '../../../../model/copies/drill.ts';
 import { preferredStandbyVmids, standbyVmids } from '../../../../model/copies/standby.ts';
@@ -17,7 +18,7 @@ export interface JobExclusions {
  * the current copy, so the job must include it even if it was excluded while idle.
  */
 export function exclusionsForJob(
-  { containers }: ClusterContext,
+  { containers, view }: ClusterContext,
   { byVmid, pool, excluded = [] }: Pick<BackupJob, 'byVmid' | 'pool' | 'excluded'>,
 ): JobExclusions | null {
   if (byVmid || pool !== null) return null;
@@ -32,8 +33,16 @@ export function exclusionsForJob(
   const tests = containers.flatMap(({ guest, isProtected }) =>
     isProtected ? (drillVmid(guest.vmid, []) ?? []) : [],
   );
+  const sentinels = sentinelsIn(view?.ha ?? []).map(({ vmid }) => vmid);
   return {
-    all: [...new Set([...excluded.filter((vmid) => !inService.includes(vmid)), ...standbys, ...tests])],
+    all: [
+      ...new Set([
+        ...excluded.filter((vmid) => !inService.includes(vmid)),
+        ...standbys,
+        ...tests,
+        ...sentinels,
+      ]),
+    ],
     standbys: standbys.filter((vmid) => !excluded.includes(vmid)),
   };
 }

@@ -2,6 +2,7 @@
 
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
+import { armingAdvice } from '../../../../decide/nodes/watchdog-advice.ts';
 import { hasMisreported, waitsForRehearsal } from '../../../../decide/nodes/wrong-plug.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
@@ -11,6 +12,7 @@ import { addTo } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { groupByNode, finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
+import { checkWatchdogs } from './watchdog.ts';
 
 /** If a lower proof level is accepted, a failed node needs no fence. */
 const FENCE_LEVEL = 2;
@@ -24,6 +26,7 @@ export function checkFences(context: DoctorContext): DoctorFinding[] {
             ...checkPowerStates(cluster, context),
             ...checkAutoPowerOn(cluster),
             ...checkMissingFences(cluster),
+            ...checkWatchdogs(cluster),
             ...checkUnprotectedGuests(cluster, context),
           ],
     ),
@@ -57,7 +60,9 @@ function checkPowerStates(
               'correct the name under nodes in the inventory',
             ),
           ];
-    const reads = view?.fences.filter((f) => f.node === name && f.driver !== 'manual') ?? [];
+    const reads =
+      view?.fences.filter((f) => f.node === name && f.driver !== 'manual' && f.driver !== 'ha-watchdog') ??
+      [];
     return reads.flatMap((read) => {
       // A suspect fence has a separate finding.
       if (read.power === 'unknown' && !waitsForRehearsal(facts.state, nodeKey({ cluster, node: name })))
@@ -136,14 +141,14 @@ function checkMissingFences({ name: cluster, config, view, containers }: Cluster
     if (fences.some((f) => f.driver === 'ha-watchdog')) {
       const read =
         view === null ? null : view.fences.find((f) => f.node === node && f.driver === 'ha-watchdog');
-      if (view === null || read?.isArmed === true) return [];
+      if (view === null || read?.isArmed === true || read?.power !== 'on') return [];
       return [
         {
           ...finding(
             'fence-not-armed',
             about,
-            `the HA watchdog cannot fence the node (${read?.detail ?? 'not read'}); if the node failed now, ${who} ${manual ? 'would wait for your confirmation' : 'could not be failed over'}`,
-            'add a smart plug; the watchdog is armed only while Proxmox HA manages a guest on this node (Proxmox VE 8)',
+            `the HA watchdog cannot fence the node (${read.detail}); if the node failed now, ${who} ${manual ? 'would wait for your confirmation' : 'could not be failed over'}`,
+            armingAdvice(view, node),
           ),
           level: manual ? 'warn' : 'fail',
         },

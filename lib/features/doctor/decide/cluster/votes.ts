@@ -8,6 +8,7 @@ import { deviceVotes, quorateWithout } from '../../../../decide/nodes/quorum-wit
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
 import { nodesWithArmedWatchdog } from '../../../../decide/nodes/watchdog.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { sentinelsIn } from '../../../../model/cluster/sentinel.ts';
 import { fenceName } from '../../../../model/inventory/fence.ts';
 import { listed } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
@@ -159,7 +160,9 @@ function checkSelfFencing(cluster: ClusterContext): DoctorFinding[] {
     const services = view.ha.filter(
       (entry) =>
         isHaStartRequested(entry) &&
-        view.guests.some((g) => g.node === node.name && entry.sid.endsWith(`:${g.vmid}`)),
+        [...view.guests, ...sentinelsIn(view.ha)].some(
+          (g) => g.node === node.name && entry.sid.endsWith(`:${g.vmid}`),
+        ),
     );
     if (services.length === 0) return checkArmedWatchdog(cluster, node.name);
     const sids = services.map(({ sid }) => sid);

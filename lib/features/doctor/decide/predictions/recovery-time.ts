@@ -1,9 +1,12 @@
 /** Estimates each guest's recovery time after a node failure, from durations measured in this installation. Pure. */
 
 import { measuredIntervalMs } from '../../../../decide/health/poll-rate.ts';
+import { FENCED_AFTER_MS } from '../../../../decide/nodes/watchdog-record.ts';
+import { requiredLevel } from '../../../../decide/proof/proof.ts';
 import { byRecoveryOrder } from '../../../../decide/target/boot-order.ts';
 import { createEstimator } from '../../../../decide/times/estimates.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../../../model/cluster/node-key.ts';
+import { switchesPower } from '../../../../model/inventory/fence.ts';
 import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-check.ts';
 import { addTo } from '../../../../util/lists.ts';
@@ -46,12 +49,17 @@ export function withRecoveryTimes(
     estimates.set(consequence, estimate);
     const manual = consequence.outcome === 'by-hand';
     const everyMs = Math.max(guest.intervalMs, pollIntervalMs);
+    const fences = requiredLevel(guest.failover) > 1 ? fencesOf(inventory, from) : [];
+    const awaitsWatchdog =
+      fences.some(({ driver }) => driver === 'ha-watchdog') && !fences.some(switchesPower);
+    // One poll starts the watchdog's timer, and another finds it expired.
+    const fencedMs = awaitsWatchdog ? FENCED_AFTER_MS + 2 * everyMs : 0;
     addTo(turns, keyOf(consequence), {
       container: consequence.container,
       ...orderOf(consequence),
       manual,
       alone: consequence.twoCopies,
-      noticedMs: manual ? 0 : detectionMs(guest, everyMs, usesStandby),
+      noticedMs: manual ? 0 : Math.max(detectionMs(guest, everyMs, usesStandby), fencedMs),
       everyMs,
       target: nodeKey(target),
       storage: `${from.cluster}/${takes?.backups ?? ''}`,

@@ -8,6 +8,7 @@ import { roleInView } from '../../../../model/copies/guest-role.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
 import { BOOT_PRICES } from '../../decide/cluster/mutual-boot.ts';
+import { WATCHDOG_RISKS } from '../../decide/cluster/watchdog.ts';
 import type { DoctorFinding } from '../../decide/facts.ts';
 import type { RecoveryTime, Consequence } from '../../decide/predictions/consequence.ts';
 import { blockReason, remedy } from '../consequences.ts';
@@ -170,7 +171,9 @@ export type Advice = Pick<DoctorFinding, 'text' | 'fix' | 'commands'>;
 /** The ways in which an original can still start beside its copy after a boot, and the cost of preventing that. */
 export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
   return findings.flatMap(({ id, text, fix, commands }) =>
-    [...BOOT_RISKS, ...BOOT_PRICES, 'pair-risk'].includes(id) ? [{ text, fix, commands }] : [],
+    [...BOOT_RISKS, ...BOOT_PRICES, ...WATCHDOG_RISKS, 'pair-risk'].includes(id)
+      ? [{ text, fix, commands }]
+      : [],
   );
 }
 

@@ -18,12 +18,14 @@ import { settleObstacles } from './obstacles/settle.ts';
 import { tellOtherNode } from './pair/mutual.ts';
 import { setUpPair } from './pair/pair.ts';
 import type { InitArgs, InitContext } from './types.ts';
+import { offerWatchdog, setUpWatchdog } from './watchdog.ts';
 
 /** Returns null if the flags do not ask for this step. */
 type SingleStep = (args: InitArgs, context: InitContext) => Promise<ExitCode | null>;
 
 const STEPS: readonly SingleStep[] = [
   obstacles,
+  watchdog,
   frequentBackups,
   pair,
   bootHold,
@@ -75,6 +77,27 @@ async function obstacles(args: InitArgs, context: InitContext): Promise<ExitCode
   );
   await tellPeer(args, context);
   return code;
+}
+
+async function watchdog(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (args.watchdog !== true) return null;
+  const inventory = existingInventory(context);
+  if (inventory === null)
+    throw new InputError('there is no inventory yet', {
+      hint: 'run `proxwarden init`, then `proxwarden init --watchdog`',
+    });
+  if (
+    args.rights ||
+    args.print ||
+    args.auto ||
+    (args.frequentBackups ?? args.pair ?? args.peer ?? args.endpoint[0]) !== undefined
+  )
+    throw new InputError('--watchdog is a separate step; run `proxwarden init --watchdog`');
+  tellDone(
+    context.invocation.io,
+    await setUpWatchdog(inventory, selectCluster(inventory, args.cluster), context),
+  );
+  return EXIT.ok;
 }
 
 async function frequentBackups(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
@@ -133,6 +156,7 @@ async function autoFailover(args: InitArgs, context: InitContext): Promise<ExitC
     args.auto && args.endpoint.length === 0 && args.peer === undefined ? existingInventory(context) : null;
   if (existing === null) return null;
   tellDone(context.invocation.io, await enableAutoFailover(existing, context));
+  await offerWatchdog(existing, context);
   await tellPeer(args, context);
   return EXIT.ok;
 }

@@ -29,6 +29,9 @@ export interface InitFlags {
   readonly allNodes?: boolean | undefined;
   /** Writes `auto: true`. */
   readonly auto: boolean;
+  /** The answers to the questions of `--watchdog`. */
+  readonly acceptResets?: boolean | undefined;
+  readonly hasBootHold?: boolean | undefined;
   /** The endpoint of a second stand-alone node, and what differs for it. */
   readonly peer?: string | undefined;
   readonly peerFingerprint?: string | undefined;
@@ -49,6 +52,7 @@ export interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'p
   readonly output: string | undefined;
   readonly rights: boolean;
   readonly bootHold: boolean;
+  readonly watchdog: boolean | undefined;
   readonly frequentBackups: boolean | undefined;
   readonly print: boolean;
 }

@@ -9,6 +9,7 @@ import { offerAlertTarget } from '../devices/alerts.ts';
 import { offerPlugs } from '../devices/plugs.ts';
 import { editInventoryFile } from '../inventory-file.ts';
 import { offerPairSetup } from '../pair/pair.ts';
+import { offerWatchdog } from '../watchdog.ts';
 import { fixAndTest } from './fix-and-test.ts';
 import { readinessLines, untestedLines } from './readiness.ts';
 import { startMonitoring } from './service.ts';
@@ -25,6 +26,7 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   if (!isSharedInventory(context.dir))
     await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
   applyAutoFlag(setup, diagnosed);
+  if (context.flags.auto) await offerWatchdog(diagnosed.inventory, context);
   const service = await startMonitoring(setup);
   const lines = [
     ...(await closingAssessment(diagnosed, setup)),

@@ -1,0 +1,51 @@
+/** What the owner is told about fencing with the HA watchdog, in `init`, `doctor` and alerts. Pure. */
+
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import { sentinelsIn } from '../../model/cluster/sentinel.ts';
+import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
+import { listed } from '../../util/text.ts';
+import { supportsHaRules } from '../copies/ha-guard.ts';
+
+const NEWEST_MEASURED = { major: 9, minor: 2 } as const;
+
+export function resetWarning(nodes: readonly string[]): string {
+  const effect = nodes.length === 1 ? 'resets with all its guests' : 'reset with all their guests';
+  return `if the network is down for about a minute, ${listed(nodes, Infinity)} ${effect}`;
+}
+
+export const QDEVICE_RISK =
+  'a reset node stays on with outdated configs. While the other node reboots, the QDevice can give it quorum, and it then starts its originals with old data';
+
+/** Null: no node is newer than the measured versions. */
+export function unmeasuredWarning({ version, nodes }: ClusterView): string | null {
+  const newer = [version, ...nodes.map((node) => node.version?.text)].find((text) => {
+    const [major = 0, minor = 0] = (text ?? '').split('.').map(Number);
+    return (major - NEWEST_MEASURED.major || minor - NEWEST_MEASURED.minor) > 0;
+  });
+  return newer == null
+    ? null
+    : `watchdog fencing was measured up to Proxmox VE ${NEWEST_MEASURED.major}.${NEWEST_MEASURED.minor}, and not on ${newer}`;
+}
+
+/** How to arm the watchdog of an online node. */
+export function armingAdvice({ cluster, version, lrms, ha, nodes }: ClusterView, node: string): string {
+  if (lrms?.disarm !== undefined) return `run \`proxwarden fence arm ${cluster}\``;
+  if (nodes.some(({ name, maintenance }) => name === node && maintenance === true))
+    return `after the maintenance, run \`ha-manager crm-command node-maintenance disable ${node}\``;
+  if (!supportsHaRules(version ?? ''))
+    return 'add a smart plug; on Proxmox VE 8, the watchdog is armed only while Proxmox HA runs a guest on this node';
+  const setup = `run \`proxwarden init --watchdog --cluster ${cluster}\``;
+  return sentinelsIn(ha).some((sentinel) => sentinel.node === node)
+    ? `${setup}, which repairs the setup`
+    : `${setup}, or remove ha-watchdog from the inventory`;
+}
+
+/** The changes that keep sentinels out of jobs for all guests. A backup in stop mode would fail. */
+export function sentinelExclusions(jobs: readonly BackupJob[], vmids: readonly number[]): JobChange[] {
+  return jobs.flatMap(({ id, byVmid, pool, excluded = [] }) => {
+    const missing = byVmid || pool !== null ? [] : vmids.filter((vmid) => !excluded.includes(vmid));
+    return missing.length === 0
+      ? []
+      : [{ id, isNew: false, params: { exclude: [...excluded, ...missing].join(',') } }];
+  });
+}

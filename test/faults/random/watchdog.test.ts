@@ -1,0 +1,33 @@
+/**
+ * Plays random outages with the HA watchdog as the only automatic fence. `WATCHDOG_RUNS=200 npm test -- random/watchdog`
+ * plays that many new ones, and `WATCHDOG_SEED=7,8` replays some.
+ */
+
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { after, describe, test } from 'node:test';
+import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { drawWatchdogStory, playWatchdogStory } from './default-setup/watchdog-story.ts';
+
+const { WATCHDOG_SEED = '1,2', WATCHDOG_RUNS, LOG_LINES = '80' } = process.env;
+const SEEDS =
+  WATCHDOG_RUNS === undefined
+    ? WATCHDOG_SEED.split(',')
+    : Array.from({ length: Number(WATCHDOG_RUNS) }, () => String(randomInt(2 ** 31)));
+
+if (inWorker)
+  serve(async (seed) => {
+    const { faults, log } = await playWatchdogStory(drawWatchdogStory(Number(seed)));
+    const before = log.slice(0, log.indexOf(' FAULT ')).split('\n').slice(-Number(LOG_LINES));
+    return faults.length === 0 ? '' : [...faults, ...before].join('\n');
+  });
+else
+  describe('watchdog fencing', () => {
+    const workers = new Workers(import.meta.url, 1);
+    after(() => workers.close());
+    for (const seed of SEEDS)
+      test(`WATCHDOG_SEED=${seed}: ${Object.values(drawWatchdogStory(Number(seed))).join(', ')}`, async () => {
+        const report = await workers.run(seed);
+        assert.ok(report === '', report);
+      });
+  });

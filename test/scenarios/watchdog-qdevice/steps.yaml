@@ -1,0 +1,14 @@
+- qdevice gone
+- wait 10s
+- run init --watchdog --accept-resets
+- expect said /needs three votes/
+- expect no calls
+- qdevice back
+- wait 10s
+- run init --watchdog --accept-resets
+- cron
+- expect finding watchdog-qdevice
+- link of pve1 cut
+- cron 7
+- expect running web on pve2
+- expect 1 mails of /make sure that pve1 is powered off/

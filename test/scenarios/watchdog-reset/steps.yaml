@@ -1,0 +1,28 @@
+- run init --watchdog --accept-resets
+- cron
+- reboot pve1
+- cron 4
+- expect 0 mails of /without a shutdown/
+- link of pve1 cut
+- cron 2
+- link of pve1 mended
+- cron 3
+- expect running web on pve1
+- expect 1 mails of /pve1 restarted without a shutdown/
+- boot hold of pve1 removed
+- wait 10m
+- cron
+- expect audit web by-hand
+- boot hold of pve1 installed
+- cron 2
+- link of pve1 cut
+- always /GET .*nodes.pve1.lxc( |$)/ answers 500 got timeout
+- cron 5
+- expect nothing runs of web
+- no faults
+- cron 3
+- expect running web on pve2
+- expect 1 mails of /corosync link is down/
+- link of pve1 mended
+- cron 2
+- expect running web on pve2

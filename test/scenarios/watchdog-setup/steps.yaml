@@ -1,0 +1,52 @@
+- run init --watchdog --yes
+- expect exit 2
+- answer no
+- run init --watchdog
+- expect said /not on 9.3.1/
+- run init --watchdog --accept-resets
+- expect exit 4
+- expect no calls
+# An interrupted setup is completed by the next one.
+- doom 5 calls
+- run init --watchdog --accept-resets --has-boot-hold
+- expect exit killed
+- wait 10s
+- run init --watchdog --accept-resets --has-boot-hold
+- expect exit 0
+- expect 3 calls of /POST .*qemu/
+- cron
+- expect audit web automatic
+- expect finding sentinel-in-job
+- run audit
+- run pause --for 1m
+- expect said /does not disarm/
+- api PUT /cluster/ha/resources/vm:999980001 state=stopped
+- cron 2
+- expect audit web by-hand
+- wait 9m
+- cron
+- expect mail /watchdog would not fence pve1/
+- run init --watchdog --accept-resets --has-boot-hold
+- cron
+- expect audit web automatic
+- api POST /cluster/ha/resources sid=ct:103 state=started
+- run fence disarm
+- expect exit 2
+- answer yes
+- run fence disarm
+- cron
+- cut pve1
+- wait 2m
+- expect running web on pve1
+- mend pve1
+- wait 8m
+- cron
+- expect mail /watchdogs of home are disarmed/
+- run fence arm
+- cron
+- run uninstall --watchdog
+- expect said /stay armed until/
+- expect no vmid 999980001
+- expect no vmid 999980003
+- expect no finding fence-not-armed
+- expect running vpn on pve3
