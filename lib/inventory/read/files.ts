@@ -10,6 +10,7 @@ import { NotAFileError, readRegularFile } from '../../util/read-file.ts';
 import { printable, shellWord } from '../../util/text.ts';
 import type { InventoryProblem } from '../problems.ts';
 import { fileDigest, findClone, readSyncRecord, snapshotDir } from './clone.ts';
+import { isSharedInventory, localPartOf } from './shared-inventory.ts';
 
 const MAX_FILES = 200;
 const MAX_FILE_BYTES = 1024 ** 2;
@@ -38,6 +39,7 @@ export interface InventoryDirectory {
 /** Reads the directory's files. Never throws for errors that a user can cause. */
 export function readInventoryDirectory(dir: string): InventoryDirectory {
   const root = realPath(resolve(dir));
+  if (isSharedInventory(root)) return withNodeCheckout(readFiles(dir), localPartOf(root));
   const clone = findClone(root);
   if (clone === null) return readFiles(dir);
   // `sync` writes its record before and after it changes files, and only a few times in all.
@@ -47,6 +49,16 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
     const folder = isSynced ? readCheckout(dir, clone, record) : readFiles(dir);
     if (isDeepStrictEqual(record, readSyncRecord(clone))) return folder;
   }
+}
+
+/** The shared inventory has the commit and the programs of this node's clone. */
+function withNodeCheckout(folder: InventoryDirectory, local: string): InventoryDirectory {
+  if (findClone(local) === null) return folder;
+  const { checkout, snapshot, sources } = readInventoryDirectory(local);
+  if (checkout === undefined || snapshot === undefined) return folder;
+  const [cloned, shared] = [sources, folder.sources].map((files) => files.map(({ text }) => text.trimEnd()));
+  const edited = checkout.revision.edited || !isDeepStrictEqual(cloned, shared);
+  return { ...folder, snapshot, checkout: { ...checkout, revision: { ...checkout.revision, edited } } };
 }
 
 function readCheckout(dir: string, clone: string, record: Checkout['record']): InventoryDirectory {

@@ -16,6 +16,8 @@ export type Revision = z.infer<typeof Revision>;
 
 const SyncMessage = z.object({
   at: z.number(),
+  /** The same in the clones of all nodes that report this event. */
+  event: z.string().optional(),
   /** An operator should act on it, or at least know it. */
   isWarning: z.boolean(),
   title: z.string(),

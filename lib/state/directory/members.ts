@@ -10,11 +10,11 @@ const FILE = `${CLUSTER_FS}/.members`;
 /** A stand-alone node reports only its name. */
 const Members = z.object({
   nodename: z.string(),
-  cluster: z.object({ quorate: z.number() }).optional(),
-  nodelist: z.record(z.string(), z.object({ online: z.number() })).optional(),
+  cluster: z.object({ name: z.string().optional(), quorate: z.number() }).optional(),
+  nodelist: z.record(z.string(), z.object({ online: z.number(), ip: z.string().optional() })).optional(),
 });
 
-function readMembers(): z.infer<typeof Members> {
+export function readMembers(): z.infer<typeof Members> {
   try {
     return Members.parse(JSON.parse(readText(FILE) ?? ''));
   } catch (error) {

@@ -5,7 +5,7 @@ import { join, relative, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { loadInventory, loadInventoryDirectory, InventoryError } from '../../../inventory/load.ts';
 import { syncPath } from '../../../inventory/read/clone.ts';
-import { isInventoryFile, readSnapshot } from '../../../inventory/read/files.ts';
+import { type InventoryDirectory, isInventoryFile, readSnapshot } from '../../../inventory/read/files.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { BlockedError, InputError } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
@@ -24,6 +24,8 @@ export interface Update {
   /** What a snapshot has to preserve, relative to the inventory directory. */
   readonly kept: ReadonlySet<string>;
   readonly inventory: Inventory;
+  /** The directory in which it was validated. */
+  readonly candidate: string;
 }
 
 /** Those of the clone's paths that are in `dir`, relative to `dir`. */
@@ -72,18 +74,35 @@ export async function prepareUpdate(
   const candidate = join(proposed, relative(clone, dir));
   mirror(dir, candidate, { kept, omitted: new Set(pathsWithin(clone, dir, changed)) });
   await staging.forPaths(written, 'checkout-index', '--force', `--prefix=${proposed}/`);
-  const folder = readSnapshot(dir, candidate);
+  const inventory = usableInventory(readSnapshot(dir, candidate), current, service, (path) =>
+    path.startsWith(dir + sep) ? join(candidate, relative(dir, path)) : path,
+  );
+  return {
+    commit,
+    paths: changed.filter((path) => !merged.includes(path)),
+    merged,
+    kept,
+    inventory,
+    candidate,
+  };
+}
+
+/** `locate` finds a file that is not in place yet. Throws InputError if the service could not use the inventory. */
+export function usableInventory(
+  folder: InventoryDirectory,
+  current: Inventory | null,
+  service: Service,
+  locate: (path: string) => string,
+): Inventory {
   const inventory = folder.withdrawn === true ? null : loadInventoryDirectory(folder, service.env).inventory;
   const hadNone = current !== null && Object.keys(current.guests).length === 0;
   if (inventory === null || (Object.keys(inventory.guests).length === 0 && !hadNone))
     throw new InputError('its inventory has no guests', {
       hint: 'push a commit that restores them; to stop protecting a guest, set `mode: off`',
     });
-  const problems = accessProblems(inventory, current, service, (path) =>
-    path.startsWith(dir + sep) ? join(candidate, relative(dir, path)) : path,
-  );
+  const problems = accessProblems(inventory, current, service, locate);
   if (problems.length > 0) throw new InputError(problems.join('; '));
-  return { commit, paths: changed.filter((path) => !merged.includes(path)), merged, kept, inventory };
+  return inventory;
 }
 
 /** Rejects with BlockedError if the commit changes a file that was edited in another way. */

@@ -42,6 +42,7 @@ import type { Git } from '../system/git.ts';
 import { fastForward, removeStaleLocks, repair, saveSnapshot } from './apply.ts';
 import { pruneSnapshots, removeTree, writeRecord } from './files.ts';
 import { currentInventory, pathsWithin, prepareUpdate } from './prepare.ts';
+import { planPublication, type SharedInventory } from './publish.ts';
 
 export interface SyncContext {
   readonly git: Git;
@@ -51,6 +52,8 @@ export interface SyncContext {
   readonly clock: Clock;
   readonly dryRun: boolean;
   readonly isScheduled?: boolean;
+  /** Set if the service reads the inventory that all nodes share, and not the clone. */
+  readonly shared?: SharedInventory | undefined;
 }
 
 export interface SyncResult {
@@ -140,11 +143,17 @@ async function applyCommit(
 ): Promise<ProtectionChange | null> {
   const { git, dir, service, clock, dryRun } = context;
   const base = await readBase(git, upstream);
-  if (base === commit) return null;
+  if (base === commit) {
+    // The commit may have been pushed from this clone.
+    const publish = await planPublication(context, { base, commit, candidate: dir });
+    if (!dryRun) await publish?.();
+    return null;
+  }
   await assertFastForward(git, upstream, base, commit);
   const current = currentInventory(dir, service);
   const update = await prepareUpdate(git, commit, { dir, service, current });
   const change = compareProtection(current, update.inventory);
+  const publish = await planPublication(context, { base, commit, candidate: update.candidate });
   if (dryRun) return change;
   saveSnapshot(git.clone, dir, readSyncRecord(git.clone)?.commit ?? base, update);
   const at = clock.now();
@@ -158,6 +167,7 @@ async function applyCommit(
     throw error;
   }
   await recordWorkTree(context, upstream, update.inventory);
+  await publish?.();
   pruneSnapshots(git.clone, at);
   return change;
 }

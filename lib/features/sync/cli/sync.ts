@@ -8,14 +8,17 @@ import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
 import { printOut } from '../../../cli/terminal/print.ts';
 import { readSyncRecord } from '../../../inventory/read/clone.ts';
 import { readInventoryDirectory } from '../../../inventory/read/files.ts';
+import { isSharedInventory, localPartOf } from '../../../inventory/read/shared-inventory.ts';
 import { revisionText } from '../../../model/inventory/checkout.ts';
 import type { Runtime } from '../../../model/runtime.ts';
+import { assertQuorum } from '../../../state/directory/members.ts';
 import { variablesToPass } from '../../../system/as-user.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { realPath } from '../../../util/directory.ts';
 import { EXIT, InputError, trySyscall, type ExitCode } from '../../../util/errors.ts';
-import { listed } from '../../../util/text.ts';
+import { shellWord, listed } from '../../../util/text.ts';
 import { mergeCopy } from '../act/merge-copy.ts';
+import { readSharedInventory } from '../act/publish.ts';
 import { syncClone } from '../act/sync.ts';
 import { requireClone } from '../observe/history.ts';
 import { installedServiceFile, readService } from '../observe/service.ts';
@@ -32,7 +35,9 @@ export async function runSync(args: SyncArgs, invocation: Invocation): Promise<E
   const { io, runtime, signal, cwd, runAs, words = [] } = invocation;
   const { dryRun } = args;
   if (args.from !== undefined) return runMerge(resolve(cwd, args.from), args, invocation);
-  const dir = realPath(inventoryDir(args, invocation));
+  const used = realPath(inventoryDir(args, invocation));
+  if (isSharedInventory(used)) assertQuorum();
+  const dir = localPartOf(used);
   const clone = requireClone(dir);
   if (!existsSync(dir) && readSyncRecord(clone) === null)
     throw new InputError(`the inventory directory ${dir} does not exist`, {
@@ -41,6 +46,10 @@ export async function runSync(args: SyncArgs, invocation: Invocation): Promise<E
   const owner = statSync(join(clone, '.git'));
   if (owner.uid !== process.getuid?.()) {
     // As root, git would run programs from that user's settings, and leave files that the user cannot change.
+    if (isSharedInventory(used))
+      throw new InputError(`only root can update ${used}, but the clone belongs to another user`, {
+        hint: `run \`chown -R root: ${shellWord(clone)}\``,
+      });
     if (runAs !== undefined)
       return runAs(
         owner,
@@ -52,7 +61,7 @@ export async function runSync(args: SyncArgs, invocation: Invocation): Promise<E
       hint: 'run the command as that user, or with sudo',
     });
   }
-  const file = args.service === undefined ? installedServiceFile(dir) : resolve(cwd, args.service);
+  const file = args.service === undefined ? installedServiceFile(used) : resolve(cwd, args.service);
   const service = await readService(file, runtime.env);
   const git = openGit(clone, withOwnHome(runtime.env), signal);
   // The service's user must be able to read what git writes.
@@ -61,12 +70,13 @@ export async function runSync(args: SyncArgs, invocation: Invocation): Promise<E
     git,
     dir,
     service,
+    shared: isSharedInventory(used) ? readSharedInventory(used) : undefined,
     clock: runtime.clock,
     dryRun,
     // The schedule always names the service.
     isScheduled: args.service !== undefined,
   }).finally(() => process.umask(umask));
-  const revision = { commit, edited: readInventoryDirectory(dir).checkout?.revision.edited ?? false };
+  const revision = { commit, edited: readInventoryDirectory(used).checkout?.revision.edited ?? false };
   const { gained = [], lost = [] } = change ?? {};
   if (args.json) io.out(toJson({ upstream, ...revision, changed: change !== null, gained, lost }));
   else if (change !== null)

@@ -57,6 +57,7 @@ export function compareProtection(before: Inventory | null, after: Inventory): P
 export function appliedMessage(commit: string, { lost, text }: ProtectionChange, at: number): SyncMessage {
   return {
     at,
+    event: commit,
     isWarning: lost.length > 0,
     title: `inventory commit ${shortCommit(commit)} was applied`,
     text,
@@ -84,6 +85,7 @@ export function withProblem(
   if (isReported === wasReported) return updated;
   return withMessage(updated, {
     at,
+    event: eventOf({ key, since }),
     isWarning: true,
     title,
     text: `${text}. The current inventory stays in use.`,
@@ -91,11 +93,17 @@ export function withProblem(
   });
 }
 
+/** Nodes notice a problem in the same minute, and it may return later. */
+function eventOf({ key, since }: { readonly key: string; readonly since: number }): string {
+  return `${key} ${Math.floor(since / HOUR_MS)}`;
+}
+
 export function withoutProblem(record: SyncRecord, kind: keyof typeof PROBLEMS): SyncRecord {
   const updated = { ...record, [kind]: null };
   return record[kind]?.isReported === true
     ? withMessage(updated, {
         at: record.ranAt,
+        event: `resolved ${eventOf(record[kind])}`,
         isWarning: false,
         title: `Resolved: ${PROBLEMS[kind].over}`,
         text: '',
