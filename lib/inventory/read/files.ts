@@ -53,7 +53,7 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
 
 /** The shared inventory has the commit and the programs of this node's clone. */
 function withNodeCheckout(folder: InventoryDirectory, local: string): InventoryDirectory {
-  if (findClone(local) === null) return folder;
+  if (isSharedInventory(local) || findClone(local) === null) return folder;
   const { checkout, snapshot, sources } = readInventoryDirectory(local);
   if (checkout === undefined || snapshot === undefined) return folder;
   const [cloned, shared] = [sources, folder.sources].map((files) => files.map(({ text }) => text.trimEnd()));

@@ -3,7 +3,6 @@
 import { basename, join } from 'node:path';
 import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
 import { printWarnings } from '../../../../cli/terminal/print.ts';
-import { findClone } from '../../../../inventory/read/clone.ts';
 import { hasSharedInventory, isSharedInventory } from '../../../../inventory/read/shared-inventory.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { assertQuorum } from '../../../../state/directory/members.ts';
@@ -15,6 +14,7 @@ import { EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
 import { listed, shellWord } from '../../../../util/text.ts';
 import { MINUTE_MS } from '../../../../util/units.ts';
+import { remoteOf } from '../../install/git.ts';
 import { localCluster, type LocalCluster } from '../../install/nodes/local-cluster.ts';
 import { assertMovable, copyToCluster, retireOldFiles } from '../../install/nodes/move.ts';
 import { ownCluster, withMembers } from '../../install/nodes/own-cluster.ts';
@@ -177,7 +177,7 @@ async function moveToCluster({ inventory, cluster, local }: Offer, context: Init
   log(
     `The inventory and its secrets are now in ${SHARED_CONFIG}, and the state is in ${ALL_NODES_DIRS.state}.`,
   );
-  if (findClone(inventory.dir) !== null)
+  if (remoteOf(inventory.dir) !== null)
     log(
       `After this setup, run \`cp ${ALL_NODES_DIRS.inventory}/*.y*ml ${shellWord(inventory.dir)}\`, then commit and push there.`,
     );

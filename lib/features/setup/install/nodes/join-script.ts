@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileDigest, findClone } from '../../../../inventory/read/clone.ts';
 import { localPartOf, NODE_INVENTORY } from '../../../../inventory/read/shared-inventory.ts';
+import { InputError } from '../../../../util/errors.ts';
 import { shellWord } from '../../../../util/text.ts';
 import { checkedShell, type CommandEnv } from '../run.ts';
 import type { ServiceConfig } from '../service-files.ts';
@@ -52,7 +53,7 @@ export async function joinScript(runtime: CommandEnv, job: ServiceConfig, hasSyn
   return [
     PREAMBLE,
     await (job.program === PACKAGED_PROGRAM ? installPackage(runtime) : installProgram(runtime, job)),
-    await installLocalPart(runtime, localPartOf(job.inventory)),
+    await installLocalPart(runtime, localPartOf(job.inventory), hasSync),
     `${install.flat().map(shellWord).join(' ')}\n`,
   ].join('\n');
 }
@@ -84,10 +85,16 @@ ${await unpacking(runtime, [dirname(program), ...extras.filter((path) => existsS
 }
 
 /** A node that has the clone updates it with `sync`. A new clone starts without this node's edits of the inventory. */
-async function installLocalPart(runtime: CommandEnv, dir: string): Promise<string> {
+async function installLocalPart(runtime: CommandEnv, dir: string, hasSync: boolean): Promise<string> {
   if (!existsSync(dir)) return '';
-  const clone = findClone(dir);
-  const unpack = await unpacking(runtime, [clone ?? dir]);
+  const clone = hasSync ? findClone(dir) : null;
+  const top = clone ?? dir;
+  // With etckeeper, the clone is /etc.
+  if (dirname(top) === '/')
+    throw new InputError(`${top} contains more than the inventory, so it is not copied to the other nodes`, {
+      hint: `make ${NODE_INVENTORY} a separate directory, with the hooks and the clone`,
+    });
+  const unpack = await unpacking(runtime, [top], clone === null ? '.git' : '.git/proxwarden');
   const link =
     dir === NODE_INVENTORY
       ? ''
@@ -106,8 +113,8 @@ ${link}`;
 }
 
 /** The commands that create these paths, for root. */
-async function unpacking(runtime: CommandEnv, paths: readonly string[]): Promise<string> {
-  const omitted = ['--exclude=.git/proxwarden', ...paths.map((path) => `--exclude=${path}/node_modules`)];
+async function unpacking(runtime: CommandEnv, paths: readonly string[], without = '.git'): Promise<string> {
+  const omitted = [`--exclude=${without}`, ...paths.map((path) => `--exclude=${path}/node_modules`)];
   const pack = 'tar -czP "$@" | base64';
   const archive = await checkedShell(runtime)`bash -o pipefail -c ${pack} sh ${omitted} ${paths}`;
   return `base64 -d <<END_OF_FILE | tar -xzP --no-same-owner\n${archive}END_OF_FILE`;

@@ -3,7 +3,6 @@
 import { existsSync, lstatSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { findClone } from '../../../../inventory/read/clone.ts';
 import { INCOMPLETE_MARK, NODE_INVENTORY } from '../../../../inventory/read/shared-inventory.ts';
 import { secretLocations } from '../../../../inventory/secret-locations.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
@@ -15,6 +14,7 @@ import type { Clock } from '../../../../util/clock.ts';
 import { createDirectory, realPath } from '../../../../util/directory.ts';
 import { BlockedError } from '../../../../util/errors.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
+import { remoteOf } from '../git.ts';
 
 const JOURNALS = ['operations', 'drills', 'standbys', 'rehearsals'] as const;
 /** The next poll writes these again. */
@@ -99,7 +99,7 @@ export function retireOldFiles(inventory: Inventory): void {
     (path) => dirname(path) === dirname(NODE_INVENTORY),
   );
   const files =
-    findClone(inventory.dir) === null ? [...inventory.files, join(inventory.dir, 'schema.json')] : [];
+    remoteOf(inventory.dir) === null ? [...inventory.files, join(inventory.dir, 'schema.json')] : [];
   for (const path of [...secrets, ...files]) rmSync(path, { force: true });
 }
 
