@@ -1,5 +1,6 @@
 /** The stages of a run of check-and-failover. cli/run/run-once.ts puts them in order. */
 
+import { loneNodeOf, recordNewerCopies } from './run/newer-copies.ts';
 import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
 import { whyNoInstance } from '../decide/instances.ts';
@@ -53,6 +54,8 @@ export interface RunResult extends Pick<DecidedPoll, 'observation' | 'decisions'
 export async function checkGuests(context: ActContext, options: RunOptions, count: boolean): Promise<Poll> {
   const running = busyGuests(context);
   const { inventory, apis, runtime, signal, timeouts, state } = context;
+  const alone = options.dryRun ? null : loneNodeOf(context);
+  if (alone !== null) await recordNewerCopies(context, alone);
   const before = state.read();
   const poll = { now: runtime.clock.now(), everyMs: options.everyMs };
   const schedule =
@@ -75,7 +78,7 @@ export async function checkGuests(context: ActContext, options: RunOptions, coun
   if (!options.dryRun && options.only === undefined) {
     writeObservation(state.local, observation);
     if (count) await recordPeerPower(context, observation, before);
-    observation = await regainQuorum(context, observation);
+    if (before.ownNode === undefined) observation = await regainQuorum(context, observation);
   }
   return { ...running, observation };
 }

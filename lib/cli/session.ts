@@ -1,5 +1,9 @@
 /** Opens what a command works with: inventory, state, API clients and the reporter. */
 
+import { rejoin, updateRecord } from './local-record.ts';
+import { forkState, isolationOf } from '../state/local-record.ts';
+import type { Isolation } from '../model/state/own-node.ts';
+import { readablePath } from '../system/shared-files.ts';
 import { join } from 'node:path';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
@@ -106,7 +110,7 @@ declare const PROXWARDEN_BUILD: string | undefined;
 const BUILD = typeof PROXWARDEN_BUILD === 'string' ? PROXWARDEN_BUILD : null;
 
 function openInventoryFromArgs(args: CommonArgs, invocation: Invocation): Promise<OpenedInventory> {
-  return openCachedInventory(inventoryDir(args, invocation), {
+  return openCachedInventory(readablePath(inventoryDir(args, invocation)), {
     env: invocation.runtime.env,
     file: join(stateLocation(stateDir(args, invocation)).local, 'inventory.json'),
     build: BUILD,
@@ -123,6 +127,8 @@ export interface Session extends ActContext {
   readonly notifier: Notifier;
   /** The inventory's errors while the last valid one is used instead; otherwise null. */
   readonly broken: InventoryError | null;
+  /** Why `state` is this node's local record; null: it is the state directory. */
+  readonly isolation: Isolation | null;
   /** Stores this inventory as the last valid one after a full run. Returns any errors. */
   saveLastValid(): Promise<string[]>;
   close(): Promise<void>;
@@ -134,6 +140,8 @@ interface SessionOptions {
   readonly lenient?: boolean;
   /** Uses the last valid inventory while the files are invalid. */
   readonly despiteBroken?: boolean;
+  /** Uses the local record while this node cannot write the shared state. The command must then start no operation. */
+  readonly despiteIsolation?: boolean;
   /** Omits the inventory's warnings, which are the same in every run. */
   readonly quiet?: boolean;
   readonly requestedBy?: ActContext['requestedBy'];
@@ -181,11 +189,12 @@ export async function openSession(
       ? () => Promise.resolve([])
       : lastValidSaver(opened, runDirsOf(args, invocation));
   const dir = stateDir(args, invocation);
-  const state = openState(dir, { clock: runtime.clock });
+  const isolation = options.despiteIsolation === true ? isolationOf(dir) : null;
+  const state = isolation === null ? openState(dir, runtime) : await forkState(dir, isolation, runtime);
   state.assertSupported();
   state.read();
   if (args.dryRun !== true) saveCache();
-  const operations = openOperations(dir, { clock: runtime.clock, ...runtime.runner });
+  const operations = openOperations(isolation === 'no-cluster-fs' ? state.dir : dir, { clock: runtime.clock, ...runtime.runner });
   const screen = createReporter({
     io,
     clock: runtime.clock,
@@ -220,6 +229,8 @@ export async function openSession(
       if (isTransition(event))
         recordEvents(state.local, [toEventRecord(event, runtime.clock.now())], warnOnce);
       screen.report(event);
+      // An isolated node sends one alert for everything.
+      if (isolation !== null) return;
       const notice = noticeOf(event, runtime.clock.now());
       if (event.kind === 'operation-ended') delayedNotices.cancel(event.operation);
       if (notice !== null && event.kind === 'answers')
@@ -247,7 +258,9 @@ export async function openSession(
   const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)
     reporter.report({ kind: 'note', level: 'warn', container: null, text });
-  return {
+  const keepsRecord = options.steps === true && args.dryRun !== true;
+  const session: Session = {
+    isolation,
     args,
     invocation,
     runtime: withGuestProbes(runtime, { apis, guests: inventory.guests, state }),
@@ -267,12 +280,15 @@ export async function openSession(
     async close() {
       timeouts.close();
       delayedNotices.close();
+      if (keepsRecord) await updateRecord(session);
       await reporter.end();
       await notifier.flush(signal);
       printWarnings(io, notifier.failures());
       await Promise.all([...apis.values()].map((api) => api.close()));
     },
   };
+  if (keepsRecord) await rejoin(session, notifier);
+  return session;
 }
 
 /** The guests that the names and --cluster select. Throws InputError for a name that is not in the inventory. */

@@ -1,5 +1,6 @@
 /** Builds `status` from the stored state, once or repeatedly. It makes no API calls and runs no checks. */
 
+import { openLatestState } from '../state/local-record.ts';
 import { busyGuests } from '../act/operation/running.ts';
 import { displacedGuests } from '../decide/copies/home.ts';
 import { runningTwice } from '../decide/copies/old-copies.ts';
@@ -21,7 +22,6 @@ import { lastPollAt } from '../state/last-poll.ts';
 import { lastObservation } from '../state/observation.ts';
 import { openOperations } from '../state/operations.ts';
 import { readStandbys } from '../state/standbys.ts';
-import { openState } from '../state/store.ts';
 import { requiredActions } from '../tell/views/action-required.ts';
 import { maintenanceRows } from '../tell/views/brakes.ts';
 import { syncWarnings } from '../tell/views/checkout.ts';
@@ -59,8 +59,8 @@ export async function readStatus(
 
 function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocation): Status {
   const { clock } = invocation.runtime;
-  const dir = stateDir(args, invocation);
-  const store = openState(dir, { clock });
+  const store = openLatestState(stateDir(args, invocation), { clock });
+  const { dir } = store;
   const state = store.read();
   const operations = openOperations(dir, { clock });
   const only = selectGuests(inventory, args.names, args.cluster);

@@ -13,7 +13,7 @@ import { syncNotices } from './sync/tell/notices.ts';
 
 export const HOUSEKEEPING: readonly HousekeepingTask[] = [
   // First, because it adds the buttons to the alerts, and starts the failovers that were confirmed with them.
-  { name: 'serve the phone buttons', needs: ['all guests'], run: servePhone },
+  { name: 'serve the phone buttons', needs: ['all guests'], takesConfirmations: true, run: servePhone },
   { name: 'clean up after test restores', needs: ['valid inventory'], run: cleanUpInterruptedDrills },
   { name: 'clean up after standby refreshes', needs: ['valid inventory'], run: cleanUpInterruptedRefreshes },
   {

@@ -1,5 +1,6 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
 
+import { readablePath } from '../system/shared-files.ts';
 import type { SecretRef } from '../model/inventory/references.ts';
 import { InputError } from '../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
@@ -49,7 +50,7 @@ function fromFile(path: string): string {
     new InputError(`the secret file ${shown} ${why}`, { hint });
   let file: ReturnType<typeof readRegularFile>;
   try {
-    file = readRegularFile(path, { most: MAX_SECRET_BYTES });
+    file = readRegularFile(readablePath(path), { most: MAX_SECRET_BYTES });
   } catch (error) {
     if (error instanceof NotAFileError)
       throw fail('is not a regular file', 'change the file: reference to a regular file');

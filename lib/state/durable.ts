@@ -15,7 +15,7 @@ import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { replaceFile } from '../util/write-file.ts';
 import { giveToOwner } from './directory/owner.ts';
-import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
+import { NO_QUORUM_HINT, CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 
 /** A readable reason and the next step for each file system error. */
@@ -64,7 +64,7 @@ export function fileFailure(
   if (onCluster && (code === 'EACCES' || code === 'EPERM'))
     return new ReadOnlyStateError(
       `cannot ${what}: this node has no quorum, so its cluster file system is read-only; ${consequence}`,
-      { hint: 'ProxWarden continues on the nodes that have quorum', cause: error },
+      { hint: NO_QUORUM_HINT, cause: error },
     );
   // The node lost contact with the cluster during a write: EBUSY, or EIO since pve-cluster 9.1.10 (per Proxmox's
   // source).

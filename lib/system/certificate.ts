@@ -1,5 +1,6 @@
 /** Checks a server's certificate, for any protocol. */
 
+import { readablePath } from './shared-files.ts';
 import { X509Certificate } from 'node:crypto';
 import { TLSSocket, type ConnectionOptions } from 'node:tls';
 import type { Tls } from '../model/inventory/references.ts';
@@ -18,7 +19,7 @@ export function certificateOptions(tls: Tls): Pick<ConnectionOptions, 'ca' | 're
     case 'system':
       return { rejectUnauthorized: true };
     case 'ca':
-      return { rejectUnauthorized: true, ca: readCa(tls.path) };
+      return { rejectUnauthorized: true, ca: readCa(readablePath(tls.path)) };
     case 'fingerprint':
     case 'insecure':
       if (tls.kind === 'fingerprint' && tls.names !== undefined) return { rejectUnauthorized: false };

@@ -1,5 +1,6 @@
 /** Makes the survivor of a two-node cluster writable, but only while fresh reads prove that the other node is off. */
 
+import type { ActContext } from '../operation/context.ts';
 import { whyNotContinueAlone } from '../../decide/nodes/two-node.ts';
 import { proofText } from '../../decide/proof/proof-text.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
@@ -28,7 +29,7 @@ export async function lowerVotes(
   from: Copy,
   { node, other, bootedAt }: SurvivingNode,
 ): Promise<string> {
-  const { guest, inventory, runtime, state, apis } = context;
+  const { guest, inventory, runtime, state } = context;
   const { cluster } = from;
   const observation = await observeGuestFresh(context, guest, {
     neighbours: true,
@@ -59,7 +60,12 @@ export async function lowerVotes(
         hint: proof.raise.join('; '),
       },
     );
-  const api = apis.get(cluster);
+  return sendLowerVotes(context, cluster, { node, other, bootedAt });
+}
+
+/** Sends the command, and waits for quorum. The caller has proven that the other node is off. */
+export async function sendLowerVotes(context: ActContext, cluster: string, { node, other, bootedAt }: SurvivingNode): Promise<string> {
+  const api = context.apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
   try {
     await runShellCommand(context, api, {

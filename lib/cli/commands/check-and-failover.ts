@@ -86,7 +86,7 @@ async function pollAndReport(
   const look = async (): Promise<IterationResult> => {
     const still = await quickPolls?.pollIfUnchanged();
     if (still != null) return still;
-    const options = { steps: true, despiteBroken: true, quiet: args.quiet };
+    const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };
     return withSession(args, invocation, options, async (session) => {
       last.broken = session.broken;
       if (heartbeat.begun === undefined) {
@@ -169,7 +169,7 @@ async function runAndPrint(
   const rare = Object.values(session.inventory.guests)
     .filter((c) => c.mode === 'protect' && c.failover.auto)
     .flatMap((c) => rarePollingProblem(c, result.state.recentRuns) ?? []);
-  const code = exitCodeOf(result);
+  const code = session.isolation === null ? exitCodeOf(result) : EXIT.inconclusive;
   const hasActed = result.outcomes.length > 0 || result.hasHandedOver;
   const isSilent = args.quiet && code === EXIT.ok && !hasActed && session.broken === null;
   if (!isSilent)

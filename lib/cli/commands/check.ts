@@ -24,7 +24,7 @@ interface CheckArgs extends CommonArgs {
 }
 
 export async function runCheck(args: CheckArgs, invocation: Invocation): Promise<ExitCode> {
-  return withSession(args, invocation, {}, async (session) => {
+  return withSession(args, invocation, { despiteIsolation: true }, async (session) => {
     const { inventory, state, apis, runtime, signal } = session;
     const only = selectGuests(inventory, args.names, args.cluster);
     const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, only });

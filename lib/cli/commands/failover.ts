@@ -1,5 +1,6 @@
 /** `proxwarden failover`: moves guests on request, executes a plan, or resumes an operation. */
 
+import { confirmAlone, refuseOnOutdatedNode } from '../move/confirm-alone.ts';
 import { takeOverOperation } from '../../act/failover/execute.ts';
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
@@ -58,6 +59,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
     requestedBy: requesterOf(args, invocation.runtime.env),
     // An interrupted operation must not wait until the inventory is fixed.
     despiteBroken: args.resume !== undefined,
+despiteIsolation: args.node !== undefined && args.plan === undefined,
   };
   return withSession(args, invocation, options, async (session) => {
     const confirmOff =
@@ -67,6 +69,14 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
     const confirming = { ...args, confirmOff };
     if (args.plan !== undefined)
       return executePlan(session, { ...confirming, names, plan: args.plan, command: 'failover' });
+    if (args.node !== undefined && session.isolation !== null) {
+      const place = resolveNodeKey(session.inventory, session.state.read(), args.node);
+      const isAgreed = await confirmAlone(session, place, confirming);
+      if (!args.dryRun)
+        return withSession(args, invocation, { ...options, despiteIsolation: false, quiet: true }, (shared) =>
+          several(shared, names, { ...confirming, confirmOff: place, yes: args.yes || isAgreed }),
+        );
+    } else if (args.node !== undefined) await refuseOnOutdatedNode(session);
     if (name === undefined || second !== undefined) return several(session, names, confirming);
     const guest = requireGuest(session.inventory, name);
     if (args.resume !== undefined) {
@@ -113,7 +123,8 @@ async function several(
       (context, assumedOff) => decideRequests(context, wishes, assumedOff),
     );
     const requests = wishes.map(([, request]) => request);
-    const plan = args.dryRun
+    // No plan can be executed without quorum.
+    const plan = args.dryRun && session.isolation === null
       ? saveDryRunPlan(session, decisions, requests, { confirms, node: place ?? undefined })
       : null;
     return moveSeveral(session, { decisions, plan }, { ...args, yes: args.yes || isAgreed });

@@ -30,6 +30,8 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
   const options = {
     lenient: true,
     despiteBroken: ['confirm', 'disarm', 'arm'].includes(args.action),
+    // The remaining node of two needs the other one powered off before it can get quorum.
+    despiteIsolation: args.action === 'off',
   };
   return withSession(args, invocation, options, async (session) => {
     const { action, node } = args;

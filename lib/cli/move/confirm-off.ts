@@ -120,13 +120,13 @@ function nodesAwaitingConfirmation({ gates }: Decision): string[] {
     : [];
 }
 
-function confirmationPrompt(node: string, waiting: readonly Decision[]): string {
+export function confirmationPrompt(node: string, waiting: readonly Decision[]): string {
   const backups = waiting.flatMap(({ container, gates }) =>
     gates.flatMap(({ gate, evidence }) => (gate === 'backup' ? [`  ${container}: ${evidence}`] : [])),
   );
   return [
     `Nothing proves that ${node} is powered off. If it is only disconnected, its guests still run, and a failover causes split-brain. If in doubt, pull its power cord.`,
-    `"yes" fails over ${listed(
+    waiting.length === 0 ? `"yes" continues without ${node}.` : `"yes" fails over ${listed(
       waiting.map(({ container }) => container),
       20,
     )}.`,

@@ -1,5 +1,6 @@
 /** The tasks at the end of a run. No failover and no alert waits for them. */
 
+import { copySharedFiles } from '../local-record.ts';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { releaseBackups } from '../../act/backup/release.ts';
 import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';
@@ -38,6 +39,8 @@ export interface HousekeepingTask {
   /** Follows "cannot" in an error message. */
   readonly name: string;
   readonly needs: readonly Condition[];
+  /** The task also runs on a node without quorum, while that waits for an operator's confirmation. */
+  readonly takesConfirmations?: true;
   /** May return errors that did not stop the task. */
   readonly run: (session: Session, run: FinishedRun) => Promise<readonly string[] | void> | void;
 }
@@ -73,6 +76,7 @@ export const CORE_TASKS: readonly HousekeepingTask[] = [
     run: (s, { counted }) => recordAvailability(s, counted.observation, counted.decisions, counted.moving),
   },
   { name: 'save the inventory', needs: ['all guests', 'valid inventory'], run: (s) => s.saveLastValid() },
+  { name: 'copy the shared inventory', needs: ['all guests', 'valid inventory'], run: copySharedFiles },
   { name: 'repeat a postponed backup', needs: ['all guests'], run: startOwedBackup },
 ];
 

@@ -1,5 +1,6 @@
 /** One run of check-and-failover. */
 
+import { runIsolated } from './run-isolated.ts';
 import {
   actOnDecisions,
   checkGuests,
@@ -41,6 +42,8 @@ export async function runOnce(
   };
   if (options.dryRun)
     return { ...resultOf(session, await poll({ count: false }), operations), hasHandedOver: false };
+  if (session.isolation !== null)
+ return { ...(await runIsolated(session, session.isolation, options, tasks)), hasHandedOver: false };
 
   const errors = await prepare(session);
   const counted = await whileResuming(session, operations.execute, () => poll({ count: true }));

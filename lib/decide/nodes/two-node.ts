@@ -2,7 +2,7 @@
  * Decides whether the surviving node of two may continue alone. Without a QDevice it loses quorum when its peer is
  * unreachable, so nothing can be restored there until `pvecm expected 1` lowers the expected votes (docs/dev/proxmox.md,
  * “Quorum”). That also starts the guests in its configs, so it is allowed only if the configs are those of the last
- * quorum, and never from a host on either node. Pure.
+ * quorum, and from a host on either node only by the rules of lone-node.ts. Pure.
  */
 
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
@@ -46,7 +46,7 @@ export interface HostIdentity {
 
 interface SurvivorContext {
   readonly inventory: Pick<Inventory, 'guests'>;
-  readonly state: Pick<State, 'clusters'>;
+  readonly state: Pick<State, 'clusters' | 'ownNode'>;
   readonly now: number;
 }
 
@@ -74,6 +74,7 @@ export function whyNeverLowerVotes(
       old: false,
     };
   if (left.votes !== 2) return { why: 'the nodes do not have one vote each', old: false };
+  if (known.state.ownNode?.name === node) return null;
   const own = guests.find(({ macs }) => macs.some((mac) => machine.macs.includes(mac)));
   if (own !== undefined || machine.addresses.some((address) => addresses.includes(address)))
     return {
@@ -133,7 +134,7 @@ export function whyNotContinueAlone(
   const { leftAlone } = view;
   if (leftAlone === undefined) return null;
   const { other } = leftAlone;
-  if (canaryRatio(inventory, observation, view.cluster, { state }).total === 0)
+  if (leftAlone.isHost !== true && canaryRatio(inventory, observation, view.cluster, { state }).total === 0)
     return {
       why: `no canary is configured to verify the network of the ProxWarden host, so ${other} may still be running`,
       flip: 'add canaries to the inventory, such as the gateway or a NAS',
@@ -149,9 +150,9 @@ export function whyNotContinueAlone(
   const fences = fencesOf(inventory, { cluster: view.cluster, node: other });
   const isOn = view.fences.some((f) => f.node === other && f.power === 'on') && fences.some(switchesPower);
   const [fence] = unverifiedFences(state, place, fences);
-  if (fence === undefined && fences.some(switchesPower)) return null;
+  if (leftAlone.isHost !== true && fence === undefined && fences.some(switchesPower)) return null;
   return {
-    why:
+    why: leftAlone.isHost === true ? 'it continues alone only after your confirmation' :
       fence === undefined
         ? `${other} has no fence device that could prove that it is off`
         : `the ${fenceName(fence)} fence of ${other} has never been seen to power off that node, so it may control another device`,

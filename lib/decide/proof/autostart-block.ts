@@ -56,7 +56,8 @@ export function needsNoGuard(
   { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>,
 ): boolean {
   return (
-    failover.proof === 'stopped' &&
+    // One of two nodes always needs that proof.
+ (failover.proof === 'stopped' || view.runnerOnOne === true) &&
     view.via !== null &&
     !view.standalone &&
     view.haProblem === undefined &&

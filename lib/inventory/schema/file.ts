@@ -85,7 +85,7 @@ export const InventoryFile = f.strict({
     .enum(['never', 'after-fence'])
     .optional()
     .describe(
-      'For two nodes without a QDevice. after-fence: run `pvecm expected 1` on the surviving node once the other is fenced (needs `shell`). Default never.',
+      'For two nodes without a QDevice. after-fence: run `pvecm expected 1` on the surviving node once the other is fenced (needs `shell`). never: do not run it. Default: only after your confirmation on that node.',
     ),
   canaries: z
     .array(canary)

@@ -11,6 +11,8 @@ export const SurvivingNode = z.object({
   other: z.string(),
   /** When `node` booted, epoch ms by its own clock. */
   bootedAt: z.number(),
+  /** ProxWarden runs on `node`, so only an operator's confirmation lets it continue. */
+  isHost: z.literal(true).optional(),
 });
 export type SurvivingNode = z.infer<typeof SurvivingNode>;
 

@@ -24,8 +24,8 @@ interface SurvivorContext {
 }
 
 /**
- * The view through that node, marked `leftAlone`, if the inventory sets `lowerVotes: after-fence`. Otherwise
- * `unreachableView`, with the reason if known.
+ * The view through that node, marked `leftAlone`, if the inventory sets `lowerVotes: after-fence`, or this host is
+ * that node and works from its local record. Otherwise `unreachableView`, with the reason if known.
  */
 export async function viewOfSurvivor(
   unreachableView: ClusterView,
@@ -35,6 +35,11 @@ export async function viewOfSurvivor(
   if (unreachableView.via !== null || unreachableView.standalone) return unreachableView;
   const [survivorEndpoint, second] = unreachableView.endpoints.filter(({ ok }) => ok);
   if (second !== undefined) return { ...unreachableView, problems: partitionProblems(unreachableView) };
+  const { ownNode } = context.state;
+  if (ownNode !== undefined)
+    return survivorEndpoint?.node === ownNode.name
+      ? viewThroughSurvivor(unreachableView, survivorEndpoint.endpoint, deps, context)
+      : unreachableView;
   if (survivorEndpoint === undefined) return viewOfLoneBootedNode(unreachableView, deps, context.state);
   if (deps.cluster.lowerVotes === undefined)
     return withManualSteps(unreachableView, survivorEndpoint, deps, context.state);
@@ -111,7 +116,10 @@ async function viewThroughSurvivor(
   const { api, cluster, runtime, signal } = deps;
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   const seen = await api.endpointView(endpoint, options);
-  const { node, nodes } = seen;
+  const { node } = seen;
+  // A node that has booted alone does not list the address of the other one.
+  const known = state.clusters[cluster.name]?.nodes ?? [];
+  const nodes = seen.nodes.map((n) => ({ ...n, ip: n.ip ?? known.find(({ name }) => name === n.name)?.ip ?? null }));
   const other = nodes.find(({ name }) => name !== node);
   if (!seen.ok || seen.quorate || node === null || nodes.length !== 2 || other?.online !== false)
     return unreachableView;
@@ -119,7 +127,7 @@ async function viewThroughSurvivor(
   try {
     const host = nodes.find(({ name }) => name === node)?.ip ?? hostIn(endpoint);
     const [view, greeting] = await Promise.all([
-      viewThrough(deps, seen),
+      viewThrough(deps, { ...seen, nodes }),
       shellOutput(deps, { node, host }, { kind: 'greet' }),
     ]);
     const guests = view.guests.filter((guest) => guest.node === node);
@@ -155,7 +163,7 @@ async function viewThroughSurvivor(
         endpoints: unreachableView.endpoints,
         quorate: false,
         problems: [`${node} has no quorum without ${other.name}`],
-        leftAlone: { node, other: other.name, bootedAt },
+        leftAlone: { node, other: other.name, bootedAt, ...(state.ownNode === undefined ? {} : { isHost: true }) },
       };
     const booted = refusal.old ? await viewOfLoneBootedNode(unreachableView, deps, state) : unreachableView;
     if (booted.bootedAlone !== undefined) return booted;

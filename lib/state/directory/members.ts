@@ -1,9 +1,10 @@
 /** Reads the cluster's members, as pmxcfs on this node sees them. */
 
+import { lstatSync } from 'node:fs';
 import * as z from 'zod';
 import { FailedError, ReadOnlyStateError } from '../../util/errors.ts';
 import { readText } from '../durable.ts';
-import { CLUSTER_FS } from './pmxcfs.ts';
+import { NO_QUORUM_HINT, CLUSTER_FS } from './pmxcfs.ts';
 
 const FILE = `${CLUSTER_FS}/.members`;
 
@@ -25,19 +26,38 @@ export function readMembers(): z.infer<typeof Members> {
   }
 }
 
+/**
+ * Reads quorum as Proxmox VE does, from the mode of /etc/pve/local. The list of members names no cluster early in a boot,
+ * and may miss the quorum after `pvecm expected 1`.
+ */
+export function hasQuorum(): boolean {
+  const link = lstatSync(`${CLUSTER_FS}/local`, { throwIfNoEntry: false });
+  return link === undefined ? readMembers().cluster?.quorate !== 0 : (link.mode & 0o200) !== 0;
+}
+
+/** This node, and the members that it sees, including itself. */
+export function readMembership(): { readonly node: string; readonly online: string[] } {
+  const { nodename: node, nodelist = {} } = readMembers();
+  const others = Object.keys(nodelist).filter((name) => name !== node && nodelist[name]?.online === 1);
+  return { node, online: [node, ...others] };
+}
+
+export function noQuorumError(): ReadOnlyStateError {
+  return new ReadOnlyStateError(
+    'this node has no quorum, so its cluster file system is read-only and ProxWarden takes no action here',
+    { hint: NO_QUORUM_HINT },
+  );
+}
+
 /** Throws ReadOnlyStateError when this node has no quorum, since then nothing can be journalled here. */
 export function assertQuorum(): void {
-  if (readMembers().cluster?.quorate === 0)
-    throw new ReadOnlyStateError(
-      'this node has no quorum, so its cluster file system is read-only and ProxWarden takes no action here',
-      { hint: 'ProxWarden continues on the nodes that have quorum; check the network of this node' },
-    );
+  if (!hasQuorum()) throw noQuorumError();
 }
 
 /** Whether the host is a node that a quorate cluster reports as offline. */
 export function isOffline(host: string): boolean {
-  const { cluster, nodelist = {} } = readMembers();
+  const { nodelist = {} } = readMembers();
   // A host name may include a domain; a node name never does.
   const name = host.split('.')[0] ?? '';
-  return cluster?.quorate === 1 && Object.hasOwn(nodelist, name) && nodelist[name]?.online === 0;
+  return hasQuorum() && Object.hasOwn(nodelist, name) && nodelist[name]?.online === 0;
 }

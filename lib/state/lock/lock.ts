@@ -21,8 +21,8 @@ export interface LockOptions {
 const WAIT_LABEL = 'another run to unlock the state directory';
 const MAX_RETRY_DELAY_MS = 100;
 
-/** Directories whose lock this process currently holds. */
-const holding = new Set<string>();
+/** The locks that this process currently holds, by directory. */
+const holding = new Map<string, HeldLock>();
 
 /**
  * Runs `work` while this process holds the lock of the state directory `dir` (absolute, without symbolic links). `work`
@@ -77,6 +77,12 @@ export function withLockSync<T>(dir: string, options: LockOptions, work: (assert
   }
 }
 
+/** Like withLockSync, for a file that may also be changed in the middle of an update of the state. */
+export function withReentrantLock<T>(dir: string, options: LockOptions, work: (assertHeld: () => void) => T): T {
+  const held = holding.get(dir);
+  return held === undefined ? withLockSync(dir, options, work) : work(() => held.assertHeld());
+}
+
 /**
  * The delays between attempts, in ms, until the timeout is used up. They increase, because 100 processes that retry 50
  * times a second would starve the lock holder of CPU. Elapsed time is the sum of the delays, since the system clock may
@@ -99,7 +105,7 @@ function lockOf(dir: string, clock: Clock): Lock {
 }
 
 function runHolding<T>(dir: string, held: HeldLock, work: (assertHeld: () => void) => T): T {
-  holding.add(dir);
+  holding.set(dir, held);
   let result: T;
   try {
     held.begin?.();

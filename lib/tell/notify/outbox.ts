@@ -8,7 +8,7 @@ import * as z from 'zod';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import { isOnClusterFs } from '../../state/directory/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';
-import { withLockSync } from '../../state/lock/lock.ts';
+import { withReentrantLock } from '../../state/lock/lock.ts';
 import type { Clock } from '../../util/clock.ts';
 import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 import { bundle } from './bundling.ts';
@@ -70,7 +70,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
   });
   const read = (): Outbox => file.read() ?? { version: 1, waiting: [], known: [] };
   const change = <T>(mutate: (outbox: Outbox) => T): T =>
-    withLockSync(dir, { clock }, (assertHeld) => {
+    withReentrantLock(dir, { clock }, (assertHeld) => {
       const outbox = read();
       const before = JSON.stringify(outbox);
       const result = mutate(outbox);

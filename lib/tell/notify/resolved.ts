@@ -101,6 +101,8 @@ export function resolutionOf(
       return resolved(`${name} is out of maintenance${rest.length > 1 ? ' mode' : ''}`);
     case 'inventory':
       return general('the inventory is valid');
+    case 'service':
+ return general(`ProxWarden on ${subject} requires no action`);
     case 'sync':
       return general(`the inventory sync on ${subject} requires no action`);
     case 'ahead':

@@ -1,5 +1,7 @@
 /** Sends the alerts at the end of a run, and the notices that an interrupted run failed to send. */
 
+import { stoppedServiceAlerts } from './node-alerts.ts';
+import { isSharedByNodes } from '../../state/local-record.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
@@ -55,20 +57,49 @@ export async function sendAlerts(
     ...inventoryAlerts(inventory, host),
     ...stoppedSyncAlerts(inventory, host, now),
     ...alertsOf(result, inventory, now, running),
+...(isSharedByNodes(state) ? stoppedServiceAlerts(result) : []),
   ];
-  const { needs, known, others } = mergeAcrossHosts(result.state, found.map(withoutSecrets), { host, now });
-  const { repeatMs } = inventory.notify;
-  const { ledger, notices } = reconcileAlerts(known, needs, {
-    now,
-    repeatMs,
-    ...presentOf(result, running, now),
-  });
   // While a node of a mutual pair was off, the other one has monitored the guests, and it reports the return.
   const hasBooted = ownUptimeMs(inventory, result.observation) < RETURN_MS;
-  notifier.add([...(hasBooted ? [] : noticeOfGap(result.state.recentRuns)), ...notices]);
-  const needsNow = { ...others, ...ledger };
-  if (comparisonKey(needsNow) === comparisonKey(result.state.needs)) return [];
-  return unlessUnwritable(async () => void (await state.update((s) => void (s.needs = needsNow))));
+  if (!hasBooted) notifier.add(noticeOfGap(result.state.recentRuns));
+  const present = { now, repeatMs: inventory.notify.repeatMs, ...presentOf(result, running, now) };
+  return sendChanges({ state, notifier }, result.state, (stored) => {
+    const { needs, known, others } = mergeAcrossHosts(stored, found.map(withoutSecrets), { host, now });
+    const { ledger, notices } = reconcileAlerts(known, needs, present);
+    return { ledger: { ...others, ...ledger }, notices };
+  });
+}
+
+/** Sends one alert. All others are neither repeated nor resolved. */
+export function sendOnlyAlert(deps: Deps, alert: Alert): Promise<string[]> {
+  const { inventory, state, runtime } = deps;
+  const present = { now: runtime.clock.now(), repeatMs: inventory.notify.repeatMs, unsettled: new Set<string>() };
+  return sendChanges(deps, state.read(), ({ needs }) => {
+    const earlier = needs[alert.key];
+    // An entry without parts is about another problem.
+    const known = earlier?.parts === undefined ? {} : { [alert.key]: earlier };
+    const { ledger, notices } = reconcileAlerts(known, [withoutSecrets(alert)], present);
+    return { ledger: { ...needs, ...ledger }, notices };
+  });
+}
+
+/** Compares again under the lock, so that only one of the hosts that poll in the same second sends a change. */
+async function sendChanges(
+  { state, notifier }: Pick<Deps, 'state' | 'notifier'>,
+  seen: State,
+  compare: (stored: State) => ReturnType<typeof reconcileAlerts>,
+): Promise<string[]> {
+  const expected = compare(seen);
+  if (comparisonKey(expected.ledger) === comparisonKey(seen.needs)) return [];
+  const errors = await unlessUnwritable(async () => {
+    await state.update((s) => {
+      const { ledger, notices } = compare(s);
+      notifier.add(notices);
+      s.needs = ledger;
+    });
+  });
+  if (errors.length > 0) notifier.add(expected.notices);
+  return errors;
 }
 
 /**

@@ -11,7 +11,7 @@ import type { Alert } from './notices.ts';
 /** Brief network problems resolve on their own, so they are reported only after this time. */
 export const ALERT_DELAY_MS = 600_000;
 /** A switch restarts within this time, and a run per minute alerts in its second poll. */
-const QUORUM_ALERT_DELAY_MS = 45_000;
+export const QUORUM_ALERT_DELAY_MS = 45_000;
 
 /** One alert for loss of visibility, whether a cluster is unreachable or the observation is inconclusive. */
 export function visibilityAlerts(

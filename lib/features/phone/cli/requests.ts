@@ -1,9 +1,13 @@
 /** Carries out the requests that a run has accepted from the phone. */
 
+import { continueAlone } from '../../../act/fence/continue-alone.ts';
+import { hostBootTime } from '../../../cli/local-record.ts';
+import { needsAttestation } from '../../../decide/nodes/lone-node.ts';
+import { loneNodeOf } from '../../../act/run/newer-copies.ts';
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
 import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
 import { moveSeveral } from '../../../cli/move/move-several.ts';
-import type { Session } from '../../../cli/session.ts';
+import { withSession, type Session } from '../../../cli/session.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
@@ -101,6 +105,7 @@ async function carryOut(session: Session, request: PhoneRequest): Promise<void> 
     case 'failover': {
       if (choice.moves.length === 0) return approveStart(session, request, choice);
       const decisions = await approveFailover(session, request, choice);
+      if (session.isolation !== null) return failOverAlone(session, request);
       if (decisions.length > 0)
         await moveSeveral(session, { decisions }, { dryRun: false, json: false, yes: true });
       return;
@@ -112,6 +117,16 @@ async function carryOut(session: Session, request: PhoneRequest): Promise<void> 
       return announce(session, request, { title: 'powered off and on again', text, asksAgain: false });
     }
   }
+}
+
+/** On the remaining node of two: lowers the votes, and carries the request out with the shared state. */
+async function failOverAlone(session: Session, request: PhoneRequest): Promise<void> {
+  const { args, invocation, runtime, state } = session;
+  const nodes = loneNodeOf(session);
+  if (nodes === null || needsAttestation(state.read(), await hostBootTime(runtime)))
+    throw new BlockedError('this node has no quorum, and needs a confirmation at a terminal');
+  await continueAlone(session, nodes, `a reader of ${request.target}`);
+  await withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) => carryOut(shared, request));
 }
 
 /** Sends the deciding buttons past the outbox: a question that arrived late would show old evidence. */

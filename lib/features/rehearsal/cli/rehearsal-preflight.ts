@@ -31,7 +31,7 @@ export async function assertQuorumWithoutNode(
       `refusing to power off ${node}: ${survivor.node} would lose quorum, and the root shell for lowering its expected votes is unavailable (${shell.why})`,
       { hint: shell.hint ?? 'run `proxwarden doctor` to see what is missing' },
     );
-  if (survivor !== null) return;
+  if (survivor !== null && survivor.isHost !== true) return;
   throw new BlockedError(
     `refusing to power off ${node}: the remaining nodes would lose quorum, so no guest could fail over`,
     { hint: 'in a two-node cluster, add a QDevice or set `lowerVotes: after-fence`; see docs/two-nodes.md' },

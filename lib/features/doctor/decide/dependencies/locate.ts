@@ -1,5 +1,6 @@
 /** Finds the guest or node that provides a dependency, and the dependencies that fail with a node. Pure. */
 
+import { installedNodes, lastPollOn } from '../../../../state/installed-nodes.ts';
 import { isIP } from 'node:net';
 import { haSid } from '../../../../model/cluster/guest-kind.ts';
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
@@ -169,8 +170,16 @@ export function isRestartedByHa({ observation }: DoctorFacts, { cluster, guest }
   return guest !== null && entries.some(({ sid, state }) => sid === haSid(guest) && state === 'started');
 }
 
-/** Whether the nodes share the state, and several of them poll. */
-function hasOtherHost({ runner, state, at }: DoctorFacts): boolean {
-  const polling = Object.values(state.runners).filter((polledAt) => at - polledAt <= RECENT_POLL_MS);
-  return runner.stateFs.kind === 'cluster' && polling.length > 1;
+/** Whether the nodes share the state, and this one polls. Before the installation, all are expected to. */
+export function pollsOn({ runner, state, at }: DoctorFacts, node: string): boolean {
+  if (runner.stateFs.kind !== 'cluster') return false;
+  // After a gap, some node is the first to poll again.
+  const since = Math.min(at, state.recentRuns.at(-installedNodes(state).length - 1) ?? at) - RECENT_POLL_MS;
+  return state.lastRunAt === null || (lastPollOn(state, node) ?? -Infinity) >= since;
+}
+
+/** Whether several nodes poll. */
+function hasOtherHost(facts: DoctorFacts): boolean {
+  const nodes = Object.values(facts.observation.clusters).flatMap((view) => view.nodes);
+  return nodes.filter(({ name }) => pollsOn(facts, name)).length > 1;
 }

@@ -1,0 +1,70 @@
+/** Gives this node of two quorum after an operator's confirmation. It works from the local record. */
+
+import { loneRefusal, type TwoNodes } from '../../decide/nodes/lone-node.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { SurvivingNode } from '../../model/cluster/two-node.ts';
+import { hasQuorum } from '../../state/directory/members.ts';
+import { BlockedError } from '../../util/errors.ts';
+import { pollUntil } from '../../util/poll.ts';
+import { MINUTE_MS } from '../../util/units.ts';
+import type { ActContext } from '../operation/context.ts';
+import { observeGuestsFresh } from '../operation/observe-fresh.ts';
+import { recordNewerCopies } from '../run/newer-copies.ts';
+import { sendLowerVotes } from './lower-votes.ts';
+
+/** A node that boots without quorum starts its API after about two minutes. */
+const API_WITHIN_MS = 3 * MINUTE_MS;
+
+/** Lists the backups and polls. `unlisted`: the storages that did not respond. Throws BlockedError. */
+export async function assertMayContinueAlone(
+  context: ActContext,
+  nodes: TwoNodes,
+): Promise<{ readonly survivor: SurvivingNode; readonly unlisted: readonly string[] }> {
+  const { inventory, runtime, state, signal } = context;
+  const refusing = `refusing to continue without ${nodes.other}`;
+  const unlisted = await pollUntil(runtime.clock, signal, {
+    what: `the API of ${nodes.node} to start`,
+    everyMs: 5_000,
+    limitMs: API_WITHIN_MS,
+    read: () => recordNewerCopies(context, nodes),
+    isDone: (storages) => storages !== null,
+  });
+  if (unlisted === null)
+    throw new BlockedError(`${refusing}: the API of ${nodes.node} does not respond`, {
+      hint: 'run `systemctl status pveproxy`',
+    });
+  const guests = Object.values(inventory.guests).filter(({ mode }) => mode !== 'off');
+  const observation = await observeGuestsFresh(context, guests, { backups: false });
+  if (hasQuorum())
+    throw new BlockedError(`${nodes.node} has regained quorum`, { hint: 'run `proxwarden status`' });
+  const refusal = loneRefusal({ inventory, observation, state: state.read() }, nodes);
+  if (refusal !== null) throw new BlockedError(`${refusing}: ${refusal.why}`, { hint: refusal.next });
+  const survivor = observation.clusters[nodes.cluster]?.leftAlone;
+  if (survivor === undefined) throw new Error('bug: a lone node without its view was not refused');
+  return { survivor, unlisted };
+}
+
+/**
+ * Checks again, because the question may have been open for hours, and lowers the votes. No run resumes this step: after
+ * an interruption the node either has quorum, or its alert still stands.
+ */
+export async function continueAlone(context: ActContext, nodes: TwoNodes, by: string): Promise<void> {
+  const { runtime, state, reporter, signal } = context;
+  const { cluster, node, other } = nodes;
+  const { survivor } = await assertMayContinueAlone(context, nodes);
+  const confirmation = { at: runtime.clock.now(), by };
+  await state.update(({ ownNode, fenceConfirmed }) => {
+    fenceConfirmed[nodeKey({ cluster, node: other })] = confirmation;
+    if (ownNode !== undefined) ownNode.lowering = confirmation;
+  });
+  const text = await sendLowerVotes(context, cluster, survivor);
+  // The kernel caches the modes in /etc/pve for a second.
+  await pollUntil(runtime.clock, signal, {
+    what: `/etc/pve on ${node} to become writable`,
+    everyMs: 250,
+    limitMs: 10_000,
+    read: hasQuorum,
+    isDone: Boolean,
+  });
+  reporter.report({ kind: 'note', level: 'info', container: null, text });
+}

@@ -1,0 +1,101 @@
+/**
+ * Searches the backups for a failover that this node has missed. A node of two that runs alone has no other source: its
+ * configs and its state are equally old. Missing backups prove nothing.
+ */
+
+import { macMismatch } from '../../decide/backups/identity.ts';
+import { parseBackupNotes } from '../../decide/backups/notes.ts';
+import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import { copyOfClaim } from '../../decide/copies/find-copies.ts';
+import { recordedIdentifiers } from '../../decide/copies/identity.ts';
+import { twoNodesOf, type TwoNodes } from '../../decide/nodes/lone-node.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import type { Copy } from '../../model/decision.ts';
+import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { NODE_DEADLINE_MS } from '../../observe/cluster/view.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { readMembership } from '../../state/directory/members.ts';
+import { isSharedByNodes } from '../../state/local-record.ts';
+import { isClusterFsRunning } from '../../system/shared-files.ts';
+import { orUnknown } from '../../util/errors.ts';
+import { groupBy } from '../../util/lists.ts';
+import { DAY_MS } from '../../util/units.ts';
+import type { ActContext } from '../operation/context.ts';
+
+/** Null: this host is not a node of two with a shared state, or the other node is online. */
+export function loneNodeOf({ state }: Pick<ActContext, 'state'>): TwoNodes | null {
+  if (!isSharedByNodes(state) || !isClusterFsRunning()) return null;
+  const { node, online } = readMembership();
+  return online.length > 1 ? null : twoNodesOf(state.read(), node);
+}
+
+/**
+ * Records such copies as the current ones, which makes this node's view an outdated one. Returns the storages that could
+ * not be listed, or null if this node's API does not respond.
+ */
+export async function recordNewerCopies(context: ActContext, nodes: TwoNodes): Promise<string[] | null> {
+  const { inventory, apis, state, signal } = context;
+  const { cluster, node } = nodes;
+  const api = apis.get(cluster);
+  if (api === undefined || !(await useOwnEndpoint(context, api, node))) return null;
+  const guests = Object.values(inventory.guests).filter((g) => g.cluster === cluster && g.mode === 'protect');
+  const storages = [...new Set(guests.flatMap((guest) => backupStoragesIn(guest, cluster)))];
+  const lists = await Promise.all(
+    storages.map((storage) => orUnknown(api.backups(node, storage, { signal }), signal)),
+  );
+  const backups = lists.flatMap((list) => list ?? []).toSorted((a, b) => b.at - a.at);
+  for (const guest of guests) {
+    const copy = await findNewerCopy(context, api, nodes, guest, backups);
+    if (copy !== null)
+      await state.update(({ containers: { [guest.name]: record } }) => {
+        if (record === undefined) return;
+        record.current = copy;
+        record.missedBy = { epoch: copy.epoch, nodes: [node] };
+      });
+  }
+  return storages.filter((_, index) => lists[index] === undefined);
+}
+
+/** Does not wait for the endpoint of the failed node. */
+async function useOwnEndpoint({ signal }: ActContext, api: PveApi, node: string): Promise<boolean> {
+  const views = api.endpoints.map((url) => api.endpointView(url, { signal, timeoutMs: NODE_DEADLINE_MS }));
+  const none = Promise.all(views).then((all) => all.find((view) => view.ok && view.node === node));
+  const own = await Promise.race(views.map((read) => read.then((view) => (view.ok && view.node === node ? view : none))));
+  if (own !== undefined) api.useEndpoint(own.endpoint);
+  return own !== undefined;
+}
+
+/** `backups`: newest first. */
+async function findNewerCopy(
+  { state, signal }: ActContext,
+  api: PveApi,
+  { cluster, node, other }: TwoNodes,
+  guest: ProtectedGuest,
+  backups: readonly BackupView[],
+): Promise<Copy | null> {
+  const { containers, lastSeenOnline } = state.read();
+  const record = containers[guest.name];
+  if (record?.current == null) return null;
+  const { vmid: currentVmid, epoch } = record.current;
+  const partedAt = (lastSeenOnline[nodeKey({ cluster, node: other })] ?? 0) - MAX_CLOCK_SKEW_MS;
+  const suspects = backups.filter(({ vmid, at, notes }) => {
+    const noted = parseBackupNotes(notes)?.epoch;
+    const mayBeNewer = noted === undefined ? vmid !== currentVmid && vmid !== guest.vmid : noted > epoch;
+    // An archive's time may be in another time zone.
+    return mayBeNewer && at > partedAt - DAY_MS && mayHaveVmid(guest, cluster, vmid);
+  });
+  const { macs } = recordedIdentifiers({ guest, record });
+  for (const [vmid, [newest]] of groupBy(suspects, (backup) => backup.vmid)) {
+    const archived = newest && (await orUnknown(api.archivedConfig(node, newest.volid, { signal }), signal));
+    const line = archived?.lineage;
+    if (archived === undefined || line?.container !== guest.name || line.cluster !== cluster) continue;
+    const hasTakenOver = line.phase === 'live' && line.node === other && line.vmid === vmid;
+    const isOfGuest = macs.length === 0 || macMismatch(archived.macs, macs) === null;
+    if (hasTakenOver && isOfGuest && line.epoch > epoch && line.at > partedAt)
+      return copyOfClaim({ cluster, node: other, vmid, type: record.current.type, line });
+  }
+  return null;
+}

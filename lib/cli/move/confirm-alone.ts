@@ -1,0 +1,93 @@
+/** The first part of `failover --node` on the remaining node of two: the questions, and the lowering of the votes. */
+
+import { checkConfirmable } from '../../act/fence/confirm.ts';
+import { assertMayContinueAlone, continueAlone } from '../../act/fence/continue-alone.ts';
+import { loneNodeOf, recordNewerCopies } from '../../act/run/newer-copies.ts';
+import { decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
+import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import { hasRebooted, needsAttestation, outdatedRefusal, type TwoNodes } from '../../decide/nodes/lone-node.ts';
+import { pauseText } from '../../decide/suspensions.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import { labelWithName } from '../../model/rehearsal.ts';
+import { readAutostartGuests } from '../../observe/nodes/shell-reads.ts';
+import { noQuorumError } from '../../state/directory/members.ts';
+import { wrapLines } from '../../tell/formats/wrap.ts';
+import { BlockedError, InputError } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import { hostBootTime } from '../local-record.ts';
+import type { Session } from '../session.ts';
+import { prompterFor } from '../terminal/prompt.ts';
+import { operatorName } from '../user-name.ts';
+import { confirmationPrompt, type ConfirmArgs } from './confirm-off.ts';
+
+/** A manual `pvecm expected 1` has skipped this check. Throws BlockedError. */
+export async function refuseOnOutdatedNode(session: Session): Promise<void> {
+  const nodes = loneNodeOf(session);
+  if (nodes === null) return;
+  await recordNewerCopies(session, nodes);
+  const refusal = outdatedRefusal(session.state.read(), nodes);
+  if (refusal !== null)
+    throw new BlockedError(refusal.why, { hint: `power off ${nodes.node}, then ${refusal.next}` });
+}
+
+/**
+ * `place`: the failed node. A dry run only checks. Returns whether the operator has agreed to the failovers too. Throws
+ * BlockedError, and InputError if the operator declines.
+ */
+export async function confirmAlone(
+  session: Session,
+  place: string,
+  args: ConfirmArgs & { readonly despitePause: boolean },
+): Promise<boolean> {
+  const { inventory, invocation, runtime, state } = session;
+  const nodes = loneNodeOf(session);
+  if (nodes === null || place !== nodeKey({ cluster: nodes.cluster, node: nodes.other })) throw noQuorumError();
+  const { cluster, node, other } = nodes;
+  const peer = { cluster, node: other };
+  const command = failoverNodeCommand(inventory, peer);
+  const { paused } = state.read();
+  if (paused !== null && !args.despitePause)
+    throw new BlockedError(`ProxWarden is ${pauseText(paused, runtime.clock.now())}`, {
+      hint: `run \`${command} --despite-pause\``,
+    });
+  const { unlisted } = await assertMayContinueAlone(session, nodes);
+  if (args.dryRun) return false;
+  await checkConfirmable(session, peer, args.despitePower);
+
+  const bootedAt = await hostBootTime(runtime);
+  const asker = args.json ? null : prompterFor(invocation);
+  const say = (text: string): void => invocation.io.err(wrapLines(text, invocation.io.columns));
+  if (unlisted.length > 0) say(`The backups on ${listed(unlisted)} cannot be listed.`);
+  if (hasRebooted(state.read(), bootedAt))
+    say(`With quorum, ${node} starts ${await autostartText(session, nodes)}.`);
+  if (needsAttestation(state.read(), bootedAt)) {
+    const doubt = `${node} has rebooted, and cannot know whether ${other} has run alone meanwhile`;
+    if (asker === null)
+      throw new BlockedError(doubt, { hint: `power on ${other}, or run \`${command}\` at a terminal` });
+    say(`${doubt}. If it has, guests would start here with old data. If both lost power together, it has not.`);
+    if (await asker.confirm(`Has ${other} run alone since ${node} went down?`))
+      throw new BlockedError(`${node} may be outdated, so nothing was done`, { hint: `power on ${other}` });
+  }
+  const isAsked = args.confirmOff !== place;
+  if (isAsked) {
+    if (asker === null)
+      throw new BlockedError(`nothing proves that ${other} is powered off`, {
+        hint: `unplug ${other}, then run \`${command} --confirm-off ${place}\``,
+      });
+    const requests = (await findGuestsDownOn(session, peer)).map(
+      (guest) => [guest, { container: guest.name, mode: 'by-hand', despitePause: true }] as const,
+    );
+    say(confirmationPrompt(other, requests.length === 0 ? [] : await decideRequests(session, requests, peer)));
+    if (!(await asker.confirm(`Is ${other} powered off?`)))
+      throw new InputError('nothing was done', { hint: `power off ${other}, then run the command again` });
+  }
+  await continueAlone(session, nodes, session.requestedBy?.actor ?? operatorName(runtime.env));
+  return isAsked;
+}
+
+async function autostartText(session: Session, { cluster: name, node }: TwoNodes): Promise<string> {
+  const cluster = session.inventory.clusters[name];
+  const host = session.state.read().clusters[name]?.nodes.find((known) => known.name === node)?.ip ?? node;
+  const guests = cluster && (await readAutostartGuests({ ...session, cluster }, { node, host }));
+  return guests == null ? 'all its guests with onboot=1' : listed(guests.map(labelWithName), Infinity) || 'no guests';
+}

@@ -1,0 +1,35 @@
+/** A run on a node that cannot write the shared state. It polls and alerts, and changes nothing in the cluster. */
+
+import { checkGuests, resultOf, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
+import { decide } from '../../decide/decide.ts';
+import { internalProblem } from '../../decide/view-problems.ts';
+import type { Isolation } from '../../model/state/own-node.ts';
+import { isolationOf } from '../../state/local-record.ts';
+import { isolationAlert } from '../../tell/notify/node-alerts.ts';
+import { sendOnlyAlert } from '../../tell/notify/send-alerts.ts';
+import { stateDir } from '../directories.ts';
+import { hostBootTime } from '../local-record.ts';
+import type { Session } from '../session.ts';
+import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
+
+export async function runIsolated(
+  session: Session,
+  isolation: Isolation,
+  options: RunOptions,
+  tasks: readonly HousekeepingTask[],
+): Promise<RunResult> {
+  const { inventory, runtime, state, args, invocation } = session;
+  const poll = await checkGuests(session, options, true);
+  const decisions = decide({ ...poll, inventory, state: state.read(), now: runtime.clock.now() });
+  const counted = { ...poll, decisions, findings: [] };
+  const result = resultOf(session, counted, { outcomes: [], failures: [] });
+  if (options.only !== undefined || isolationOf(stateDir(args, invocation)) === null) return result;
+  const alert = isolationAlert(result, { inventory, isolation, bootedAt: await hostBootTime(runtime) });
+  const errors = await sendOnlyAlert(session, alert);
+  if (alert.action !== undefined && state.read().needs[alert.key]?.toldAt != null) {
+    const own = tasks.filter(({ takesConfirmations }) => takesConfirmations === true);
+    errors.push(...(await keepHouse(session, own, { result, counted, isFull: true })));
+  }
+  const text = `${alert.title}: ${alert.text} → ${alert.next ?? ''}`;
+  return { ...result, problems: [{ kind: 'sight', text }, ...errors.map(internalProblem)] };
+}

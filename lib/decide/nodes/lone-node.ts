@@ -1,0 +1,83 @@
+/**
+ * Decides whether a node of two that runs ProxWarden itself may continue alone. It cannot tell a failure of the other
+ * node from a partition, so an operator always confirms. Pure.
+ */
+
+import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
+import type { Cluster } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+import { canaryShortfall } from '../canaries.ts';
+import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
+import { responseFrom } from '../proof/failed-reads.ts';
+import { failoverNodeCommand } from './failover-advice.ts';
+
+export interface TwoNodes {
+  readonly cluster: string;
+  /** This host. */
+  readonly node: string;
+  readonly other: string;
+}
+
+export interface Refusal {
+  readonly why: string;
+  readonly next: string;
+}
+
+export function twoNodesOf({ clusters }: Pick<State, 'clusters'>, node: string): TwoNodes | null {
+  for (const [cluster, { nodes }] of Object.entries(clusters)) {
+    const [other, third] = nodes.filter(({ name }) => name !== node);
+    if (nodes.length === 2 && other !== undefined && third === undefined) return { cluster, node, other: other.name };
+  }
+  return null;
+}
+
+/** Why the inventory does not let a confirmation lower the votes; null: it does. */
+export function whyVotesStay(cluster: Cluster | undefined): string | null {
+  if (cluster?.neverLowersVotes === true) return 'the inventory sets `lowerVotes: never`';
+  return cluster?.shell == null ? 'the inventory has no `shell: local`' : null;
+}
+
+/** Null: nothing shows that this node has missed a failover. */
+export function outdatedRefusal(state: State, { cluster, node, other }: TwoNodes): Refusal | null {
+  const missed = Object.entries(state.containers).flatMap(([name, record]) =>
+    record.current?.cluster === cluster && nodesThatMissedFailover(record, state).includes(node) ? [name] : [],
+  );
+  if (missed.length === 0) return null;
+  return {
+    why: `${node} is outdated, because ${other} has a newer copy of ${listed(missed)}`,
+    next: `power on ${other}. If it has failed permanently, see docs/two-nodes.md`,
+  };
+}
+
+/** Why a confirmation would not be accepted now; null: it would. */
+export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes): Refusal | null {
+  const { inventory, observation, state } = situation;
+  const { cluster, node, other } = nodes;
+  const view = observation.clusters[cluster];
+  const peer = { cluster, node: other };
+  const response = responseFrom(peer, situation, new Set());
+  const forbidden = whyVotesStay(inventory.clusters[cluster]);
+  const command = `run \`${forbidden === null ? failoverNodeCommand(inventory, peer) : 'pvecm expected 1'}\` on ${node}`;
+  const next = `check the network between the nodes. To continue without ${other}, unplug its power first, then ${command}`;
+  const outdated = outdatedRefusal(state, nodes);
+  if (outdated !== null) return outdated;
+  if (response !== null) return { why: response, next };
+  if (view?.leftAlone === undefined)
+    return { why: view?.problems.join('; ') ?? `${cluster} has no guests`, next: `power on ${other}, or check its network` };
+  if (forbidden !== null) return { why: forbidden, next: `power on ${other}, or see docs/two-nodes.md` };
+  const lost = canaryShortfall(inventory, observation, cluster, { state });
+  return lost === null
+    ? null
+    : { why: `only ${lost.count} of ${lost.total} canaries respond, so ${node} may be the one that is disconnected`, next };
+}
+
+export function hasRebooted({ ownNode }: State, bootedAt: number): boolean {
+  return Math.abs(bootedAt - (ownNode?.quorum?.bootedAt ?? Infinity)) > SAME_BOOT_MS;
+}
+
+/** Whether the other node may have run alone while this one was off. Only an operator can know that. */
+export function needsAttestation(state: State, bootedAt: number): boolean {
+  return hasRebooted(state, bootedAt) && state.ownNode?.quorum?.online.length !== 1;
+}

@@ -1,0 +1,134 @@
+/**
+ * record/: a node's own copy of a state on pmxcfs. With quorum, each run replaces it with the shared state. Without, it is
+ * the node's working state, which is merged back afterwards.
+ */
+
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Isolation } from '../model/state/own-node.ts';
+import type { State } from '../model/state/state.ts';
+import { isClusterFsRunning } from '../system/shared-files.ts';
+import type { Clock } from '../util/clock.ts';
+import { stateLocation } from './directory/location.ts';
+import { hasQuorum, readMembership } from './directory/members.ts';
+import { lastPollOn } from './installed-nodes.ts';
+import { openState, type StateStore } from './store.ts';
+
+interface Deps {
+  readonly clock: Clock;
+}
+
+export function isSharedByNodes({ dir, local }: Pick<StateStore, 'dir' | 'local'>): boolean {
+  return dir !== local;
+}
+
+export function recordDir(local: string): string {
+  return join(local, 'record');
+}
+
+/** Null: the state directory is writable, or no record can replace it. */
+export function isolationOf(stateDir: string): Isolation | null {
+  const place = stateLocation(stateDir);
+  if (!isSharedByNodes(place) || process.getuid?.() !== 0) return null;
+  if (isClusterFsRunning()) return hasQuorum() ? null : 'no-quorum';
+  return existsSync(join(recordDir(place.local), 'state.json')) ? 'no-cluster-fs' : null;
+}
+
+function openRecord(stateDir: string, deps: Deps): StateStore {
+  const { local } = stateLocation(stateDir);
+  return { ...openState(recordDir(local), deps), local };
+}
+
+/** For commands that only read: the state that has this node's last poll, and the directory with the journals. */
+export function openLatestState(stateDir: string, deps: Deps): Pick<StateStore, 'dir' | 'local' | 'read'> {
+  const isolation = isolationOf(stateDir);
+  if (isolation === null) return openState(stateDir, deps);
+  const record = openRecord(stateDir, deps);
+  if (isolation === 'no-cluster-fs') return record;
+  const shared = openState(stateDir, deps);
+  return record.read().ownNode?.forkedFrom === undefined ? shared : { ...record, dir: shared.dir };
+}
+
+/** Makes the record the working state of an isolated node. */
+export async function forkState(stateDir: string, isolation: Isolation, deps: Deps): Promise<StateStore> {
+  const shared = isolation === 'no-quorum' ? openState(stateDir, deps) : null;
+  const store = openRecord(stateDir, deps);
+  if (store.read().ownNode?.forkedFrom !== undefined) return store;
+  await store.update((record) => {
+    const { ownNode = { name: readMembership().node }, ...saved } = record;
+    if (ownNode.forkedFrom !== undefined) return;
+    const base = shared === null || lostTimeMs(shared.read(), record) > 0 ? saved : shared.read();
+    replace(record, { ...base, ownNode: { ...ownNode, forkedFrom: digestOf(base) } });
+  });
+  return store;
+}
+
+/**
+ * Brings into the shared state what only the record has. Returns how far that state had gone back in time, in ms. It is
+ * safe to repeat.
+ */
+export async function mergeRecord(shared: StateStore, deps: Deps): Promise<number> {
+  const store = openRecord(shared.dir, deps);
+  if (!isAhead(store.read(), shared.read())) return 0;
+  let lostMs = 0;
+  await shared.update((state) => {
+    const record = structuredClone(store.read());
+    const { ownNode, ...own } = record;
+    // Nobody else has had quorum meanwhile, so the record is the continuation.
+    if (ownNode?.forkedFrom === digestOf(shared.read())) return replace(state, own);
+    lostMs = lostTimeMs(state, record);
+    if (lostMs > 0) restoreLostCopies(state, record);
+    if (ownNode?.forkedFrom === undefined) return;
+    for (const [place, confirmation] of Object.entries(own.fenceConfirmed))
+      if (confirmation.at === ownNode.lowering?.at) state.fenceConfirmed[place] = confirmation;
+    // The next run reports the end of the isolation.
+    if (own.needs['sight']?.toldAt != null) state.needs['sight'] ??= own.needs['sight'];
+  });
+  await store.update(({ ownNode }) => void delete ownNode?.forkedFrom);
+  return lostMs;
+}
+
+/** Replaces the record with the shared state, unless it has to be merged first. `bootedAt`: of this node. */
+export async function saveRecord(shared: StateStore, bootedAt: number, deps: Deps): Promise<void> {
+  await openRecord(shared.dir, deps).update(
+    (record) => {
+      const { node: name, online } = readMembership();
+      const state = shared.read();
+      if (!hasQuorum() || isAhead(record, state)) return;
+      const ownNode = { ...record.ownNode, name, quorum: { bootedAt, online }, polledAt: lastPollOn(state, name) };
+      replace(record, { ...state, ownNode });
+    },
+    { shallow: true },
+  );
+}
+
+function isAhead(record: State, shared: State): boolean {
+  return record.ownNode?.forkedFrom !== undefined || lostTimeMs(shared, record) > 0;
+}
+
+/** A state that does not know the node at all is a new one, or the node was uninstalled. */
+function lostTimeMs(shared: State, { ownNode }: State): number {
+  if (ownNode?.polledAt === undefined) return 0;
+  return Math.max(0, ownNode.polledAt - (lastPollOn(shared, ownNode.name) ?? Infinity));
+}
+
+/** With these entries back, the next poll finds that the cluster lacks their configs (decide/copies/outdated-view.ts). */
+function restoreLostCopies(state: State, { containers, followed, ownNode }: State): void {
+  for (const [name, guest] of Object.entries(containers)) {
+    const known = state.containers[name]?.current?.epoch ?? state.forgotten[name]?.epoch ?? 0;
+    if ((guest.current?.epoch ?? 0) <= known) continue;
+    state.containers[name] = guest;
+    if (Object.hasOwn(followed, name)) state.followed[name] = followed[name];
+  }
+  if (ownNode?.polledAt !== undefined) state.runners[ownNode.name] = ownNode.polledAt;
+}
+
+function replace(target: State, source: State): void {
+  for (const key of Object.keys(target)) Reflect.deleteProperty(target, key);
+  Object.assign(target, source);
+}
+
+function digestOf(state: State): string {
+  return createHash('sha256').update(JSON.stringify(state)).digest('hex');
+}

@@ -1,0 +1,99 @@
+/** The alerts about the nodes that run ProxWarden with a shared state. Pure. */
+
+import type { RunResult } from '../../act/check-and-failover.ts';
+import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import { hasRebooted, loneRefusal, needsAttestation, twoNodesOf } from '../../decide/nodes/lone-node.ts';
+import { isOutageExpected } from '../../decide/view-problems.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Isolation } from '../../model/state/own-node.ts';
+import { lastPollOn } from '../../state/installed-nodes.ts';
+import { counted, listed } from '../../util/text.ts';
+import { DAY_MS, formatMoment, MINUTE_MS } from '../../util/units.ts';
+import type { Alert } from './notices.ts';
+import { ALERT_DELAY_MS, QUORUM_ALERT_DELAY_MS } from './visibility-alerts.ts';
+
+const LATE_MS = 1.5 * MINUTE_MS;
+/** The time for a node to start its services after a boot or an upgrade. */
+const STARTUP_MS = 3 * MINUTE_MS;
+const LIST_MAX = 30;
+
+/** Nodes that are online and do not poll. Any poll of such a node ends the delay, so rare polls raise no alert. */
+export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[] {
+  const nodes = Object.values(observation.clusters).flatMap((view) => view.nodes);
+  return nodes.flatMap(({ name, online }) => {
+    const key = `service ${name}`;
+    const polledAt = lastPollOn(state, name) ?? Infinity;
+    if (observation.at - polledAt < LATE_MS || (!online && state.needs[key]?.toldAt == null)) return [];
+    return {
+      key,
+      container: null,
+      title: `ProxWarden has stopped on ${name}`,
+      text: `${name} has not polled since ${formatMoment(polledAt, observation.at)}, so it would not act if another node failed`,
+      next: `on ${name}, find the cause with \`journalctl -u proxwarden\`, then run \`systemctl enable --now proxwarden.timer\``,
+      delayMs: STARTUP_MS,
+      reminderMs: DAY_MS,
+    };
+  });
+}
+
+interface IsolatedNode {
+  readonly inventory: Inventory;
+  readonly isolation: Isolation;
+  readonly bootedAt: number;
+}
+
+/** The only alert of an isolated node. It is sent again when more guests fail, or when its advice changes. */
+export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
+  const { state, observation } = result;
+  const views = Object.values(observation.clusters);
+  // Nodes that have quorum report the guests.
+  const failing = Object.entries(observation.probes).flatMap(([name, probes]) => {
+    const { current, stoppedByHand, verdict } = state.containers[name] ?? {};
+    const isReported = observation.clusters[current?.cluster ?? '']?.quorate === true;
+    const fails = verdict?.kind !== 'healthy' && probes.some(({ ok }) => !ok);
+    return fails && !isReported && stoppedByHand == null ? [name] : [];
+  });
+  const { parts = [], ...content } = describeIsolation(result, own);
+  const isBooting = observation.at - own.bootedAt < STARTUP_MS;
+  const isExpected = isBooting || views.some((view) => isOutageExpected({ state }, view));
+  return {
+    ...content,
+    key: 'sight',
+    container: null,
+    text: [content.text, ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`])].join('. '),
+    parts: [...new Set([...(state.needs['sight']?.parts ?? []), ...parts, ...failing])],
+    delayMs: isExpected ? ALERT_DELAY_MS : QUORUM_ALERT_DELAY_MS,
+  };
+}
+
+function describeIsolation(
+  { state, observation }: RunResult,
+  { inventory, isolation, bootedAt }: IsolatedNode,
+): Pick<Alert, 'title' | 'text' | 'next' | 'action' | 'parts'> {
+  const node = state.ownNode?.name ?? 'this node';
+  const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
+  if (isolation === 'no-cluster-fs')
+    return { title: `/etc/pve is unavailable on ${node}`, text, next: `run \`systemctl restart pve-cluster\` on ${node}` };
+  const title = `${node} has no quorum`;
+  const nodes = twoNodesOf(state, node);
+  if (nodes === null || observation.clusters[nodes.cluster]?.quorate === true)
+    return { title, text, next: `check the network of ${node}, and power on the nodes that are off` };
+  const { cluster, other } = nodes;
+  const peer = { cluster, node: other };
+  const guests = Object.keys(observation.probes).filter((name) => {
+    const current = state.containers[name]?.current;
+    return current != null && nodeKey(current) === nodeKey(peer);
+  });
+  const lacks = `${title} without ${other}${guests.length === 0 ? '' : `, the node of ${listed(guests, LIST_MAX)}`}`;
+  const refusal = loneRefusal({ inventory, observation, state }, nodes);
+  if (refusal !== null) return { title, text: `${lacks}; ${refusal.why}`, next: refusal.next };
+  const hasButton = guests.length > 0 && !needsAttestation(state, bootedAt);
+  return {
+    title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
+    text: hasRebooted(state, bootedAt) ? `${lacks}. It has booted, and starts no guest without quorum` : lacks,
+    next: `check the power and network cable of ${other}. If it has failed, unplug its power first, then run \`${failoverNodeCommand(inventory, peer)}\` on ${node}`,
+    parts: [nodeKey(peer)],
+    ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),
+  };
+}
