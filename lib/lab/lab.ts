@@ -320,6 +320,10 @@ export class Lab implements LabControl {
     return { online: nodes.onlineFor(node), quorate: nodes.quorate(node) };
   }
 
+  get databases(): Pick<World['databases'], 'winners' | 'isInSync'> {
+ return this.#world.databases;
+}
+
   /** The volumes of a vmid that a node sees. */
   volumes(node: string, vmid: number): string[] {
     const here = this.#world.storages.disks.filter((d) => d.vmid === vmid && (d.node ?? node) === node);

@@ -30,6 +30,8 @@ interface Database {
 export class Databases {
   /** Guests whose configs were lost when their database was replaced. */
   readonly lost: { readonly node: string; readonly vmid: number }[] = [];
+  /** The nodes whose own database has become the live one, in order. */
+  readonly winners: string[] = [];
   readonly #world: World;
   readonly #own = new Map<string, Database>();
   readonly #syncing = new Set<string>();
@@ -49,6 +51,10 @@ export class Databases {
     this.#serial += 1;
     this.#changes.push(this.#serial);
   }
+
+  isInSync(node: string): boolean {
+ return !this.#own.has(node);
+}
 
   /** Returns a file from the node's own database, or null if it is not there. */
   fileOn(node: string, path: string): string | null {
@@ -120,7 +126,7 @@ export class Databases {
     this.#own.delete(name);
     const before = this.#live();
     const wins = alone || own.version > before.version;
-    if (wins) this.#load(own);
+    if (wins) {this.#load(own); this.winners.push(name);}
     const loser = wins ? before : own;
     if (alone || !this.#isAhead(loser)) return;
     this.lost.push(...this.#onlyIn(loser.files));

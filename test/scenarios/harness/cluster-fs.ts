@@ -1,7 +1,7 @@
 /**
  * Simulates /etc/pve on the nodes of a lab: real files in a temporary directory, with the measured behavior of pmxcfs
  * (docs/dev/proxmox.md, “State in /etc/pve”). All nodes with quorum share one tree. A node that has lost quorum still sees the
- * files of that moment, but all its writes fail until it regains quorum.
+ * files of that moment, but all its writes fail until it regains quorum. If the lab lets its database win, so do its files.
  */
 
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ const MEMBERSHIP_MS = 8_000;
 export const FILE_MAX_BYTES = 1_048_576;
 
 /** The parts of the lab that show the cluster's state. */
-export type Membership = Pick<Lab, 'clusterWrite' | 'clusterView' | 'status'>;
+export type Membership = Pick<Lab, 'clusterWrite' | 'clusterView' | 'status'> & Partial<Pick<Lab, 'databases'>>;
 
 /** The line of a mount in /proc/self/mountinfo; `fs`: `nfs4 rw,nocto`. */
 export function mountLine(point: string, fs: string): string {
@@ -47,6 +47,10 @@ export function systemError(code: string, syscall: string, path: string): Error 
 }
 
 export class ClusterFs {
+  /** The nodes on which pmxcfs is stopped, so that /etc/pve is empty. */
+ readonly stopped = new Set<string>();
+ #wins = 0;
+ readonly #apart = new Set<string>();
   readonly #folder: string;
   readonly #lab: Membership;
   /** When each lock was created or renewed, by the name of its directory. */
@@ -72,11 +76,19 @@ export class ClusterFs {
    * one that is back sees the others' files.
    */
   settle(): void {
+    const { databases } = this.#lab;
+    const winner = databases?.winners.slice(this.#wins).at(-1);
+    this.#wins = databases?.winners.length ?? 0;
+    if (winner !== undefined) {
+      rmSync(this.#shared, { recursive: true });
+      cpSync(join(this.#folder, winner, 'pve'), this.#shared, { recursive: true, preserveTimestamps: true });
+    }
     for (const { name } of this.#lab.status().nodes) {
       const kept = join(this.#folder, name, 'pve');
       const { quorate } = this.#view(name);
-      if (quorate) rmSync(kept, { recursive: true, force: true });
-      else if (!existsSync(kept)) cpSync(this.#shared, kept, { recursive: true, preserveTimestamps: true });
+      if (databases?.isInSync(name) === false) this.#apart.add(name);
+ else if (this.#apart.delete(name) || winner !== undefined || quorate) rmSync(kept, { recursive: true, force: true });
+      if (!quorate && !existsSync(kept)) cpSync(this.#shared, kept, { recursive: true, preserveTimestamps: true });
     }
   }
 
@@ -97,6 +109,7 @@ export class ClusterFs {
     if (path === LOCAL || path.startsWith(`${LOCAL}/`))
       return join(this.#folder, node, 'var', path.slice(LOCAL.length));
     if (!this.holds(path)) return null;
+    if (this.stopped.has(node)) return join(this.#folder, node, 'unmounted', path.slice(ROOT.length));
     if (path === `${ROOT}/.members`) return this.#members(node);
     const kept = join(this.#folder, node, 'pve');
     return join(existsSync(kept) ? kept : this.#shared, path.slice(ROOT.length));
@@ -137,7 +150,7 @@ export class ClusterFs {
   #view(node: string): ReturnType<Membership['clusterView']> {
     const { online, quorate } = this.#lab.clusterView(node);
     if (this.#parted.has(node)) return { online: new Set([node]), quorate: false };
-    return { online: new Set([...online].filter((one) => !this.#parted.has(one))), quorate };
+    return { online: new Set([...online].filter((one) => !this.#parted.has(one))), quorate: quorate && this.#lab.databases?.isInSync(node) !== false };
   }
 
   #write(node: string, now: number): ReturnType<Membership['clusterWrite']> {
@@ -145,7 +158,7 @@ export class ClusterFs {
     const parting = Math.max(0, ...this.#parted.values()) + MEMBERSHIP_MS;
     return {
       heldUntil: parting > now ? Math.max(heldUntil ?? 0, parting) : heldUntil,
-      quorate: quorate && !this.#parted.has(node),
+      quorate: quorate && this.#view(node).quorate,
     };
   }
 

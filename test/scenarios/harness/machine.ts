@@ -62,9 +62,9 @@ export function runtimeOf(
       runner.alive(clock.sleep(Math.ceil(ms) + runner.now() - clock.now(), signal)),
   };
   const host = runner.node ?? 'runner';
-  const address = [...network.nodes].find(([, node]) => node === runner.standalone)?.[0] ?? around.runnerAt;
+  const address = [...network.nodes].find(([, node]) => node === runner.node)?.[0] ?? around.runnerAt;
   const reaches = (server: string, what: 'alerts' | 'plugs'): boolean =>
-    responds(server, labs.all, network, { from: runner.standalone, what });
+    responds(server, labs.all, network, { from: runner.node, what });
   const its = {
     handle: async (node: string, request: LabRequest) =>
       node === NTFY_HOST

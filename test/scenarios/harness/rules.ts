@@ -157,7 +157,9 @@ export class Rules {
         this.#break(`1: the config of guest ${vmid ?? ''} was moved away while it runs on ${node ?? ''}`);
     }
     if (order.kind === 'lower-votes') {
-      if (this.#journals(runner).length === 0 && !hasAsked(this.#stateOf(runner)))
+      const record = runner.machine?.fs.real(runner.machine.node, '/var/lib/proxwarden/record/state.json');
+      const isRecorded = record != null && readFileSync(record, 'utf8').includes('"lowering"');
+      if (!isRecorded && this.#journals(runner).length === 0 && !hasAsked(this.#stateOf(runner)))
         this.#break('6: pvecm expected 1 is in no journal, nor in the state');
       const running = this.#labs.nodes().filter(({ power }) => power === 'on');
       if (running.length > 1)

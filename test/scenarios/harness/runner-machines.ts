@@ -1,11 +1,11 @@
 /** The machines of a scenario's runners: which runs are alive on them, and the state directories on their disks. */
 
+import { openLatestState } from '../../../lib/state/local-record.ts';
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { State } from '../../../lib/model/state/state.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { openState } from '../../../lib/state/store.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Machine } from './cluster-fs.ts';
 import type { Labs } from './labs.ts';
 import { Runner, runners, type Disk } from './runner.ts';
@@ -23,7 +23,7 @@ export class RunnerMachines {
   readonly #folder: string;
   readonly #clock: VirtualClock;
   readonly #labs: Labs;
-  /** The stand-alone nodes that run ProxWarden, and when each has booted; null: it is off. */
+  /** The nodes that run ProxWarden, and when each has booted; null: it is off. */
   readonly #bootedAt = new Map<string, number | null>();
   readonly #realOwners: boolean;
   #pids = 100;
@@ -36,7 +36,7 @@ export class RunnerMachines {
     this.#clock = around.clock;
     this.#labs = around.labs;
     const inCluster = onNodes && cluster !== null;
-    if (onNodes && !inCluster) for (const { name } of around.labs.nodes()) this.#bootedAt.set(name, 0);
+    if (onNodes) for (const { name } of around.labs.nodes()) this.#bootedAt.set(name, 0);
     this.#realOwners = around.realOwners;
     writeFileSync(
       this.#mounts,
@@ -62,7 +62,7 @@ export class RunnerMachines {
     for (const runner of this.alive.values()) if (runner.node === node) runner.die();
   }
 
-  /** When a runner's stand-alone node has booted. Null: it is off. Undefined: the runner is elsewhere. */
+  /** When a runner's node has booted. Null: it is off. Undefined: the runner is elsewhere. */
   bootOf(who: string): number | null | undefined {
     return this.#bootedAt.get(who);
   }
@@ -91,7 +91,7 @@ export class RunnerMachines {
       pid: this.#realOwners ? process.pid : (this.#pids += 1),
       clock: this.#clock,
       machine: this.#machineOf(name),
-      standalone: this.#bootedAt.has(name) ? name : null,
+      standalone: this.#bootedAt.has(name) && this.clusterFs === null ? name : null,
       disk: this.disk,
       mounts: this.#mounts,
       ...more,
@@ -113,7 +113,7 @@ export class RunnerMachines {
   }
 
   state(who: string): State {
-    return this.#as(who, (dir) => openState(dir, { clock: this.#clock }).read());
+    return this.#as(who, (dir) => openLatestState(dir, { clock: this.#clock }).read());
   }
 
   /** The states of this runner and of all others that have one. */

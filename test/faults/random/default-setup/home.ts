@@ -11,7 +11,7 @@ import { SilenceRule, type Notification } from '../../../scenarios/harness/silen
 import { Stage } from '../../../scenarios/harness/stage.ts';
 import { carryOut } from '../../../scenarios/harness/steps.ts';
 import { password } from '../../../secrets.ts';
-import { ADDRESSES, NAMES, worldFor, type Setup } from './setups.ts';
+import { sharesState, ADDRESSES, NAMES, worldFor, type Setup } from './setups.ts';
 import { atTerminal } from './terminal.ts';
 
 const TICK_MS = 10_000;
@@ -100,7 +100,7 @@ export class Home {
 
   /** The ProxWarden hosts that have power. */
   get hosts(): string[] {
-    return this.setup.topology === 'mutual' ? this.nodes.filter((node) => this.isOn(node)) : ['a'];
+    return this.setup.topology === 'mutual' || sharesState(this.setup) ? this.nodes.filter((node) => this.isOn(node)) : ['a'];
   }
 
   get nodes(): string[] {

@@ -2,8 +2,8 @@
 
 import { WorldFile } from '../../../scenarios/harness/world.ts';
 
-/** `mutual` runs ProxWarden on both stand-alone nodes, and all others on a separate machine. */
-export const TOPOLOGIES = ['three-nodes', 'mutual', 'qdevice', 'manual-pair', 'two-nodes'] as const;
+/** `mutual` and the last two run ProxWarden on every node, and all others on a separate machine. */
+export const TOPOLOGIES = ['three-nodes', 'mutual', 'qdevice', 'manual-pair', 'two-nodes', 'on-three', 'on-two'] as const;
 
 export interface Setup {
   readonly topology: (typeof TOPOLOGIES)[number];
@@ -26,15 +26,19 @@ export function isStandalone({ topology }: Setup): boolean {
   return topology === 'mutual' || topology === 'manual-pair';
 }
 
+export function sharesState({ topology }: Setup): boolean {
+ return topology === 'on-three' || topology === 'on-two';
+}
+
 export function worldFor(setup: Setup): WorldFile {
   const { topology } = setup;
   const alone = (node: string): object => ({ ...clusterOf(setup, [node]), cluster: null });
   return WorldFile.parse({
     ...(isStandalone(setup)
       ? { ...alone('pve1'), others: { second: alone('pve2') } }
-      : clusterOf(setup, topology === 'three-nodes' ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'])),
+      : clusterOf(setup, topology.includes('three') ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'])),
     qdevice: topology === 'qdevice',
-    onNodes: topology === 'mutual',
+    onNodes: topology === 'mutual' || sharesState(setup),
     outside: ['10.0.0.1:0', '10.0.0.9:2049'],
   });
 }

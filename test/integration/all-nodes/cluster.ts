@@ -1,0 +1,60 @@
+/** A cluster of the lab with ProxWarden on every node, and no other host. */
+
+import type { TestContext } from 'node:test';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+
+const MAIL = `email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }`;
+export const PHONE = 'ntfy: { url: env:NTFY_URL, confirm: true }';
+
+/** Carries out scenario steps. A number stands for that many minutes of polls on all nodes. */
+type Play = ((...steps: (string | number)[]) => Promise<void>) & { readonly stage: Stage };
+
+/** web runs on pve1, and db on pve2. `more`: further lines of the inventory. */
+export async function clusterOf(t: TestContext, size: number, { to = MAIL, more = '' } = {}): Promise<Play> {
+  const nodes = ['pve1', 'pve2', 'pve3'].slice(0, size);
+  const world = WorldFile.parse({
+    onNodes: true,
+    nodes,
+    containers: [
+      { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] },
+      { vmid: 102, name: 'db', node: 'pve2', serves: ['http 10.0.0.102:80'] },
+    ],
+    backups: [101, 102].map((vmid) => ({ vmid, age: '1h' })),
+    jobs: [{ id: 'nightly', storage: 'nas' }],
+  });
+  const inventory = `
+cluster: home
+api:
+  endpoints: [${nodes.map((_, n) => `'https://10.0.0.${11 + n}:8006'`).join(', ')}]
+  token: env:PROXWARDEN_TOKEN
+shell: local
+notify: { to: [${to}] }
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes: { ${nodes.map((node) => `${node}: { fence: [manual] }`).join(', ')} }
+defaults:
+  nodes: [${nodes.join(', ')}]
+  backup: { storage: nas, maxAge: 48h }
+  failover: { restoreStorage: local }
+guests:
+  web: { vmid: 101, checks: [http: 'http://10.0.0.101/'] }
+  db: { vmid: 102, checks: [http: 'http://10.0.0.102/'] }
+${more}`;
+  const stage = new Stage(world, { inventory });
+  t.after(() => stage.close());
+  const play = async (...steps: (string | number)[]): Promise<void> => {
+    const polls = (count: number): string[] => [`cron on ${nodes.join(' ')}, ${count} times`, 'join'];
+    for (const step of steps.flatMap((one) => (typeof one === 'number' ? polls(one) : one))) {
+      try {
+        await carryOut(stage, step);
+        await stage.run(stage.settled());
+        stage.check();
+      } catch (error) {
+        throw new Error(`at "${step}":\n${stage.finish().split('\n').slice(-25).join('\n')}`, { cause: error });
+      }
+    }
+  };
+  await play('default output', ...nodes.map((node) => `boot hold of ${node} installed`), 2);
+  return Object.assign(play, { stage });
+}
