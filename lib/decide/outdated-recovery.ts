@@ -1,5 +1,6 @@
 /** Recovery from an outdated view: a failover from the recorded copy's backup, or restoring its saved config. Pure. */
 
+import { installedNodes } from '../state/installed-nodes.ts';
 import { configPath, guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
@@ -87,7 +88,7 @@ export function recoveryGate(
 
 /** The recovery that preserves all data of the recorded copy; null: there is none. */
 function losslessAdvice(
-  { record }: GuestCase,
+  { record, state }: GuestCase,
   view: ClusterView,
   { copy, cause }: OutdatedEntry,
 ): string | null {
@@ -99,7 +100,8 @@ function losslessAdvice(
     return null;
   const host = view.nodes.find(({ name }) => name === copy.node)?.ip ?? copy.node;
   const write = shellQuote(`cat > /etc/pve/${configPath(copy.node, copy)}`);
-  return `restore the saved config with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\``;
+  const where = installedNodes(state).includes(copy.node) ? ` on ${copy.node}` : '';
+  return `restore the saved config with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\`${where}`;
 }
 
 function restoreAdvice({ guest: { name }, now }: GuestCase, { action, gates }: Decision): string {

@@ -3,6 +3,7 @@
  * the node's working state, which is merged back afterwards.
  */
 
+import { savedConfig } from './saved-configs.ts';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -78,7 +79,7 @@ export async function mergeRecord(shared: StateStore, deps: Deps): Promise<numbe
     // Nobody else has had quorum meanwhile, so the record is the continuation.
     if (ownNode?.forkedFrom === digestOf(shared.read())) return replace(state, own);
     lostMs = lostTimeMs(state, record);
-    if (lostMs > 0) restoreLostCopies(state, record);
+    if (lostMs > 0) restoreLostCopies(state, record, store);
     if (ownNode?.forkedFrom === undefined) return;
     for (const [place, confirmation] of Object.entries(own.fenceConfirmed))
       if (confirmation.at === ownNode.lowering?.at) state.fenceConfirmed[place] = confirmation;
@@ -114,11 +115,11 @@ function lostTimeMs(shared: State, { ownNode }: State): number {
 }
 
 /** With these entries back, the next poll finds that the cluster lacks their configs (decide/copies/outdated-view.ts). */
-function restoreLostCopies(state: State, { containers, followed, ownNode }: State): void {
+function restoreLostCopies(state: State, { containers, followed, ownNode }: State, store: StateStore): void {
   for (const [name, guest] of Object.entries(containers)) {
     const known = state.containers[name]?.current?.epoch ?? state.forgotten[name]?.epoch ?? 0;
-    if ((guest.current?.epoch ?? 0) <= known) continue;
-    state.containers[name] = guest;
+    if (guest.current === null || guest.current.epoch <= known) continue;
+    state.containers[name] = { ...guest, savedConfig: savedConfig(store, name, guest.current.epoch) };
     if (Object.hasOwn(followed, name)) state.followed[name] = followed[name];
   }
   if (ownNode?.polledAt !== undefined) state.runners[ownNode.name] = ownNode.polledAt;

@@ -1,5 +1,6 @@
 /** Caches facts that can be read only while a node responds, for use after it fails. */
 
+import { isSharedByNodes } from '../../state/local-record.ts';
 import { checkedAddresses } from '../../decide/canaries.ts';
 import { dropDeletedAttempts } from '../../decide/copies/deleted-attempts.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
@@ -21,15 +22,16 @@ import type { StateStore } from '../../state/store.ts';
 
 /** Returns a guest's record with what the observation shows of its copies. An outdated view erases nothing. */
 export function cacheCopyFacts(
-  { savedConfig: _saved, configLostAt, ...before }: GuestState,
+  { savedConfig: savedBefore, configLostAt, ...before }: GuestState,
   assessment: Assessment,
   observation: Observation,
-  store: Pick<StateStore, 'local'>,
+  store: Pick<StateStore, 'dir' | 'local'>,
 ): GuestState {
   const { guest, copies } = assessment;
   const outdated = outdatedCopy(observation, copies.current);
   if (outdated !== undefined) {
-    const saved = savedConfig(store, guest.name, outdated.copy.epoch);
+    // Only the nodes that saw the failover have the file.
+    const saved = savedConfig(store, guest.name, outdated.copy.epoch) ?? (isSharedByNodes(store) ? savedBefore : undefined);
     // A saved config is restored with onboot=0.
     const onbootOwed = before.onbootOwed || before.identity?.onboot === true;
     const lost = outdated.cause === 'lost' ? { configLostAt: observation.at } : {};

@@ -56,6 +56,8 @@ export interface Cluster {
   readonly orphans?: Exclude<OrphanPolicy, 'reboot'> | undefined;
   /** When one of two nodes is proven off, the other one continues alone. Undefined: an operator decides. */
   readonly lowerVotes?: 'after-fence' | undefined;
+  /** An explicit `lowerVotes: never`, which also rules out a confirmation on the remaining node. */
+  readonly neverLowersVotes?: true | undefined;
   /** Set on both members of a pair, whose owner has accepted the risk of an unseen power-on. */
   readonly pair?: PairMember | undefined;
 }

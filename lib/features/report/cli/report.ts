@@ -1,5 +1,6 @@
 /** `proxwarden report`: collects the data of the report, and writes it in the chosen format. */
 
+import { openLatestState } from '../../../state/local-record.ts';
 import { resolve } from 'node:path';
 import { busyGuests } from '../../../act/operation/running.ts';
 import type { Invocation } from '../../../cli/command.ts';
@@ -13,7 +14,6 @@ import { readDrillResults, readUntested } from '../../../state/drill-results.ts'
 import { lastObservation } from '../../../state/observation.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { readStandbys } from '../../../state/standbys.ts';
-import { openState } from '../../../state/store.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { redact } from '../../../util/redact.ts';
@@ -66,7 +66,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     write(args.json ? toJson({ at: tests.now, containers: drillLines(tests) }) : drillsMarkdown(tests));
     return EXIT.ok;
   }
-  const store = openState(dir, { clock: runtime.clock });
+  const store = openLatestState(dir, { clock: runtime.clock });
   const state = store.read();
   const looked = args.offline
     ? null
