@@ -1,5 +1,6 @@
 /** Writes an observation into the state as counts and caches, and reports transitions. */
 
+import { isSharedByNodes } from '../../state/local-record.ts';
 import { internetCanaryNames } from '../../decide/canaries.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
@@ -57,10 +58,12 @@ export async function applyObservation(
   const { inventory, state, runtime, reporter } = context;
   if (count) await recordNetworkPosition(context, observation);
   const now = runtime.clock.now();
-  const before = state.read();
+  let before = state.read();
   const reminders: string[] = [];
   let ended: EndedSuspension[] = [];
   const after = await state.update((s) => {
+    // Another host may have recorded and reported a transition while this one waited for the lock.
+ before = state.read();
     if (count) ended = endExpiredSuspensions(s, { inventory, observation, now });
     const assessments = assess(inventory, observation, s).filter(
       (a) => observation.probes[a.guest.name] !== undefined,
@@ -136,6 +139,7 @@ export async function applyObservation(
       s.everyMs = everyMs;
       forgetRemovedGuests(s, inventory, now);
       recordHostHeartbeat(s, (runtime.runner?.self ?? thisProcess()).host, now);
+      if (!isSharedByNodes(state)) forgetSilentHosts(s, now);
       // A guest that its cluster no longer lists casts no doubt on this host's network, and has its own alert.
       const isGone = ({ guest, copies }: Assessment): boolean =>
         copies.current === null &&
@@ -265,6 +269,9 @@ function forgetRemovedGuests(state: State, { guests }: Inventory, now: number): 
  */
 function recordHostHeartbeat(state: State, host: string, now: number): void {
   state.runners[host] = now;
+}
+
+function forgetSilentHosts(state: State, now: number): void {
   for (const [name, at] of Object.entries(state.runners)) if (now - at > WEEK_MS) delete state.runners[name];
 }
 

@@ -3,6 +3,7 @@
  * counts.
  */
 
+import { OwnNode } from './own-node.ts';
 import * as z from 'zod';
 import { plainText } from '../../util/text.ts';
 import type { FenceSuspicion } from '../cluster/fence-status.ts';
@@ -209,8 +210,9 @@ export const StoredState = z.object({
   recentRuns: z.array(z.number()).default([]),
   /** The interval of polls between runs, ms; absent: there are none. */
   everyMs: z.number().optional(),
-  /** By host: when check-and-failover last ran there, within the last week. */
+  /** By host: when check-and-failover last ran there. Except on pmxcfs, entries expire after a week. */
   runners: z.record(z.string(), z.number()).default({}),
+  ownNode: OwnNode.optional(),
   /** Since when the whole view has been inconclusive, and whether that has been reported. */
   inconclusive: z.object({ since: z.number(), told: z.boolean() }).nullable(),
   containers: z.record(z.string(), StoredGuestState),

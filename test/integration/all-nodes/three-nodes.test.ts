@@ -18,7 +18,7 @@ test('each event of an outage is notified once', async (t) => {
 for (const [node, guest] of [['pve1', 'web'], ['pve2', 'db']])
   test(`the buttons work without ${node}`, async (t) => {
     const play = await clusterOf(t, 3, { to: PHONE });
-    await play(`kill ${node}`, 5, 'press /Review/', 1, 'press /unplugged/', 2, `expect answers ${guest}`);
+    await play(`kill ${node}`, 5, 'press /Review/', 1, 'press /cord is pulled/', 2, `expect answers ${guest}`);
     await play('expect 1 calls of /status.start/');
   });
 

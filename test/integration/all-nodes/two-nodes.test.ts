@@ -22,7 +22,7 @@ test('one alert and one answer recover the guests, also after a day, and they re
 
 test('the phone confirms', async (t) => {
   const play = await clusterOf(t, 2, { to: PHONE });
-  await play('kill pve1', 4, 'press /Review/', 1, NOT_LOWERED, 'press /unplugged/', 2, ...ON_PVE2);
+  await play('kill pve1', 4, 'press /Review/', 1, NOT_LOWERED, 'press /cord is pulled/', 2, ...ON_PVE2);
 });
 
 for (const [more, outcome] of [['', 'by-hand'], ['lowerVotes: after-fence', 'by-hand'], ['lowerVotes: never', 'stays-down']] as const)

@@ -76,6 +76,7 @@ function watchReads(): void {
   Object.assign(fs, {
     lstatSync: patched(lstatSync),
     statSync: patched(statSync),
+    readlinkSync: patched(fs.readlinkSync),
     readdirSync: patched(readdirSync),
     readFileSync: patched(readFileSync),
     // The cluster's file system has no links.
