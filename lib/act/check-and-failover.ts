@@ -1,6 +1,5 @@
 /** The stages of a run of check-and-failover. cli/run/run-once.ts puts them in order. */
 
-import { loneNodeOf, recordNewerCopies } from './run/newer-copies.ts';
 import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
 import { whyNoInstance } from '../decide/instances.ts';
@@ -20,6 +19,7 @@ import { busyGuests } from './operation/running.ts';
 import type { ReconcileFinding } from './original/finding.ts';
 import { executeDecisions } from './run/batch.ts';
 import { acknowledgeBoot } from './run/instance-notes.ts';
+import { loneNodeOf, recordNewerCopies } from './run/newer-copies.ts';
 import type { Executor, RunOperations } from './run/operations.ts';
 import { reconcileFindings, reconcile } from './run/reconcile.ts';
 import { applyObservation, markFailoversDown } from './run/update-state.ts';

@@ -2,17 +2,17 @@
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import type { ActContext } from '../act/operation/context.ts';
 import { secretLocations } from '../inventory/secret-locations.ts';
 import { isOnClusterFs, readFromCluster } from '../state/directory/pmxcfs.ts';
 import { fileFailure, readText, writeDurable } from '../state/durable.ts';
 import { isolationOf, isSharedByNodes, mergeRecord, recordDir, saveRecord } from '../state/local-record.ts';
 import { localCopyOf } from '../system/shared-files.ts';
+import type { Notifier } from '../tell/notify/notifier.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
 import { createDirectory } from '../util/directory.ts';
 import { LockedError, StateError } from '../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../util/units.ts';
-import type { ActContext } from '../act/operation/context.ts';
-import type { Notifier } from '../tell/notify/notifier.ts';
 
 /** A power cut may cost pmxcfs its last writes, which is not worth an alert. */
 const TOLERATED_LOSS_MS = 2 * MINUTE_MS;
@@ -67,9 +67,10 @@ async function withQuorum({ state, reporter }: ActContext, work: () => Promise<v
 export function copySharedFiles({ inventory, state }: ActContext): void {
   if (!isSharedByNodes(state)) return;
   const { dir } = inventory;
-  const files = [...inventory.files.map((file) => resolve(dir, file)), ...secretLocations(inventory).files].filter(
-    (file) => isOnClusterFs(file) && existsSync(file),
-  );
+  const files = [
+    ...inventory.files.map((file) => resolve(dir, file)),
+    ...secretLocations(inventory).files,
+  ].filter((file) => isOnClusterFs(file) && existsSync(file));
   try {
     for (const file of files) {
       const [copy, bytes] = [localCopyOf(file), readFromCluster(file)];

@@ -1,9 +1,5 @@
 /** Opens what a command works with: inventory, state, API clients and the reporter. */
 
-import { rejoin, updateRecord } from './local-record.ts';
-import { forkState, isolationOf } from '../state/local-record.ts';
-import type { Isolation } from '../model/state/own-node.ts';
-import { readablePath } from '../system/shared-files.ts';
 import { join } from 'node:path';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
@@ -14,14 +10,17 @@ import { findWorldWritable } from '../inventory/read/files.ts';
 import { isTransition, type Event, type Reporter } from '../model/events.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { haveSameName, memberName, onHost, ownNode } from '../model/inventory/mutual.ts';
+import type { Isolation } from '../model/state/own-node.ts';
 import { withGuestProbes } from '../observe/checks/guest-probes.ts';
 import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
 import { LineageCache } from '../observe/cluster/lineage-cache.ts';
 import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
 import { stateLocation } from '../state/directory/location.ts';
+import { forkState, isolationOf } from '../state/local-record.ts';
 import { thisProcess } from '../state/lock/owner.ts';
 import { openOperations } from '../state/operations.ts';
 import { openState } from '../state/store.ts';
+import { readablePath } from '../system/shared-files.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
@@ -35,6 +34,7 @@ import { connectClusters } from './connect.ts';
 import { inventoryDir, stateDir, type CommonArgs } from './directories.ts';
 import { recordEvents, toEventRecord } from './event-log.ts';
 import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
+import { rejoin, updateRecord } from './local-record.ts';
 import { printWarnings } from './terminal/print.ts';
 
 /** Loads the inventory, from the cache if possible. Rejects with InventoryError. */
@@ -194,7 +194,10 @@ export async function openSession(
   state.assertSupported();
   state.read();
   if (args.dryRun !== true) saveCache();
-  const operations = openOperations(isolation === 'no-cluster-fs' ? state.dir : dir, { clock: runtime.clock, ...runtime.runner });
+  const operations = openOperations(isolation === 'no-cluster-fs' ? state.dir : dir, {
+    clock: runtime.clock,
+    ...runtime.runner,
+  });
   const screen = createReporter({
     io,
     clock: runtime.clock,

@@ -1,6 +1,5 @@
 /** Builds `status` from the stored state, once or repeatedly. It makes no API calls and runs no checks. */
 
-import { openLatestState } from '../state/local-record.ts';
 import { busyGuests } from '../act/operation/running.ts';
 import { displacedGuests } from '../decide/copies/home.ts';
 import { runningTwice } from '../decide/copies/old-copies.ts';
@@ -19,6 +18,7 @@ import { SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
 import { operationLabel, statusLabel } from '../model/step-names.ts';
 import { readDrillResults } from '../state/drill-results.ts';
 import { lastPollAt } from '../state/last-poll.ts';
+import { openLatestState } from '../state/local-record.ts';
 import { lastObservation } from '../state/observation.ts';
 import { openOperations } from '../state/operations.ts';
 import { readStandbys } from '../state/standbys.ts';

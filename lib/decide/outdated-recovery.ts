@@ -1,6 +1,5 @@
 /** Recovery from an outdated view: a failover from the recorded copy's backup, or restoring its saved config. Pure. */
 
-import { installedNodes } from '../state/installed-nodes.ts';
 import { configPath, guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
@@ -9,6 +8,7 @@ import type { OutdatedEntry } from '../model/cluster/outdated-view.ts';
 import type { Decision, Gate, Copy } from '../model/decision.ts';
 import { INTERNAL } from '../model/internal.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { installedNodes } from '../state/installed-nodes.ts';
 import { shellQuote } from '../system/sh.ts';
 import { formatAgo } from '../util/units.ts';
 import { homeOf } from './copies/home.ts';

@@ -56,7 +56,8 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
     const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
     const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
-    const isUrgent = (clusterDown !== null || reportsNoQuorum(view, decisions)) && !isOutageExpected(known, view);
+    const isUrgent =
+      (clusterDown !== null || reportsNoQuorum(view, decisions)) && !isOutageExpected(known, view);
     return (clusterDown === null ? view.problems : [clusterDown.text]).map(
       (text, index, all): PollProblem => ({
         kind: 'sight',
@@ -81,7 +82,10 @@ function reportsNoQuorum(
 }
 
 /** Whether an operator is working on the cluster. Each reboot of one of two nodes takes the quorum away. */
-export function isOutageExpected({ state }: Pick<VisibilityInput, 'state'>, { cluster, at }: ClusterView): boolean {
+export function isOutageExpected(
+  { state }: Pick<VisibilityInput, 'state'>,
+  { cluster, at }: ClusterView,
+): boolean {
   const isHere = (place: string): boolean => place.startsWith(`${cluster}/`);
   return (
     Object.keys(state.maintenance).some(isHere) ||

@@ -1,7 +1,7 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
 
-import { readablePath } from '../system/shared-files.ts';
 import type { SecretRef } from '../model/inventory/references.ts';
+import { readablePath } from '../system/shared-files.ts';
 import { InputError } from '../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
 import { registerSecret } from '../util/redact.ts';

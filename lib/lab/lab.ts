@@ -321,8 +321,8 @@ export class Lab implements LabControl {
   }
 
   get databases(): Pick<World['databases'], 'winners' | 'isInSync'> {
- return this.#world.databases;
-}
+    return this.#world.databases;
+  }
 
   /** The volumes of a vmid that a node sees. */
   volumes(node: string, vmid: number): string[] {

@@ -3,7 +3,6 @@
  * the node's working state, which is merged back afterwards.
  */
 
-import { savedConfig } from './saved-configs.ts';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,6 +13,7 @@ import type { Clock } from '../util/clock.ts';
 import { stateLocation } from './directory/location.ts';
 import { hasQuorum, readMembership } from './directory/members.ts';
 import { lastPollOn } from './installed-nodes.ts';
+import { savedConfig } from './saved-configs.ts';
 import { openState, type StateStore } from './store.ts';
 
 interface Deps {
@@ -97,7 +97,12 @@ export async function saveRecord(shared: StateStore, bootedAt: number, deps: Dep
       const { node: name, online } = readMembership();
       const state = shared.read();
       if (!hasQuorum() || isAhead(record, state)) return;
-      const ownNode = { ...record.ownNode, name, quorum: { bootedAt, online }, polledAt: lastPollOn(state, name) };
+      const ownNode = {
+        ...record.ownNode,
+        name,
+        quorum: { bootedAt, online },
+        polledAt: lastPollOn(state, name),
+      };
       replace(record, { ...state, ownNode });
     },
     { shallow: true },

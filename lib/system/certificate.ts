@@ -1,11 +1,11 @@
 /** Checks a server's certificate, for any protocol. */
 
-import { readablePath } from './shared-files.ts';
 import { X509Certificate } from 'node:crypto';
 import { TLSSocket, type ConnectionOptions } from 'node:tls';
 import type { Tls } from '../model/inventory/references.ts';
 import { InputError, messageOf } from '../util/errors.ts';
 import { readRegularText } from '../util/read-file.ts';
+import { readablePath } from './shared-files.ts';
 
 /** In bytes. A bundle of all public root certificates is a quarter of this size. */
 const CA_BYTES_MAX = 1024 ** 2;

@@ -1,6 +1,5 @@
 /** Makes the survivor of a two-node cluster writable, but only while fresh reads prove that the other node is off. */
 
-import type { ActContext } from '../operation/context.ts';
 import { whyNotContinueAlone } from '../../decide/nodes/two-node.ts';
 import { proofText } from '../../decide/proof/proof-text.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
@@ -9,6 +8,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
+import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
@@ -64,7 +64,11 @@ export async function lowerVotes(
 }
 
 /** Sends the command, and waits for quorum. The caller has proven that the other node is off. */
-export async function sendLowerVotes(context: ActContext, cluster: string, { node, other, bootedAt }: SurvivingNode): Promise<string> {
+export async function sendLowerVotes(
+  context: ActContext,
+  cluster: string,
+  { node, other, bootedAt }: SurvivingNode,
+): Promise<string> {
   const api = context.apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
   try {

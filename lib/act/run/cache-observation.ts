@@ -1,6 +1,5 @@
 /** Caches facts that can be read only while a node responds, for use after it fails. */
 
-import { isSharedByNodes } from '../../state/local-record.ts';
 import { checkedAddresses } from '../../decide/canaries.ts';
 import { dropDeletedAttempts } from '../../decide/copies/deleted-attempts.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
@@ -16,6 +15,7 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { missedFailoversIn, outdatedAt, outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { hasRequestedStart, stepsAt } from '../../model/phase.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
+import { isSharedByNodes } from '../../state/local-record.ts';
 import type { OperationStore } from '../../state/operations.ts';
 import { savedConfig } from '../../state/saved-configs.ts';
 import type { StateStore } from '../../state/store.ts';
@@ -31,7 +31,9 @@ export function cacheCopyFacts(
   const outdated = outdatedCopy(observation, copies.current);
   if (outdated !== undefined) {
     // Only the nodes that saw the failover have the file.
-    const saved = savedConfig(store, guest.name, outdated.copy.epoch) ?? (isSharedByNodes(store) ? savedBefore : undefined);
+    const saved =
+      savedConfig(store, guest.name, outdated.copy.epoch) ??
+      (isSharedByNodes(store) ? savedBefore : undefined);
     // A saved config is restored with onboot=0.
     const onbootOwed = before.onbootOwed || before.identity?.onboot === true;
     const lost = outdated.cause === 'lost' ? { configLostAt: observation.at } : {};

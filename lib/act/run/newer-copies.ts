@@ -63,7 +63,9 @@ export async function recordNewerCopies(context: ActContext, nodes: TwoNodes): P
 async function useOwnEndpoint({ signal }: ActContext, api: PveApi, node: string): Promise<boolean> {
   const views = api.endpoints.map((url) => api.endpointView(url, { signal, timeoutMs: NODE_DEADLINE_MS }));
   const none = Promise.all(views).then((all) => all.find((view) => view.ok && view.node === node));
-  const own = await Promise.race(views.map((read) => read.then((view) => (view.ok && view.node === node ? view : none))));
+  const own = await Promise.race(
+    views.map((read) => read.then((view) => (view.ok && view.node === node ? view : none))),
+  );
   if (own !== undefined) api.useEndpoint(own.endpoint);
   return own !== undefined;
 }

@@ -1,6 +1,5 @@
 /** Writes an observation into the state as counts and caches, and reports transitions. */
 
-import { isSharedByNodes } from '../../state/local-record.ts';
 import { internetCanaryNames } from '../../decide/canaries.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
@@ -33,6 +32,7 @@ import type { Decision } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { State } from '../../model/state/state.ts';
+import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { formatSince, WEEK_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -63,7 +63,7 @@ export async function applyObservation(
   let ended: EndedSuspension[] = [];
   const after = await state.update((s) => {
     // Another host may have recorded and reported a transition while this one waited for the lock.
- before = state.read();
+    before = state.read();
     if (count) ended = endExpiredSuspensions(s, { inventory, observation, now });
     const assessments = assess(inventory, observation, s).filter(
       (a) => observation.probes[a.guest.name] !== undefined,

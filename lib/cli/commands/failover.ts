@@ -1,6 +1,5 @@
 /** `proxwarden failover`: moves guests on request, executes a plan, or resumes an operation. */
 
-import { confirmAlone, refuseOnOutdatedNode } from '../move/confirm-alone.ts';
 import { takeOverOperation } from '../../act/failover/execute.ts';
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
@@ -16,6 +15,7 @@ import { parseDuration } from '../../util/units.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
+import { confirmAlone, refuseOnOutdatedNode } from '../move/confirm-alone.ts';
 import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts';
 import { moveSeveral } from '../move/move-several.ts';
 import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
@@ -59,7 +59,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
     requestedBy: requesterOf(args, invocation.runtime.env),
     // An interrupted operation must not wait until the inventory is fixed.
     despiteBroken: args.resume !== undefined,
-despiteIsolation: args.node !== undefined && args.plan === undefined,
+    despiteIsolation: args.node !== undefined && args.plan === undefined,
   };
   return withSession(args, invocation, options, async (session) => {
     const confirmOff =
@@ -124,9 +124,10 @@ async function several(
     );
     const requests = wishes.map(([, request]) => request);
     // No plan can be executed without quorum.
-    const plan = args.dryRun && session.isolation === null
-      ? saveDryRunPlan(session, decisions, requests, { confirms, node: place ?? undefined })
-      : null;
+    const plan =
+      args.dryRun && session.isolation === null
+        ? saveDryRunPlan(session, decisions, requests, { confirms, node: place ?? undefined })
+        : null;
     return moveSeveral(session, { decisions, plan }, { ...args, yes: args.yes || isAgreed });
   }
   await session.reporter.end();

@@ -5,7 +5,12 @@ import { assertMayContinueAlone, continueAlone } from '../../act/fence/continue-
 import { loneNodeOf, recordNewerCopies } from '../../act/run/newer-copies.ts';
 import { decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
 import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
-import { hasRebooted, needsAttestation, outdatedRefusal, type TwoNodes } from '../../decide/nodes/lone-node.ts';
+import {
+  hasRebooted,
+  needsAttestation,
+  outdatedRefusal,
+  type TwoNodes,
+} from '../../decide/nodes/lone-node.ts';
 import { pauseText } from '../../decide/suspensions.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
@@ -41,7 +46,8 @@ export async function confirmAlone(
 ): Promise<boolean> {
   const { inventory, invocation, runtime, state } = session;
   const nodes = loneNodeOf(session);
-  if (nodes === null || place !== nodeKey({ cluster: nodes.cluster, node: nodes.other })) throw noQuorumError();
+  if (nodes === null || place !== nodeKey({ cluster: nodes.cluster, node: nodes.other }))
+    throw noQuorumError();
   const { cluster, node, other } = nodes;
   const peer = { cluster, node: other };
   const command = failoverNodeCommand(inventory, peer);
@@ -64,7 +70,9 @@ export async function confirmAlone(
     const doubt = `${node} has rebooted, and cannot know whether ${other} has run alone meanwhile`;
     if (asker === null)
       throw new BlockedError(doubt, { hint: `power on ${other}, or run \`${command}\` at a terminal` });
-    say(`${doubt}. If it has, guests would start here with old data. If both lost power together, it has not.`);
+    say(
+      `${doubt}. If it has, guests would start here with old data. If both lost power together, it has not.`,
+    );
     if (await asker.confirm(`Has ${other} run alone since ${node} went down?`))
       throw new BlockedError(`${node} may be outdated, so nothing was done`, { hint: `power on ${other}` });
   }
@@ -77,7 +85,9 @@ export async function confirmAlone(
     const requests = (await findGuestsDownOn(session, peer)).map(
       (guest) => [guest, { container: guest.name, mode: 'by-hand', despitePause: true }] as const,
     );
-    say(confirmationPrompt(other, requests.length === 0 ? [] : await decideRequests(session, requests, peer)));
+    say(
+      confirmationPrompt(other, requests.length === 0 ? [] : await decideRequests(session, requests, peer)),
+    );
     if (!(await asker.confirm(`Is ${other} powered off?`)))
       throw new InputError('nothing was done', { hint: `power off ${other}, then run the command again` });
   }
@@ -89,5 +99,7 @@ async function autostartText(session: Session, { cluster: name, node }: TwoNodes
   const cluster = session.inventory.clusters[name];
   const host = session.state.read().clusters[name]?.nodes.find((known) => known.name === node)?.ip ?? node;
   const guests = cluster && (await readAutostartGuests({ ...session, cluster }, { node, host }));
-  return guests == null ? 'all its guests with onboot=1' : listed(guests.map(labelWithName), Infinity) || 'no guests';
+  return guests == null
+    ? 'all its guests with onboot=1'
+    : listed(guests.map(labelWithName), Infinity) || 'no guests';
 }

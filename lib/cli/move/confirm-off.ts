@@ -126,10 +126,12 @@ export function confirmationPrompt(node: string, waiting: readonly Decision[]): 
   );
   return [
     `Nothing proves that ${node} is powered off. If it is only disconnected, its guests still run, and a failover causes split-brain. If in doubt, pull its power cord.`,
-    waiting.length === 0 ? `"yes" continues without ${node}.` : `"yes" fails over ${listed(
-      waiting.map(({ container }) => container),
-      20,
-    )}.`,
+    waiting.length === 0
+      ? `"yes" continues without ${node}.`
+      : `"yes" fails over ${listed(
+          waiting.map(({ container }) => container),
+          20,
+        )}.`,
     ...backups,
   ].join('\n');
 }

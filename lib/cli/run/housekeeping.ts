@@ -1,6 +1,5 @@
 /** The tasks at the end of a run. No failover and no alert waits for them. */
 
-import { copySharedFiles } from '../local-record.ts';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { releaseBackups } from '../../act/backup/release.ts';
 import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';
@@ -16,6 +15,7 @@ import { rememberReplicas } from '../../act/run/remember-replicas.ts';
 import { saveConfigs } from '../../act/run/save-configs.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { copySharedFiles } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { startOwedBackup } from './owed-backup.ts';
 

@@ -26,10 +26,11 @@ export async function runIsolated(
   if (options.only !== undefined || isolationOf(stateDir(args, invocation)) === null) return result;
   const alert = isolationAlert(result, { inventory, isolation, bootedAt: await hostBootTime(runtime) });
   const errors = await sendOnlyAlert(session, alert);
-  if (alert.action !== undefined && state.read().needs[alert.key]?.toldAt != null) {
-    const own = tasks.filter(({ takesConfirmations }) => takesConfirmations === true);
-    errors.push(...(await keepHouse(session, own, { result, counted, isFull: true })));
-  }
+  // Only an alert that asks for a confirmation may be followed by further questions.
+  const isAsking = alert.action !== undefined && state.read().needs[alert.key]?.toldAt != null;
+  const waiting = { ...result, decisions: isAsking ? decisions : [] };
+  const own = tasks.filter(({ takesConfirmations }) => takesConfirmations === true);
+  errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true })));
   const text = `${alert.title}: ${alert.text} → ${alert.next ?? ''}`;
   return { ...result, problems: [{ kind: 'sight', text }, ...errors.map(internalProblem)] };
 }

@@ -1,6 +1,5 @@
 /** One run of check-and-failover. */
 
-import { runIsolated } from './run-isolated.ts';
 import {
   actOnDecisions,
   checkGuests,
@@ -23,6 +22,7 @@ import {
 import type { Session } from '../session.ts';
 import { handOver, waitForTakeOver } from './handover.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
+import { runIsolated } from './run-isolated.ts';
 
 /** Alerts wait this long for the housekeeping, so that its findings usually share their message. */
 const ALERT_WAIT_MS = 2_000;
@@ -43,7 +43,7 @@ export async function runOnce(
   if (options.dryRun)
     return { ...resultOf(session, await poll({ count: false }), operations), hasHandedOver: false };
   if (session.isolation !== null)
- return { ...(await runIsolated(session, session.isolation, options, tasks)), hasHandedOver: false };
+    return { ...(await runIsolated(session, session.isolation, options, tasks)), hasHandedOver: false };
 
   const errors = await prepare(session);
   const counted = await whileResuming(session, operations.execute, () => poll({ count: true }));

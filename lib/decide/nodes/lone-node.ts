@@ -28,7 +28,8 @@ export interface Refusal {
 export function twoNodesOf({ clusters }: Pick<State, 'clusters'>, node: string): TwoNodes | null {
   for (const [cluster, { nodes }] of Object.entries(clusters)) {
     const [other, third] = nodes.filter(({ name }) => name !== node);
-    if (nodes.length === 2 && other !== undefined && third === undefined) return { cluster, node, other: other.name };
+    if (nodes.length === 2 && other !== undefined && third === undefined)
+      return { cluster, node, other: other.name };
   }
   return null;
 }
@@ -42,7 +43,9 @@ export function whyVotesStay(cluster: Cluster | undefined): string | null {
 /** Null: nothing shows that this node has missed a failover. */
 export function outdatedRefusal(state: State, { cluster, node, other }: TwoNodes): Refusal | null {
   const missed = Object.entries(state.containers).flatMap(([name, record]) =>
-    record.current?.cluster === cluster && nodesThatMissedFailover(record, state).includes(node) ? [name] : [],
+    record.current?.cluster === cluster && nodesThatMissedFailover(record, state).includes(node)
+      ? [name]
+      : [],
   );
   if (missed.length === 0) return null;
   return {
@@ -65,12 +68,18 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
   if (outdated !== null) return outdated;
   if (response !== null) return { why: response, next };
   if (view?.leftAlone === undefined)
-    return { why: view?.problems.join('; ') ?? `${cluster} has no guests`, next: `power on ${other}, or check its network` };
+    return {
+      why: view?.problems.join('; ') ?? `${cluster} has no guests`,
+      next: `power on ${other}, or check its network`,
+    };
   if (forbidden !== null) return { why: forbidden, next: `power on ${other}, or see docs/two-nodes.md` };
   const lost = canaryShortfall(inventory, observation, cluster, { state });
   return lost === null
     ? null
-    : { why: `only ${lost.count} of ${lost.total} canaries respond, so ${node} may be the one that is disconnected`, next };
+    : {
+        why: `only ${lost.count} of ${lost.total} canaries respond, so ${node} may be the one that is disconnected`,
+        next,
+      };
 }
 
 export function hasRebooted({ ownNode }: State, bootedAt: number): boolean {

@@ -152,10 +152,12 @@ export function whyNotContinueAlone(
   const [fence] = unverifiedFences(state, place, fences);
   if (leftAlone.isHost !== true && fence === undefined && fences.some(switchesPower)) return null;
   return {
-    why: leftAlone.isHost === true ? 'it continues alone only after your confirmation' :
-      fence === undefined
-        ? `${other} has no fence device that could prove that it is off`
-        : `the ${fenceName(fence)} fence of ${other} has never been seen to power off that node, so it may control another device`,
+    why:
+      leftAlone.isHost === true
+        ? 'it continues alone only after your confirmation'
+        : fence === undefined
+          ? `${other} has no fence device that could prove that it is off`
+          : `the ${fenceName(fence)} fence of ${other} has never been seen to power off that node, so it may control another device`,
     // The peer has power, so a loose cable is likelier than a failure.
     flip: `${isOn ? inspectNodeAdvice(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `run \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}make sure that ${other} is powered off, then run \`proxwarden fence confirm ${place}\``,
   };

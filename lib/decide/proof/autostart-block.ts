@@ -57,7 +57,7 @@ export function needsNoGuard(
 ): boolean {
   return (
     // One of two nodes always needs that proof.
- (failover.proof === 'stopped' || view.runnerOnOne === true) &&
+    (failover.proof === 'stopped' || view.runnerOnOne === true) &&
     view.via !== null &&
     !view.standalone &&
     view.haProblem === undefined &&

@@ -169,7 +169,7 @@ function resolveCluster(
     shell: shell ?? null,
     ...(orphans === undefined ? {} : { orphans }),
     ...(lowerVotes === 'after-fence' ? { lowerVotes } : {}),
-...(lowerVotes === 'never' ? { neverLowersVotes: true } : {}),
+    ...(lowerVotes === 'never' ? { neverLowersVotes: true } : {}),
   };
 }
 

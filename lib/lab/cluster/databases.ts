@@ -53,8 +53,8 @@ export class Databases {
   }
 
   isInSync(node: string): boolean {
- return !this.#own.has(node);
-}
+    return !this.#own.has(node);
+  }
 
   /** Returns a file from the node's own database, or null if it is not there. */
   fileOn(node: string, path: string): string | null {
@@ -126,7 +126,10 @@ export class Databases {
     this.#own.delete(name);
     const before = this.#live();
     const wins = alone || own.version > before.version;
-    if (wins) {this.#load(own); this.winners.push(name);}
+    if (wins) {
+      this.#load(own);
+      this.winners.push(name);
+    }
     const loser = wins ? before : own;
     if (alone || !this.#isAhead(loser)) return;
     this.lost.push(...this.#onlyIn(loser.files));

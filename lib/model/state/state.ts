@@ -3,7 +3,6 @@
  * counts.
  */
 
-import { OwnNode } from './own-node.ts';
 import * as z from 'zod';
 import { plainText } from '../../util/text.ts';
 import type { FenceSuspicion } from '../cluster/fence-status.ts';
@@ -21,6 +20,7 @@ import { Copy, Verdict } from '../decision.ts';
 import { Activity } from './activity.ts';
 import { NetworkPosition } from './network-position.ts';
 import { Outage } from './outage.ts';
+import { OwnNode } from './own-node.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
 import { BootCheck, WatchdogRecord } from './watchdog.ts';

@@ -119,7 +119,10 @@ async function viewThroughSurvivor(
   const { node } = seen;
   // A node that has booted alone does not list the address of the other one.
   const known = state.clusters[cluster.name]?.nodes ?? [];
-  const nodes = seen.nodes.map((n) => ({ ...n, ip: n.ip ?? known.find(({ name }) => name === n.name)?.ip ?? null }));
+  const nodes = seen.nodes.map((n) => ({
+    ...n,
+    ip: n.ip ?? known.find(({ name }) => name === n.name)?.ip ?? null,
+  }));
   const other = nodes.find(({ name }) => name !== node);
   if (!seen.ok || seen.quorate || node === null || nodes.length !== 2 || other?.online !== false)
     return unreachableView;
@@ -163,7 +166,12 @@ async function viewThroughSurvivor(
         endpoints: unreachableView.endpoints,
         quorate: false,
         problems: [`${node} has no quorum without ${other.name}`],
-        leftAlone: { node, other: other.name, bootedAt, ...(state.ownNode === undefined ? {} : { isHost: true }) },
+        leftAlone: {
+          node,
+          other: other.name,
+          bootedAt,
+          ...(state.ownNode === undefined ? {} : { isHost: true }),
+        },
       };
     const booted = refusal.old ? await viewOfLoneBootedNode(unreachableView, deps, state) : unreachableView;
     if (booted.bootedAlone !== undefined) return booted;

@@ -78,7 +78,11 @@ export function withLockSync<T>(dir: string, options: LockOptions, work: (assert
 }
 
 /** Like withLockSync, for a file that may also be changed in the middle of an update of the state. */
-export function withReentrantLock<T>(dir: string, options: LockOptions, work: (assertHeld: () => void) => T): T {
+export function withReentrantLock<T>(
+  dir: string,
+  options: LockOptions,
+  work: (assertHeld: () => void) => T,
+): T {
   const held = holding.get(dir);
   return held === undefined ? withLockSync(dir, options, work) : work(() => held.assertHeld());
 }

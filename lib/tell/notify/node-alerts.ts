@@ -61,7 +61,10 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
     ...content,
     key: 'sight',
     container: null,
-    text: [content.text, ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`])].join('. '),
+    text: [
+      content.text,
+      ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
+    ].join('. '),
     parts: [...new Set([...(state.needs['sight']?.parts ?? []), ...parts, ...failing])],
     delayMs: isExpected ? ALERT_DELAY_MS : QUORUM_ALERT_DELAY_MS,
   };
@@ -74,7 +77,11 @@ function describeIsolation(
   const node = state.ownNode?.name ?? 'this node';
   const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
   if (isolation === 'no-cluster-fs')
-    return { title: `/etc/pve is unavailable on ${node}`, text, next: `run \`systemctl restart pve-cluster\` on ${node}` };
+    return {
+      title: `/etc/pve is unavailable on ${node}`,
+      text,
+      next: `run \`systemctl restart pve-cluster\` on ${node}`,
+    };
   const title = `${node} has no quorum`;
   const nodes = twoNodesOf(state, node);
   if (nodes === null || observation.clusters[nodes.cluster]?.quorate === true)
@@ -91,7 +98,9 @@ function describeIsolation(
   const hasButton = guests.length > 0 && !needsAttestation(state, bootedAt);
   return {
     title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
-    text: hasRebooted(state, bootedAt) ? `${lacks}. It has booted, and starts no guest without quorum` : lacks,
+    text: hasRebooted(state, bootedAt)
+      ? `${lacks}. It has booted, and starts no guest without quorum`
+      : lacks,
     next: `check the power and network cable of ${other}. If it has failed, unplug its power first, then run \`${failoverNodeCommand(inventory, peer)}\` on ${node}`,
     parts: [nodeKey(peer)],
     ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),

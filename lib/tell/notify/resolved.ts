@@ -102,7 +102,7 @@ export function resolutionOf(
     case 'inventory':
       return general('the inventory is valid');
     case 'service':
- return general(`ProxWarden on ${subject} requires no action`);
+      return general(`ProxWarden on ${subject} requires no action`);
     case 'sync':
       return general(`the inventory sync on ${subject} requires no action`);
     case 'ahead':

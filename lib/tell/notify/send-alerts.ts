@@ -1,7 +1,5 @@
 /** Sends the alerts at the end of a run, and the notices that an interrupted run failed to send. */
 
-import { stoppedServiceAlerts } from './node-alerts.ts';
-import { isSharedByNodes } from '../../state/local-record.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
@@ -11,6 +9,7 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { State } from '../../model/state/state.ts';
+import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import type { StateStore } from '../../state/store.ts';
 import { LockedError, messageOf, StateError } from '../../util/errors.ts';
@@ -18,6 +17,7 @@ import { redact } from '../../util/redact.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { isShownInStatus, alertsOf } from './alerts.ts';
 import { mergeAcrossHosts, inventoryAlerts, stoppedSyncAlerts } from './broken-inventory.ts';
+import { stoppedServiceAlerts } from './node-alerts.ts';
 import { noticesOfOperation, type Alert } from './notices.ts';
 import type { Notifier } from './notifier.ts';
 import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
@@ -57,7 +57,7 @@ export async function sendAlerts(
     ...inventoryAlerts(inventory, host),
     ...stoppedSyncAlerts(inventory, host, now),
     ...alertsOf(result, inventory, now, running),
-...(isSharedByNodes(state) ? stoppedServiceAlerts(result) : []),
+    ...(isSharedByNodes(state) ? stoppedServiceAlerts(result) : []),
   ];
   // While a node of a mutual pair was off, the other one has monitored the guests, and it reports the return.
   const hasBooted = ownUptimeMs(inventory, result.observation) < RETURN_MS;
@@ -73,7 +73,11 @@ export async function sendAlerts(
 /** Sends one alert. All others are neither repeated nor resolved. */
 export function sendOnlyAlert(deps: Deps, alert: Alert): Promise<string[]> {
   const { inventory, state, runtime } = deps;
-  const present = { now: runtime.clock.now(), repeatMs: inventory.notify.repeatMs, unsettled: new Set<string>() };
+  const present = {
+    now: runtime.clock.now(),
+    repeatMs: inventory.notify.repeatMs,
+    unsettled: new Set<string>(),
+  };
   return sendChanges(deps, state.read(), ({ needs }) => {
     const earlier = needs[alert.key];
     // An entry without parts is about another problem.

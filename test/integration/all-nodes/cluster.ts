@@ -44,14 +44,16 @@ ${more}`;
   const stage = new Stage(world, { inventory });
   t.after(() => stage.close());
   const play = async (...steps: (string | number)[]): Promise<void> => {
-    const polls = (count: number): string[] => [`cron on ${nodes.join(' ')}, ${count} times`, 'join'];
+    const polls = (count: number): string[] => [`cron on ${nodes.join(' ')}, ${count} times`, 'join', 'join'];
     for (const step of steps.flatMap((one) => (typeof one === 'number' ? polls(one) : one))) {
       try {
         await carryOut(stage, step);
         await stage.run(stage.settled());
         stage.check();
       } catch (error) {
-        throw new Error(`at "${step}":\n${stage.finish().split('\n').slice(-25).join('\n')}`, { cause: error });
+        throw new Error(`at "${step}":\n${stage.finish().split('\n').slice(-25).join('\n')}`, {
+          cause: error,
+        });
       }
     }
   };

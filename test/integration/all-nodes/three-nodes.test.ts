@@ -15,10 +15,21 @@ test('each event of an outage is notified once', async (t) => {
   await play('revive pve1', 6, 'expect subjects pve1 is back');
 });
 
-for (const [node, guest] of [['pve1', 'web'], ['pve2', 'db']])
+for (const [node, guest] of [
+  ['pve1', 'web'],
+  ['pve2', 'db'],
+])
   test(`the buttons work without ${node}`, async (t) => {
     const play = await clusterOf(t, 3, { to: PHONE });
-    await play(`kill ${node}`, 5, 'press /Review/', 1, 'press /cord is pulled/', 2, `expect answers ${guest}`);
+    await play(
+      `kill ${node}`,
+      5,
+      'press /Review/',
+      1,
+      'press /cord is pulled/',
+      2,
+      `expect answers ${guest}`,
+    );
     await play('expect 1 calls of /status.start/');
   });
 
@@ -36,8 +47,18 @@ test('nodes that poll rarely do not report each other', async (t) => {
 
 test('the last node alerts, shows the guests that are down, and changes nothing', async (t) => {
   const play = await clusterOf(t, 3);
-  await play('kill pve1', 'kill pve3', 4, 'expect mail /Not responding: web/', 'expect subjects pve2 has no quorum');
-  await play('run status', 'expect said /pve2 has no quorum/', 'expect not said /pve1 +online|web .* healthy/');
+  await play(
+    'kill pve1',
+    'kill pve3',
+    4,
+    'expect mail /Not responding: web/',
+    'expect subjects pve2 has no quorum',
+  );
+  await play(
+    'run status',
+    'expect said /pve2 has no quorum/',
+    'expect not said /pve1 +online|web .* healthy/',
+  );
   await play('run failover --node pve1 --confirm-off pve1', 'expect exit 5', 'expect no calls');
   await play('revive pve1', 'revive pve3', 6, 'expect subjects Resolved');
 });
@@ -50,17 +71,26 @@ test('an alert that a disconnected node could not send arrives later', async (t)
 test('without /etc/pve, a node alerts with its copy of the inventory and the secrets', async (t) => {
   const play = await clusterOf(t, 3, { to: 'ntfy: { url: env:NTFY_URL }' });
   const { stage } = play;
-  const { program, machines: { clusterFs } } = stage;
+  const {
+    program,
+    machines: { clusterFs },
+  } = stage;
   const shared = clusterFs?.real('pve1', SHARED_CONFIG);
   assert.ok(shared != null);
   const file = join(shared, 'inventory', 'home.yaml');
   cpSync(join(stage.folder, 'inventory', 'home.yaml'), file);
   writeFileSync(file, readFileSync(file, 'utf8').replace('env:NTFY_URL', `file:${SHARED_CONFIG}/ntfy`));
   writeFileSync(join(shared, 'ntfy'), `http://${NTFY_HOST}/${NTFY_TOPIC}`, { mode: 0o600 });
-  stage.program = (run) => program({ ...run, argv: run.argv.with(run.argv.indexOf('--inventory') + 1, ALL_NODES_DIRS.inventory) });
+  stage.program = (run) =>
+    program({ ...run, argv: run.argv.with(run.argv.indexOf('--inventory') + 1, ALL_NODES_DIRS.inventory) });
   await play(1);
   clusterFs?.stopped.add('pve3');
-  await play(3, 'expect phone /systemctl restart pve-cluster/', 'run status', 'expect said /unavailable on pve3/');
+  await play(
+    3,
+    'expect phone /systemctl restart pve-cluster/',
+    'run status',
+    'expect said /unavailable on pve3/',
+  );
   clusterFs?.stopped.clear();
   await play(2, 'expect phone /audit|working normally/', 'expect no calls');
 });

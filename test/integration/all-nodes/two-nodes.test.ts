@@ -15,7 +15,13 @@ test('one alert and one answer recover the guests, also after a day, and they re
   await play('kill pve1', 4, 'expect mail /web[^]*unplug.*`proxwarden failover --node pve1` on pve2/');
   await play('expect subjects pve1 is down', 'as pve2', 'run status', 'expect said /pve1 +offline/');
   await play('wait 25h', 1, 'expect no calls', 'expect subjects pve1 is down');
-  await play('answer yes', 'run failover --node pve1', 'expect exit 0', ...ON_PVE2, 'expect mail /Downtime: (25 h|1 d)/');
+  await play(
+    'answer yes',
+    'run failover --node pve1',
+    'expect exit 0',
+    ...ON_PVE2,
+    'expect mail /Downtime: (25 h|1 d)/',
+  );
   await play('expect onboot 101 off', 'expect 0 calls of /cluster.ha/', 'revive pve1', 4, ...ON_PVE2);
   await play('as pve1', 'run failback web --yes', 'expect running web on pve1', 'expect no data destroyed');
 });
@@ -25,7 +31,11 @@ test('the phone confirms', async (t) => {
   await play('kill pve1', 4, 'press /Review/', 1, NOT_LOWERED, 'press /cord is pulled/', 2, ...ON_PVE2);
 });
 
-for (const [more, outcome] of [['', 'by-hand'], ['lowerVotes: after-fence', 'by-hand'], ['lowerVotes: never', 'stays-down']] as const)
+for (const [more, outcome] of [
+  ['', 'by-hand'],
+  ['lowerVotes: after-fence', 'by-hand'],
+  ['lowerVotes: never', 'stays-down'],
+] as const)
   test(`audit predicts what happens with "${more}"`, async (t) => {
     const play = await clusterOf(t, 2, { more });
     for (const node of ['pve1', 'pve2']) await play(`as ${node}`, `expect audit web ${outcome}`);
@@ -34,13 +44,30 @@ for (const [more, outcome] of [['', 'by-hand'], ['lowerVotes: after-fence', 'by-
   });
 
 const REFUSALS = {
-  'there is no confirmation': ['kill pve1', 2, 'run failover --node pve1 --yes', 'expect said /--confirm-off/'],
+  'there is no confirmation': [
+    'kill pve1',
+    2,
+    'run failover --node pve1 --yes',
+    'expect said /--confirm-off/',
+  ],
   'the answer is no': ['kill pve1', 2, 'answer no', 'run failover --node pve1', 'expect exit 2'],
   'it is a dry run': ['kill pve1', 2, `${WITHOUT_PVE1} --dry-run`, 'expect said /lower the expected votes/'],
   'ProxWarden is paused': ['run pause', 'kill pve1', 2, WITHOUT_PVE1, 'expect said /--despite-pause/'],
-  'a guest responds': ['kill pve1', 2, 'at 10.0.0.101:80 ok', WITHOUT_PVE1, 'expect said /web on pve1 has responded/'],
+  'a guest responds': [
+    'kill pve1',
+    2,
+    'at 10.0.0.101:80 ok',
+    WITHOUT_PVE1,
+    'expect said /web on pve1 has responded/',
+  ],
   'this node is disconnected': ['cut pve2', 2, WITHOUT_PVE1, 'expect said /canaries/'],
-  'the nodes are partitioned': ['link of pve1 cut', 4, 'expect 2 mails of /unplug its power first/', WITHOUT_PVE1, 'expect said /pve1 has responded/'],
+  'the nodes are partitioned': [
+    'link of pve1 cut',
+    4,
+    'expect 2 mails of /unplug its power first/',
+    WITHOUT_PVE1,
+    'expect said /pve1 has responded/',
+  ],
 };
 for (const [name, steps] of Object.entries(REFUSALS))
   test(`the votes stay if ${name}`, async (t) => {
@@ -51,7 +78,13 @@ for (const [name, steps] of Object.entries(REFUSALS))
 for (const when of ['before', 'after'])
   test(`the command can be repeated if it is killed ${when} it lowers the votes`, async (t) => {
     const play = await clusterOf(t, 2);
-    await play('kill pve1', 2, `${when} /SHELL lower-votes/: runner dies`, WITHOUT_PVE1, 'expect exit killed');
+    await play(
+      'kill pve1',
+      2,
+      `${when} /SHELL lower-votes/: runner dies`,
+      WITHOUT_PVE1,
+      'expect exit killed',
+    );
     await play(2, 'expect nothing runs of web', WITHOUT_PVE1, ...ON_PVE2);
   });
 
@@ -67,7 +100,14 @@ const ORDERS = {
   together: ['revive pve1', 'revive pve2'],
   'with the outdated one first': ['revive pve1', 5, 'expect nothing runs of web', 'revive pve2'],
   'with the outdated one last': ['revive pve2', 5, 'revive pve1'],
-  'after the outdated one was on and off again': ['revive pve1', 5, 'kill pve1', 'revive pve2', 1, 'revive pve1'],
+  'after the outdated one was on and off again': [
+    'revive pve1',
+    5,
+    'kill pve1',
+    'revive pve2',
+    1,
+    'revive pve1',
+  ],
 };
 for (const [name, steps] of Object.entries(ORDERS))
   test(`after a failover, the nodes boot ${name}`, async (t) => {
@@ -78,16 +118,37 @@ for (const [name, steps] of Object.entries(ORDERS))
 
 test('the node that last had quorum alone starts its guests after the usual confirmation', async (t) => {
   const play = await clusterOf(t, 2);
-  await play(...POWER_CUT, 'revive pve2', 1, 'expect nothing runs of web', WITHOUT_PVE1, 'expect exit 0', 2, ...ON_PVE2);
+  await play(
+    ...POWER_CUT,
+    'revive pve2',
+    1,
+    'expect nothing runs of web',
+    WITHOUT_PVE1,
+    'expect exit 0',
+    2,
+    ...ON_PVE2,
+  );
 });
 
 for (const [name, steps] of Object.entries({
   "the failover's backup": POWER_CUT,
-  "a job's backup": ['fill nas', ...FAILOVER.slice(0, -2), 'drain nas', 'back up 1000101 on nas', 'kill pve2'],
+  "a job's backup": [
+    'fill nas',
+    ...FAILOVER.slice(0, -2),
+    'drain nas',
+    'back up 1000101 on nas',
+    'kill pve2',
+  ],
 }))
   test(`${name} shows that the node that boots alone is outdated`, async (t) => {
     const play = await clusterOf(t, 2);
-    await play(...steps, 'revive pve1', 5, 'expect mail /pve1 is outdated/', 'expect 0 mails of /--node pve2/');
+    await play(
+      ...steps,
+      'revive pve1',
+      5,
+      'expect mail /pve1 is outdated/',
+      'expect 0 mails of /--node pve2/',
+    );
     await play(WITHOUT_PVE2, 'expect said /power on pve2/', 'expect 1 calls of /lower-votes/');
   });
 
@@ -101,7 +162,14 @@ const FORCED = [...POWER_CUT, 'revive pve1', 'wait 1m', 'pvecm expected 1 on pve
 
 test('a manual `pvecm expected 1` on the outdated node is detected, and a named guest can be recovered', async (t) => {
   const play = await clusterOf(t, 2);
-  await play(...FORCED, WITHOUT_PVE2, 'expect exit 4', 'expect said /power on pve2/', 1, 'expect mail /old data/');
+  await play(
+    ...FORCED,
+    WITHOUT_PVE2,
+    'expect exit 4',
+    'expect said /power on pve2/',
+    1,
+    'expect mail /old data/',
+  );
   await play('run failover web --confirm-off pve2', 'expect exit 0', 'expect running web on pve1');
   await play(1, WITHOUT_PVE2, 'expect running db on pve1');
 });
@@ -110,5 +178,10 @@ test('a shared state that has gone back in time is reported, with the copy that 
   const play = await clusterOf(t, 2);
   await play(...FORCED, 'unmount nas', 1, 'wait 1h', 'mount nas', 'revive pve2', 'wait 2m', 3);
   await play('expect 1 mails of /shared state is outdated/', 'expect decision of web is blocked outdated');
-  await play('as pve1', 'run status', 'expect said /config of the current copy/', 'expect said /saved config/');
+  await play(
+    'as pve1',
+    'run status',
+    'expect said /config of the current copy/',
+    'expect said /saved config/',
+  );
 });

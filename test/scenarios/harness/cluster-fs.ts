@@ -17,7 +17,8 @@ const MEMBERSHIP_MS = 8_000;
 export const FILE_MAX_BYTES = 1_048_576;
 
 /** The parts of the lab that show the cluster's state. */
-export type Membership = Pick<Lab, 'clusterWrite' | 'clusterView' | 'status'> & Partial<Pick<Lab, 'databases'>>;
+export type Membership = Pick<Lab, 'clusterWrite' | 'clusterView' | 'status'> &
+  Partial<Pick<Lab, 'databases'>>;
 
 /** The line of a mount in /proc/self/mountinfo; `fs`: `nfs4 rw,nocto`. */
 export function mountLine(point: string, fs: string): string {
@@ -48,9 +49,9 @@ export function systemError(code: string, syscall: string, path: string): Error 
 
 export class ClusterFs {
   /** The nodes on which pmxcfs is stopped, so that /etc/pve is empty. */
- readonly stopped = new Set<string>();
- #wins = 0;
- readonly #apart = new Set<string>();
+  readonly stopped = new Set<string>();
+  #wins = 0;
+  readonly #apart = new Set<string>();
   readonly #folder: string;
   readonly #lab: Membership;
   /** When each lock was created or renewed, by the name of its directory. */
@@ -87,8 +88,10 @@ export class ClusterFs {
       const kept = join(this.#folder, name, 'pve');
       const { quorate } = this.#view(name);
       if (databases?.isInSync(name) === false) this.#apart.add(name);
- else if (this.#apart.delete(name) || winner !== undefined || quorate) rmSync(kept, { recursive: true, force: true });
-      if (!quorate && !existsSync(kept)) cpSync(this.#shared, kept, { recursive: true, preserveTimestamps: true });
+      else if (this.#apart.delete(name) || winner !== undefined || quorate)
+        rmSync(kept, { recursive: true, force: true });
+      if (!quorate && !existsSync(kept))
+        cpSync(this.#shared, kept, { recursive: true, preserveTimestamps: true });
     }
   }
 
@@ -150,7 +153,10 @@ export class ClusterFs {
   #view(node: string): ReturnType<Membership['clusterView']> {
     const { online, quorate } = this.#lab.clusterView(node);
     if (this.#parted.has(node)) return { online: new Set([node]), quorate: false };
-    return { online: new Set([...online].filter((one) => !this.#parted.has(one))), quorate: quorate && this.#lab.databases?.isInSync(node) !== false };
+    return {
+      online: new Set([...online].filter((one) => !this.#parted.has(one))),
+      quorate: quorate && this.#lab.databases?.isInSync(node) !== false,
+    };
   }
 
   #write(node: string, now: number): ReturnType<Membership['clusterWrite']> {

@@ -1,10 +1,10 @@
 /** The machines of a scenario's runners: which runs are alive on them, and the state directories on their disks. */
 
-import { openLatestState } from '../../../lib/state/local-record.ts';
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { State } from '../../../lib/model/state/state.ts';
+import { openLatestState } from '../../../lib/state/local-record.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Machine } from './cluster-fs.ts';
 import type { Labs } from './labs.ts';

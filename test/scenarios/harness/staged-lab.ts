@@ -150,7 +150,8 @@ export class StagedLab extends Lab {
   ): Promise<QuickResult> {
     if (runner?.heldUp === true) await runner.free();
     if (isDead(runner)) return new Promise(() => undefined);
-    if (this.#network.runnerCut || (runner?.node !== node && this.#isCut(runner, node))) throw new LabUnreachable(node, 'timeout');
+    if (this.#network.runnerCut || (runner?.node !== node && this.#isCut(runner, node)))
+      throw new LabUnreachable(node, 'timeout');
     const lost: QuickResult = { kind: 'unknown', why: `the connection to ${node} was lost` };
     const subject =
       'from' in order ? order.from : 'sha1' in order ? order.path : 'vmid' in order ? String(order.vmid) : '';

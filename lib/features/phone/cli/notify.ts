@@ -22,9 +22,14 @@ export async function runNotifyWithButtons(args: Args, invocation: Invocation): 
     });
   if (args.names.length > 0 || args.json)
     throw new InputError('`notify resume` takes no names and has no --json');
-  return withSession(args, invocation, { steps: true, despiteBroken: true, despiteIsolation: true }, async (session) => {
-    enableReviewButtons(session);
-    if (!(await carryOutRequest(session))) printOut(invocation.io, 'no request from a phone is waiting');
-    return EXIT.ok;
-  });
+  return withSession(
+    args,
+    invocation,
+    { steps: true, despiteBroken: true, despiteIsolation: true },
+    async (session) => {
+      enableReviewButtons(session);
+      if (!(await carryOutRequest(session))) printOut(invocation.io, 'no request from a phone is waiting');
+      return EXIT.ok;
+    },
+  );
 }

@@ -1,15 +1,15 @@
 /** Carries out the requests that a run has accepted from the phone. */
 
 import { continueAlone } from '../../../act/fence/continue-alone.ts';
-import { hostBootTime } from '../../../cli/local-record.ts';
-import { needsAttestation } from '../../../decide/nodes/lone-node.ts';
-import { loneNodeOf } from '../../../act/run/newer-copies.ts';
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
 import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
+import { loneNodeOf } from '../../../act/run/newer-copies.ts';
+import { hostBootTime } from '../../../cli/local-record.ts';
 import { moveSeveral } from '../../../cli/move/move-several.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
+import { needsAttestation } from '../../../decide/nodes/lone-node.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
@@ -126,7 +126,9 @@ async function failOverAlone(session: Session, request: PhoneRequest): Promise<v
   if (nodes === null || needsAttestation(state.read(), await hostBootTime(runtime)))
     throw new BlockedError('this node has no quorum, and needs a confirmation at a terminal');
   await continueAlone(session, nodes, `a reader of ${request.target}`);
-  await withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) => carryOut(shared, request));
+  await withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) =>
+    carryOut(shared, request),
+  );
 }
 
 /** Sends the deciding buttons past the outbox: a question that arrived late would show old evidence. */

@@ -1,6 +1,5 @@
 /** `proxwarden report`: collects the data of the report, and writes it in the chosen format. */
 
-import { openLatestState } from '../../../state/local-record.ts';
 import { resolve } from 'node:path';
 import { busyGuests } from '../../../act/operation/running.ts';
 import type { Invocation } from '../../../cli/command.ts';
@@ -11,6 +10,7 @@ import { writeOutputFile } from '../../../cli/terminal/output-file.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { readDays } from '../../../state/availability.ts';
 import { readDrillResults, readUntested } from '../../../state/drill-results.ts';
+import { openLatestState } from '../../../state/local-record.ts';
 import { lastObservation } from '../../../state/observation.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { readStandbys } from '../../../state/standbys.ts';

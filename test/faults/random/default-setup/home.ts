@@ -100,7 +100,9 @@ export class Home {
 
   /** The ProxWarden hosts that have power. */
   get hosts(): string[] {
-    return this.setup.topology === 'mutual' || sharesState(this.setup) ? this.nodes.filter((node) => this.isOn(node)) : ['a'];
+    return this.setup.topology === 'mutual' || sharesState(this.setup)
+      ? this.nodes.filter((node) => this.isOn(node))
+      : ['a'];
   }
 
   get nodes(): string[] {

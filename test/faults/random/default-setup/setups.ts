@@ -3,7 +3,15 @@
 import { WorldFile } from '../../../scenarios/harness/world.ts';
 
 /** `mutual` and the last two run ProxWarden on every node, and all others on a separate machine. */
-export const TOPOLOGIES = ['three-nodes', 'mutual', 'qdevice', 'manual-pair', 'two-nodes', 'on-three', 'on-two'] as const;
+export const TOPOLOGIES = [
+  'three-nodes',
+  'mutual',
+  'qdevice',
+  'manual-pair',
+  'two-nodes',
+  'on-three',
+  'on-two',
+] as const;
 
 export interface Setup {
   readonly topology: (typeof TOPOLOGIES)[number];
@@ -27,7 +35,7 @@ export function isStandalone({ topology }: Setup): boolean {
 }
 
 export function sharesState({ topology }: Setup): boolean {
- return topology === 'on-three' || topology === 'on-two';
+  return topology === 'on-three' || topology === 'on-two';
 }
 
 export function worldFor(setup: Setup): WorldFile {

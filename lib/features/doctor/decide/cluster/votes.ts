@@ -99,7 +99,9 @@ function checkQuorumMargin(cluster: ClusterContext, context: DoctorContext, abou
   );
   if (fatalNodes.length === 0)
     // On the nodes, even a tested fence needs a confirmation.
-    return runner.stateFs.kind === 'cluster' ? [] : criticalNodes.flatMap((name) => checkUntestedFences(cluster, context, name));
+    return runner.stateFs.kind === 'cluster'
+      ? []
+      : criticalNodes.flatMap((name) => checkUntestedFences(cluster, context, name));
   const text = `if ${fatalNodes.join(' or ')} failed, the cluster would lose quorum, and no guest could be restored`;
   const down = nodes.filter((n) => !n.online).map((n) => n.name);
   if (down.length > 0) return [finding('quorum-fragile', about, text, `bring ${listed(down)} back online`)];

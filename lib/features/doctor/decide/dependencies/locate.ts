@@ -1,11 +1,11 @@
 /** Finds the guest or node that provides a dependency, and the dependencies that fail with a node. Pure. */
 
-import { installedNodes, lastPollOn } from '../../../../state/installed-nodes.ts';
 import { isIP } from 'node:net';
 import { haSid } from '../../../../model/cluster/guest-kind.ts';
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import type { HostRoute } from '../../../../model/runtime.ts';
+import { installedNodes, lastPollOn } from '../../../../state/installed-nodes.ts';
 import { isInNetwork, isLocalhost, isLoopback, isPublic } from '../../../../util/address.ts';
 import { hostIn } from '../../../../util/url.ts';
 import type { DoctorFacts, Machine } from '../facts.ts';

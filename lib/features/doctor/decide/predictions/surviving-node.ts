@@ -1,9 +1,9 @@
 /** Determines whether one of two nodes would continue alone if the other failed. Pure. */
 
 import { whyVotesStay } from '../../../../decide/nodes/lone-node.ts';
-import { pollsOn } from '../dependencies/locate.ts';
 import type { SurvivingNode } from '../../../../model/cluster/two-node.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import { pollsOn } from '../dependencies/locate.ts';
 import type { DoctorFacts } from '../facts.ts';
 
 /** The view with which a run would continue after `other` fails; null: the run would do nothing without quorum. */
@@ -19,7 +19,8 @@ export function survivorWithout(
   if (nodes.length !== 2 || left?.online !== true) return null;
   if (facts[cluster]?.qdevice !== null) return null;
   const survivor = { node: left.name, other, bootedAt: left.bootedAt ?? 0 };
-  if (pollsOn(known, left.name)) return whyVotesStay(clusters[cluster]) === null ? { ...survivor, isHost: true } : null;
+  if (pollsOn(known, left.name))
+    return whyVotesStay(clusters[cluster]) === null ? { ...survivor, isHost: true } : null;
   if (clusters[cluster]?.lowerVotes === undefined) return null;
   const guests = observation.clusters[cluster]?.details ?? [];
   const isHere =
