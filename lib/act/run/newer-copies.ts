@@ -8,7 +8,7 @@ import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyOfClaim } from '../../decide/copies/find-copies.ts';
 import { recordedIdentifiers } from '../../decide/copies/identity.ts';
-import { twoNodesOf, type TwoNodes } from '../../decide/nodes/lone-node.ts';
+import { twoNodesOf, type TwoNodes } from '../../decide/lone-node.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';

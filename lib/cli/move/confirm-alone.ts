@@ -1,16 +1,11 @@
 /** The first part of `failover --node` on the remaining node of two: the questions, and the lowering of the votes. */
 
 import { checkConfirmable } from '../../act/fence/confirm.ts';
-import { assertMayContinueAlone, continueAlone } from '../../act/fence/continue-alone.ts';
+import { assertMayContinueAlone, continueAlone } from '../../act/run/continue-alone.ts';
 import { loneNodeOf, recordNewerCopies } from '../../act/run/newer-copies.ts';
 import { decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
+import { hasRebooted, needsAttestation, outdatedRefusal, type TwoNodes } from '../../decide/lone-node.ts';
 import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
-import {
-  hasRebooted,
-  needsAttestation,
-  outdatedRefusal,
-  type TwoNodes,
-} from '../../decide/nodes/lone-node.ts';
 import { pauseText } from '../../decide/suspensions.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { labelWithName } from '../../model/rehearsal.ts';

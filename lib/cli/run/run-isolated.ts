@@ -31,6 +31,6 @@ export async function runIsolated(
   const waiting = { ...result, decisions: isAsking ? decisions : [] };
   const own = tasks.filter(({ takesConfirmations }) => takesConfirmations === true);
   errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true })));
-  const text = `${alert.title}: ${alert.text} → ${alert.next ?? ''}`;
+  const text = `${alert.text.startsWith(alert.title) ? '' : `${alert.title}: `}${alert.text} → ${alert.next ?? ''}`;
   return { ...result, problems: [{ kind: 'sight', text }, ...errors.map(internalProblem)] };
 }

@@ -34,7 +34,7 @@ export function reportOf(world: World, viewer: string, name: string): 'fresh' | 
 export async function reach({ core, nodes }: World, from: string, to: string): Promise<void> {
   const node = nodes.get(to);
   if (from === to) return;
-  if (node.power === 'on' && node.network === 'up') {
+  if (node.power === 'on' && node.network === 'up' && nodes.get(from).network === 'up') {
     if (!node.api) throw new ApiError(595, 'Connection refused', { body: 'empty' });
     if (!node.hung) return;
     await core.sleep(TIMES.connectTimeout);

@@ -1,8 +1,8 @@
 /** The alerts about the nodes that run ProxWarden with a shared state. Pure. */
 
 import type { RunResult } from '../../act/check-and-failover.ts';
+import { hasRebooted, loneRefusal, needsAttestation, twoNodesOf } from '../../decide/lone-node.ts';
 import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
-import { hasRebooted, loneRefusal, needsAttestation, twoNodesOf } from '../../decide/nodes/lone-node.ts';
 import { isOutageExpected } from '../../decide/view-problems.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';

@@ -5,7 +5,7 @@ import { macOf } from '../../../lib/lab/build.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';
 import type { HostRoute } from '../../../lib/model/runtime.ts';
 import { isPublic } from '../../../lib/util/address.ts';
-import type { Destination, Links } from './links.ts';
+import { Links, type Destination } from './links.ts';
 import type { WorldFile } from './world.ts';
 
 /** The address of a backup server to which the world gives none. */
@@ -81,12 +81,12 @@ export function responds(
     );
 }
 
-/** Whether no fault of a stand-alone node's links is in the way. `from`: the runner's node, if it is on one. */
+/** Whether no fault of a node's links is in the way. `from`: the runner's node, if it is on one. */
 export function passes(
   from: string | null,
   to: Destination,
   labs: readonly LabControl[],
   { links }: Topology,
 ): boolean {
-  return from === null || links === undefined || links.passes(from, to, labs);
+  return from === null || (links ?? new Links()).passes(from, to, labs);
 }

@@ -1,15 +1,15 @@
 /** Carries out the requests that a run has accepted from the phone. */
 
-import { continueAlone } from '../../../act/fence/continue-alone.ts';
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
 import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
+import { continueAlone } from '../../../act/run/continue-alone.ts';
 import { loneNodeOf } from '../../../act/run/newer-copies.ts';
 import { hostBootTime } from '../../../cli/local-record.ts';
 import { moveSeveral } from '../../../cli/move/move-several.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
+import { needsAttestation } from '../../../decide/lone-node.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
-import { needsAttestation } from '../../../decide/nodes/lone-node.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';

@@ -173,7 +173,9 @@ function checkHostLocation({ clusters, facts, inventory }: DoctorContext, about:
           'runner-on-node',
           about,
           `ProxWarden runs on node ${node.name} of ${cluster.name}; if that node failed, its guests would not be failed over`,
-          'run ProxWarden outside the protected nodes, such as on a Raspberry Pi, the NAS or the QDevice',
+          cluster.facts.nodes.length > 1
+            ? 'run `proxwarden init --all-nodes`, or move ProxWarden to another machine'
+            : 'run ProxWarden outside the protected nodes, such as on a Raspberry Pi, the NAS or the QDevice',
         ),
       );
     for (const { guest, detail } of cluster.containers.filter((c) => c.isProtected))
@@ -206,7 +208,7 @@ function checkSingleHost({ facts, inventory }: DoctorContext, about: Subject): D
           'runner-alone',
           about,
           `the nodes share the state, but ${live[0] === undefined ? 'none of them runs check-and-failover' : `only ${live[0]} runs check-and-failover; if it failed, no other node would take over`}`,
-          'run `proxwarden check-and-failover` from cron on every node',
+          'run `proxwarden init --all-nodes`, or `proxwarden check-and-failover` from cron on every node',
         ),
       ];
 }

@@ -3,15 +3,15 @@
  * node from a partition, so an operator always confirms. Pure.
  */
 
-import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
-import type { Cluster } from '../../model/inventory/inventory.ts';
-import type { Situation } from '../../model/situation.ts';
-import type { State } from '../../model/state/state.ts';
-import { listed } from '../../util/text.ts';
-import { canaryShortfall } from '../canaries.ts';
-import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
-import { responseFrom } from '../proof/failed-reads.ts';
-import { failoverNodeCommand } from './failover-advice.ts';
+import { SAME_BOOT_MS } from '../model/cluster/two-node.ts';
+import type { Cluster } from '../model/inventory/inventory.ts';
+import type { Situation } from '../model/situation.ts';
+import type { State } from '../model/state/state.ts';
+import { listed } from '../util/text.ts';
+import { canaryShortfall } from './canaries.ts';
+import { nodesThatMissedFailover } from './copies/outdated-view.ts';
+import { failoverNodeCommand } from './nodes/failover-advice.ts';
+import { responseFrom } from './proof/failed-reads.ts';
 
 export interface TwoNodes {
   readonly cluster: string;

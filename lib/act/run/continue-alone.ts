@@ -1,16 +1,16 @@
 /** Gives this node of two quorum after an operator's confirmation. It works from the local record. */
 
-import { loneRefusal, type TwoNodes } from '../../decide/nodes/lone-node.ts';
+import { loneRefusal, type TwoNodes } from '../../decide/lone-node.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { SurvivingNode } from '../../model/cluster/two-node.ts';
 import { hasQuorum } from '../../state/directory/members.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { MINUTE_MS } from '../../util/units.ts';
+import { sendLowerVotes } from '../fence/lower-votes.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
-import { recordNewerCopies } from '../run/newer-copies.ts';
-import { sendLowerVotes } from './lower-votes.ts';
+import { recordNewerCopies } from './newer-copies.ts';
 
 /** A node that boots without quorum starts its API after about two minutes. */
 const API_WITHIN_MS = 3 * MINUTE_MS;
