@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Home, Received } from './home.ts';
-import { isStandalone } from './setups.ts';
+import { sharesState, isStandalone } from './setups.ts';
 import { atTerminal, onNode } from './terminal.ts';
 
 interface Advice {
@@ -97,7 +97,9 @@ export class Owner {
       await onNode(stage, on ?? this.#nodeFor(line), line);
       return home.minutes(1 / 3);
     }
-    const host = hosts.find((one) => hosts.length === 1 || one === on);
+    const host =
+      hosts.find((one) => hosts.length === 1 || one === on) ??
+      (sharesState(home.setup) ? hosts[0] : undefined);
     assert.ok(host !== undefined, `9: the advice names no host for \`${line}\``);
     if (home.brokenHosts.has(host)) return;
     stage.who = host;
@@ -108,6 +110,7 @@ export class Owner {
         ...home.nodes.map(
           (node) => [new RegExp(`Is \\S*${node} powered off`), home.isOn(node) ? 'no' : 'yes'] as const,
         ),
+        [/run alone since/, 'no'],
         [/guest's name/, line.split(' ')[2] ?? ''],
         [/\?/, 'yes'],
       ],

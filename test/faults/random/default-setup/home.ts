@@ -2,9 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { withMembers } from '../../../../lib/features/setup/install/nodes/own-cluster.ts';
 import { serviceFiles } from '../../../../lib/features/setup/install/service-files.ts';
+import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { BootRule } from '../../../scenarios/harness/boot-rule.ts';
 import { NTFY_HOST, NTFY_TOPIC } from '../../../scenarios/harness/ntfy.ts';
 import { SilenceRule, type Notification } from '../../../scenarios/harness/silence-rule.ts';
@@ -89,13 +91,25 @@ export class Home {
       [/Recipient address/, 'anna@example.org'],
       [/Mail server/, 'smtp://10.0.0.25:587'],
       [/fingerprint match|Enable the buttons|Turn onboot off/, 'yes'],
-      [/Install the service/, 'no'],
+      [/Install the service|from all nodes/, 'no'],
     ]);
     assert.match(output, /not monitored yet/, 'init has not reached its last step');
+    if (sharesState(setup)) await this.#installOnAllNodes();
     stage.ntfy.onReceived = onReceived;
     stage.mails.splice(0);
     await stage.clock.advance(MINUTE_MS - (stage.clock.now() % MINUTE_MS));
     await this.minutes(1);
+  }
+
+  /** Has the effects of `init --all-nodes`, which itself would change the machine that runs the tests. */
+  async #installOnAllNodes(): Promise<void> {
+    const { folder, network } = this.stage;
+    const members = [...network.nodes].map(([ip, name]) => ({ name, ip, isOnline: true }));
+    for (const cluster of Object.values(loadInventory(join(folder, 'inventory')).clusters)) {
+      const { name, file } = cluster;
+      writeFileSync(file, withMembers(readFileSync(file, 'utf8'), cluster, { name, self: 'pve1', members }));
+    }
+    await this.step(...this.nodes.map((node) => `boot hold of ${node} installed`));
   }
 
   /** The ProxWarden hosts that have power. */

@@ -201,7 +201,8 @@ function checkSingleHost({ facts, inventory }: DoctorContext, about: Subject): D
   const live = Object.entries(facts.state.runners)
     .filter(([, at]) => facts.at - at <= SILENT_INTERVALS * interval)
     .map(([host]) => host);
-  return live.length > 1
+  // Before the first poll, the service is still to be installed.
+  return live.length > 1 || Object.keys(facts.state.runners).length === 0
     ? []
     : [
         finding(
