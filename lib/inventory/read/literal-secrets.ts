@@ -43,7 +43,7 @@ export function maskLiteralSecrets(
 ): InventoryProblem[] {
   // Searches only for values that occur in the problems at all: a file may have a hundred thousand values, and as many
   // problems.
-  const all = problems.map((p) => `${p.path}\n${p.message}\n${p.fix}`).join('\n');
+  const all = [...new Set(problems.flatMap((p) => [p.path, p.message, p.fix]))].join('\n');
   const values = new Set<string>();
   visit(data ?? null, [], (value, path, isKey) => {
     if (isKey) return;

@@ -1,6 +1,6 @@
 /** Describes YAML syntax errors without using the parser's messages. */
 
-import type { YAMLError } from 'yaml';
+import { CST, Lexer, type YAMLError } from 'yaml';
 
 /**
  * Describes a syntax error and its fix. The parser's own message can contain pieces of the file, and so of a secret, so
@@ -59,6 +59,19 @@ export function findExcessiveNesting(text: string): number | undefined {
   }
   const dashes = /^[ \t]*(?:[-?:][ \t]+){64}/m.exec(text);
   return dashes?.index;
+}
+
+/** The position of the first token beyond `limit`, not counting white space. The lexer keeps nothing in memory. */
+export function findExcessToken(text: string, limit: number): number | undefined {
+  if (text.length <= limit) return undefined;
+  let [offset, count] = [0, 0];
+  for (const token of new Lexer().lex(text)) {
+    // These are the lexer's markers, and not part of the text.
+    if (token === CST.SCALAR || token === CST.DOCUMENT || token === CST.FLOW_END) continue;
+    if (token.trim() !== '' && ++count > limit) return offset;
+    offset += token.length;
+  }
+  return undefined;
 }
 
 /** Characters that resemble spaces but are not whitespace in YAML. They come from web pages and word processors. */

@@ -12,6 +12,7 @@ import {
   isMisspaced,
   NO_BREAK_SPACE,
   findExcessiveNesting,
+  findExcessToken,
 } from './syntax.ts';
 
 export type Json = null | string | number | boolean | Json[] | { [key: string]: Json };
@@ -39,6 +40,9 @@ const MAX_ALIASES = 100;
 /** The maximum number of values in a whole inventory, which allows thousands of guests. */
 export const MAX_YAML_NODES = 250_000;
 const MAX_DEPTH = 32;
+const MAX_KEY_LENGTH = 1024;
+/** The parser needs up to a kilobyte for each. A file of 1 MiB with one short line per guest has fewer. */
+const MAX_TOKENS = 400_000;
 /** After a single wrong bracket, the parser reports errors for everything that follows. */
 const MAX_SYNTAX_PROBLEMS = 3;
 const MAX_PROBLEMS = 200;
@@ -69,14 +73,25 @@ export function readYaml(file: string, written: string, maxNodes = MAX_YAML_NODE
 
 function parse(text: string, lines: LineCounter, walker: Walker, report: ReportProblem): JsonMap | undefined {
   const deep = findExcessiveNesting(text);
-  if (deep !== undefined) {
+  const excess = deep ?? findExcessToken(text, MAX_TOKENS);
+  if (excess !== undefined) {
     lines.addNewLine(0);
-    for (let at = text.indexOf('\n'); at !== -1 && at < deep; at = text.indexOf('\n', at + 1))
+    for (let at = text.indexOf('\n'); at !== -1 && at < excess; at = text.indexOf('\n', at + 1))
       lines.addNewLine(at + 1);
-    report(deep, [], 'is nested too deeply', `use at most ${MAX_DEPTH} levels`);
+    if (deep === undefined)
+      report(
+        excess,
+        [],
+        `has more than ${MAX_TOKENS} keys, values and punctuation marks`,
+        'split it into several files',
+      );
+    else report(deep, [], 'is nested too deeply', `use at most ${MAX_DEPTH} levels`);
     return undefined;
   }
   let document;
+  // The parser creates an Error for every misplaced token, and their stack traces would exhaust the memory.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   try {
     document = parseDocument(text, {
       lineCounter: lines,
@@ -87,11 +102,15 @@ function parse(text: string, lines: LineCounter, walker: Walker, report: ReportP
     // The parser is recursive, and some kinds of nesting are only noticed here. Its message may repeat a secret.
     report(0, [], 'cannot be parsed as YAML (possibly nested too deeply)', 'write plain YAML');
     return undefined;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
   const root = document.contents;
   if (document.errors.length > 0 || isScalar(root)) {
     const hidden = invisibleCharacterProblems(text);
-    const errors = document.errors.map((error) => ({ offset: error.pos[0], ...describeSyntax(error) }));
+    const errors = document.errors
+      .slice(0, MAX_SYNTAX_PROBLEMS)
+      .map((error) => ({ offset: error.pos[0], ...describeSyntax(error) }));
     const found = hidden.length > 0 ? hidden : errors;
     for (const { offset, message, fix } of found.slice(0, MAX_SYNTAX_PROBLEMS))
       report(offset, [], message, fix);
@@ -113,11 +132,16 @@ export function isJsonMap(value: Json | undefined): value is JsonMap {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Remembers where each path of the data was written. */
+interface Offsets {
+  readonly key: number;
+  readonly value: number;
+  children?: Map<string, Offsets>;
+}
+
+/** Remembers where each path of the data was written. A tree, since whole paths would repeat their keys for every value. */
 class PositionIndex {
   readonly #lines: LineCounter;
-  readonly #values = new Map<string, number>();
-  readonly #keys = new Map<string, number>();
+  readonly #root: Offsets = { key: 0, value: 0 };
   constructor(lines: LineCounter) {
     this.#lines = lines;
   }
@@ -127,25 +151,28 @@ class PositionIndex {
     return { line: Math.max(1, line), col: Math.max(1, col) };
   }
 
-  note(path: YamlPath, keyOffset: number, valueOffset: number): void {
-    this.#keys.set(path.join('\u0000'), keyOffset);
-    this.#values.set(path.join('\u0000'), valueOffset);
+  note(path: YamlPath, key: number, value: number): void {
+    const parent = this.#nearest(path.slice(0, -1));
+    parent.children ??= new Map();
+    parent.children.set(String(path.at(-1)), { key, value });
   }
 
   at(path: YamlPath): Position {
-    return this.#find(this.#values, path);
+    return this.place(this.#nearest(path).value);
   }
 
   keyAt(path: YamlPath): Position {
-    return this.#find(this.#keys, path);
+    return this.place(this.#nearest(path).key);
   }
 
-  #find(table: ReadonlyMap<string, number>, path: YamlPath): Position {
-    for (let length = path.length; length > 0; length--) {
-      const offset = table.get(path.slice(0, length).join('\u0000'));
-      if (offset !== undefined) return this.place(offset);
+  #nearest(path: YamlPath): Offsets {
+    let found = this.#root;
+    for (const step of path) {
+      const child = found.children?.get(String(step));
+      if (child === undefined) break;
+      found = child;
     }
-    return this.place(0);
+    return found;
   }
 }
 
@@ -254,6 +281,8 @@ class Walker {
     }
     this.#spaces(node, offset, path);
     const key = typeof node.value === 'string' ? node.value : (node.source ?? '');
+    if (key.length > MAX_KEY_LENGTH)
+      this.#stop(offset, path, `has a key of more than ${MAX_KEY_LENGTH} characters`, 'shorten it');
     if (key === '<<') {
       this.#report(
         offset,

@@ -2,7 +2,6 @@
  * Validates `needs:`: each name must exist, and there must be no cycle, since no guest in a cycle could start first.
  */
 
-import { closestMatch } from '../problems.ts';
 import type { ParsedFile } from '../read/parsed-file.ts';
 import { validGuestEntries, entryPath, rawGuestEntries } from './entries.ts';
 import type { ResolveContext } from './named-files.ts';
@@ -15,14 +14,15 @@ interface Dependent {
 /** Reports every unknown guest name, and every cycle once. */
 export function checkDependencies(parts: readonly ParsedFile[], context: ResolveContext): void {
   const known = parts.flatMap(({ data }) => rawGuestEntries(data).map(({ name }) => name));
+  const names = new Set(known);
   const all = new Map<string, Dependent>();
   for (const part of parts)
     for (const [name, { needs = [] }] of Object.entries(validGuestEntries(part)))
       if (!all.has(name)) all.set(name, { part, needs });
   for (const [name, { part, needs }] of all)
     for (const [index, other] of needs.entries()) {
-      if (known.includes(other) || context.incomplete) continue;
-      const suggestion = closestMatch(other, known);
+      if (names.has(other) || context.incomplete) continue;
+      const suggestion = context.report.suggest(other, known);
       context.report.add(
         part,
         [...entryPath(part, name), 'needs', index],

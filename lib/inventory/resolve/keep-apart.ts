@@ -1,6 +1,5 @@
 /** Collects the `keepApart` groups from all files, and validates the guest names in them. */
 
-import { closestMatch } from '../problems.ts';
 import type { ParsedFile } from '../read/parsed-file.ts';
 import { rawGuestEntries } from './entries.ts';
 import type { ResolveContext } from './named-files.ts';
@@ -32,7 +31,7 @@ export function resolveKeepApart(
       groups[group] = [...new Set(names)];
       for (const [index, name] of names.entries()) {
         if (known.includes(name) || context.incomplete) continue;
-        const suggestion = closestMatch(name, known);
+        const suggestion = context.report.suggest(name, known);
         context.report.add(
           part,
           [...path, index],

@@ -1,11 +1,20 @@
 /** Collects problems and warnings while the files are assembled. */
 
-import { formatPath, type YamlPath, type InventoryProblem } from '../problems.ts';
+import { closestMatch, formatPath, type YamlPath, type InventoryProblem } from '../problems.ts';
 import { wasRejected, type ParsedFile } from '../read/parsed-file.ts';
+
+/** Each search compares with all names, and a generated file may have thousands of both. */
+const MAX_SUGGESTIONS = 20;
 
 export class ProblemCollector {
   readonly problems: InventoryProblem[] = [];
   readonly warnings: string[] = [];
+  #suggestions = 0;
+
+  /** The name that was probably meant, for the first unknown names. */
+  suggest(name: string, known: readonly string[]): string | undefined {
+    return ++this.#suggestions > MAX_SUGGESTIONS ? undefined : closestMatch(name, known);
+  }
 
   /** A problem at a value, or with `isKey` at its key. */
   add(part: ParsedFile, path: YamlPath, message: string, fix: string, isKey = false): void {

@@ -10,6 +10,7 @@ import type { Tls } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
 import { ProxwardenError, PveError } from '../../util/errors.ts';
+import { MAX_RESPONSE_MIB, readBody } from '../../util/read-body.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -67,9 +68,6 @@ export interface Transport {
   readonly skipped: () => string[];
   readonly close: () => Promise<void>;
 }
-
-/** All responses that we read are much smaller. A larger one is not from a PVE API. */
-const MAX_RESPONSE_BYTES = 10 * 1024 * 1024;
 
 interface RawResponse {
   readonly status: number;
@@ -202,7 +200,7 @@ export function createTransport(options: TransportOptions): Transport {
         hint: 'check that this endpoint is a Proxmox VE API (https://HOST:8006)',
       });
     if (answer.status !== 200) throw unusable(`has status ${answer.status}, which Proxmox VE never returns`);
-    if (answer.body === null) throw unusable(`is larger than ${MAX_RESPONSE_BYTES / 1024 / 1024} MiB`);
+    if (answer.body === null) throw unusable(`is larger than ${MAX_RESPONSE_MIB} MiB`);
     if (answer.encoding !== '' && answer.encoding !== 'identity')
       throw unusable(`is compressed (${plainText(answer.encoding, 20)}), which was not requested`);
     if (!/\bjson\b/i.test(answer.contentType))
@@ -248,19 +246,6 @@ const MAX_SERVER_TEXT = 1000;
 /** Reduces untrusted text to one line, without secrets. */
 function sanitize(words: string): string {
   return plainText(redact(words), MAX_SERVER_TEXT);
-}
-
-async function readBody(body: AsyncIterable<unknown>): Promise<string | null> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  // Leaving the loop early destroys the stream, and with it the connection.
-  for await (const chunk of body) {
-    if (!(chunk instanceof Uint8Array)) continue;
-    size += chunk.length;
-    if (size > MAX_RESPONSE_BYTES) return null;
-    chunks.push(Buffer.from(chunk));
-  }
-  return Buffer.concat(chunks).toString('utf8');
 }
 
 /** The server's description of an error: the reason phrase, plus any details from the body. */

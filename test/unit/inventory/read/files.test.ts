@@ -189,7 +189,18 @@ const BOMBS: readonly [string, () => string, RegExp][] = [
     () => Array.from({ length: 40 }, (_, i) => `${' '.repeat(i)}a:\n`).join(''),
     /is nested too deeply/,
   ],
-  ['very many values', () => `a: [${'1,'.repeat(260_000)}]`, /exceeds the limit of 250000 values/],
+  [
+    'very many values',
+    () => `a: &a [${'1,'.repeat(3_000)}]\nb: [${'*a ,'.repeat(90)}]`,
+    /exceeds the limit of 250000 values/,
+  ],
+  ['a very long list', () => `a: [${'1,'.repeat(260_000)}]`, /has more than 400000 keys, values/],
+  ['very many closing brackets', () => ']'.repeat(1_000_000), /^1:400001 .*has more than 400000 keys/],
+  [
+    'a long key with many values',
+    () => `? ${'k'.repeat(50_000)}\n: [${'1,'.repeat(20_000)}]`,
+    /has a key of more than 1024/,
+  ],
   ['very many errors', () => `a: [${'!x 1,'.repeat(10_000)}]`, /has a YAML tag/],
 ];
 for (const [name, text, expected] of BOMBS) {
