@@ -27,6 +27,7 @@ jobs:
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: '20.20'
-      - run: bash .ci/run "$PART"
+      # Many tests need root. sudo also drops the job's variables, which would change the output of the program.
+      - run: sudo chown -R root "$PWD" && sudo chmod o+x "$HOME" && sudo env "PATH=$PATH" bash .ci/run "$PART"
         env:
           PART: ${{ matrix.part }}

@@ -107,7 +107,8 @@ const YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-size=64'
 /** Runs the bundled tests; returns the exit code. */
 async function run(): Promise<number> {
   const env = {
-    ...process.env,
+    // In a job, the program would format its output for the runner, and write to the job's summary.
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GITHUB_'))),
     // The program prints times in the local time zone.
     TZ: 'UTC',
     PROXWARDEN_COUNTS: counts,
