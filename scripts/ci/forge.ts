@@ -4,12 +4,16 @@ import { request } from 'undici';
 import * as z from 'zod';
 import { withDeadline } from '../../lib/util/clock.ts';
 import { FailedError, messageOf } from '../../lib/util/errors.ts';
+import { MAX_RESPONSE_MIB, readBody } from '../../lib/util/read-body.ts';
 import { redact } from '../../lib/util/redact.ts';
 import { Branch, type Job } from './job.ts';
 import { repositoryUrl } from './repository.ts';
 
 const TIMEOUT_MS = 30_000;
 const MAX_PAGES = 50;
+/** Closed pull requests and issues accumulate, so only the newest are searched. */
+const CLOSED_PAGES = 5;
+const ITEMS = /^<!-- items: (.*) -->\r?\n/m;
 const MAX_BODY_LENGTH = 65_000;
 /** The user of a job's token on Gitea and Forgejo, which have no user type. */
 const ACTIONS_USER_ID = -2;
@@ -21,13 +25,16 @@ const Comment = z.object({
 });
 type Comment = z.infer<typeof Comment>;
 const Issue = Comment.extend({ number: z.number(), pull_request: z.object({}).nullish() });
-const Pull = Comment.extend({ number: z.number(), head: Branch });
+const Pull = Comment.extend({ number: z.number(), head: Branch, merged_at: z.string().nullish() });
+type State = 'open' | 'closed';
 
 /** A text that a job keeps up to date. `key` identifies it, and is also the branch of a pull request. */
 interface Post {
   readonly key: string;
   readonly title?: string;
   readonly text: string;
+  /** Words that identify what it proposes. */
+  readonly items?: readonly string[];
 }
 
 class StatusError extends FailedError {
@@ -49,7 +56,7 @@ export async function postComment(job: Job, pull: number, post: Post): Promise<v
 
 export async function postIssue(job: Job, post: Post): Promise<void> {
   const body = bodyOf(post);
-  const old = await openIssue(job, post.key);
+  const old = await findIssue(job, post.key);
   if (old === undefined) await send(job, 'POST', '/issues', { title: post.title, body });
   else if (old.body !== body) await send(job, 'PATCH', `/issues/${old.number}`, { body });
 }
@@ -57,7 +64,7 @@ export async function postIssue(job: Job, post: Post): Promise<void> {
 /** Posts an issue instead if jobs may not open pull requests: by a setting on GitHub, and on Gitea 1.25 with 404. */
 export async function postPullRequest(job: Job, post: Post): Promise<void> {
   const body = bodyOf(post);
-  const old = await openPull(job, post.key);
+  const old = await findPull(job, post.key);
   if (old !== undefined) {
     if (old.body !== body) await send(job, 'PATCH', `/pulls/${old.number}`, { body });
     return;
@@ -78,18 +85,33 @@ export async function postPullRequest(job: Job, post: Post): Promise<void> {
   }
 }
 
-/** Closes the pull request and the issue with that key. */
+/** Closes the pull request and the issue with that key. Their items are removed, since nobody has declined them. */
 export async function settle(job: Job, key: string): Promise<void> {
-  for (const open of [await openPull(job, key), await openIssue(job, key)])
-    if (open !== undefined) await send(job, 'PATCH', `/issues/${open.number}`, { state: 'closed' });
+  for (const open of [await findPull(job, key), await findIssue(job, key)])
+    if (open !== undefined)
+      await send(job, 'PATCH', `/issues/${open.number}`, {
+        state: 'closed',
+        body: open.body?.replace(ITEMS, ''),
+      });
+}
+
+/** The number of the last pull request or issue, if it had all items of the post, and was closed without a merge. */
+export async function findDeclined(job: Job, { key, items = [] }: Post): Promise<number | undefined> {
+  if (((await findPull(job, key)) ?? (await findIssue(job, key))) !== undefined) return undefined;
+  const pull = await findPull(job, key, 'closed');
+  return [pull?.merged_at == null ? pull : undefined, await findIssue(job, key, 'closed')].find((closed) => {
+    const declined = ITEMS.exec(closed?.body ?? '')?.[1]?.split(' ') ?? [];
+    return items.every((item) => declined.includes(item));
+  })?.number;
 }
 
 export function isOwnBranch(job: Job, { repo }: z.infer<typeof Branch>): boolean {
   return repo?.full_name === job.variable('GITHUB_REPOSITORY');
 }
 
-function bodyOf({ key, text }: Post): string {
-  return redact(`<!-- ${key} -->\n${text}`).slice(0, MAX_BODY_LENGTH).trimEnd();
+function bodyOf({ key, text, items }: Post): string {
+  const list = items === undefined ? '' : `<!-- items: ${items.join(' ')} -->\n`;
+  return redact(`<!-- ${key} -->\n${list}${text}`).slice(0, MAX_BODY_LENGTH).trimEnd();
 }
 
 function isOwn({ body, user }: Comment, key: string): boolean {
@@ -99,12 +121,12 @@ function isOwn({ body, user }: Comment, key: string): boolean {
 }
 
 /** Gitea ignores the API's `head` filter. */
-function openPull(job: Job, branch: string): Promise<z.infer<typeof Pull> | undefined> {
-  return find(job, '/pulls', Pull, ({ head }) => head.ref === branch && isOwnBranch(job, head));
+function findPull(job: Job, branch: string, state?: State): Promise<z.infer<typeof Pull> | undefined> {
+  return find(job, '/pulls', Pull, ({ head }) => head.ref === branch && isOwnBranch(job, head), state);
 }
 
-function openIssue(job: Job, key: string): Promise<z.infer<typeof Issue> | undefined> {
-  return find(job, '/issues', Issue, (one) => one.pull_request == null && isOwn(one, key));
+function findIssue(job: Job, key: string, state?: State): Promise<z.infer<typeof Issue> | undefined> {
+  return find(job, '/issues', Issue, (one) => one.pull_request == null && isOwn(one, key), state);
 }
 
 /** The first match in a list. Each forge limits the page size differently, so only the Link header shows the end. */
@@ -113,15 +135,16 @@ async function find<T>(
   path: string,
   item: z.ZodType<T>,
   matches: (one: T) => boolean,
+  state: State = 'open',
 ): Promise<T | undefined> {
   for (let page = 1; page <= MAX_PAGES; page += 1) {
     const { value, hasNext } = await get(
       job,
-      `${path}?state=open&per_page=100&limit=50&page=${page}`,
+      `${path}?state=${state}&per_page=100&limit=50&page=${page}`,
       z.array(item),
     );
     const found = value.find(matches);
-    if (found !== undefined || !hasNext) return found;
+    if (found !== undefined || !hasNext || (state === 'closed' && page === CLOSED_PAGES)) return found;
   }
   throw new FailedError(`the forge's list ${path} has more than ${MAX_PAGES} pages`);
 }
@@ -161,10 +184,11 @@ async function send(
         },
         body: json === undefined ? null : JSON.stringify(json),
       });
-      if (statusCode < 300)
-        return { json: await body.json(), hasNext: String(headers['link']).includes('rel="next"') };
-      await body.dump();
-      throw new StatusError(statusCode, `${method} ${url}`);
+      const text = await readBody(body);
+      if (statusCode >= 300) throw new StatusError(statusCode, `${method} ${url}`);
+      if (text === null) throw new FailedError(`the response is larger than ${MAX_RESPONSE_MIB} MiB`);
+      const parsed: unknown = JSON.parse(text);
+      return { json: parsed, hasNext: String(headers['link']).includes('rel="next"') };
     });
   } catch (error) {
     if (error instanceof StatusError || signal.aborted) throw error;

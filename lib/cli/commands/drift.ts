@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { busyGuests } from '../../act/operation/running.ts';
-import { displacedGuests, type DisplacedGuest } from '../../decide/copies/home.ts';
+import { displacedGuests, whyOriginalIsNotCurrent, type DisplacedGuest } from '../../decide/copies/home.ts';
 import { assess } from '../../decide/decide.ts';
 import { withHomeNode } from '../../inventory/edit-home.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -11,7 +11,7 @@ import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
 import { copyKeyName } from '../../tell/formats/copy-key.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import { EXIT, type ExitCode } from '../../util/errors.ts';
+import { EXIT, InconclusiveError, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { selectGuests, openInventory } from '../session.ts';
@@ -22,10 +22,12 @@ interface DriftArgs extends CommonArgs {
   readonly names: readonly string[];
   readonly cluster: string | undefined;
   readonly write: boolean;
+  readonly originals: boolean;
 }
 
 export async function runDrift(args: DriftArgs, invocation: Invocation): Promise<ExitCode> {
   const { runtime, io } = invocation;
+  if (args.originals && args.write) throw new InputError('--originals cannot be combined with --write');
   const inventory = await openInventory(args, invocation);
   const dir = stateDir(args, invocation);
   const store = openState(dir, { clock: runtime.clock });
@@ -33,10 +35,37 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
   const only = selectGuests(inventory, args.names, args.cluster);
   const observation = freshObservation(store.local, inventory, runtime.clock.now());
   // A guest with a running operation is not at its final location yet.
-  const { busy } = busyGuests({ operations, inventory });
-  const assessments = assess(inventory, observation, store.read());
+  const { busy, cut: running } = busyGuests({ operations, inventory });
+  const assessments = assess(inventory, observation, store.read()).filter(
+    ({ guest }) => only?.has(guest.name) ?? true,
+  );
+  if (args.originals) {
+    if (
+      operations
+        .recent()
+        .operations.some(({ kind, endedAt }) => kind === 'failover' && (endedAt ?? 0) > observation.at)
+    )
+      throw new InconclusiveError('a guest has moved since the last poll', {
+        hint: 'run `proxwarden check`',
+      });
+    const obstacles = assessments.flatMap(({ guest, copies }) => {
+      const id = busy.get(guest.name);
+      const why =
+        id === undefined
+          ? whyOriginalIsNotCurrent(guest, copies, observation)
+          : `operation ${id} is in progress`;
+      return why === null ? [] : [{ container: guest.name, why }];
+    });
+    const lines = obstacles.map(({ container, why }) => `${container}: ${why}`);
+    if (args.json) io.out(toJson(obstacles));
+    else printOut(io, lines.join('\n') || 'all originals are current and idle');
+    return obstacles.length === 0 ? EXIT.ok : EXIT.unhealthy;
+  }
+  const moving = running.filter(
+    ({ kind, container }) => kind === 'failover' && (only?.has(container) ?? true),
+  );
   const moved = displacedGuests(assessments, observation)
-    .filter(({ container }) => !busy.has(container) && (only?.has(container) ?? true))
+    .filter(({ container }) => !busy.has(container))
     .map((guest) => ({ ...guest, written: args.write && writeHomeNode(inventory, guest) }));
   if (args.json) io.out(toJson(moved));
   else {
@@ -47,9 +76,12 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
         sentence(inventory, { ...move, current: copyKeyName(move.current, copy ?? {}) ?? move.current }),
       );
     }
-    if (moved.length === 0) printOut(io, 'no drift: all visible guests are on their home nodes');
+    for (const { container, id } of moving) printOut(io, `${container} is being moved (${id})`);
+    if (moved.length + moving.length === 0)
+      printOut(io, 'no drift: all visible guests are on their home nodes');
   }
-  return moved.length === 0 ? EXIT.ok : EXIT.unhealthy;
+  if (moved.length > 0) return EXIT.unhealthy;
+  return moving.length === 0 ? EXIT.ok : EXIT.locked;
 }
 
 /**

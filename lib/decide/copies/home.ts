@@ -1,11 +1,12 @@
 /** Finds a guest's home node, and decides whether the guest should fail back now. Pure. */
 
+import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Verdict } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { fail, pass } from '../gate.ts';
 import type { Copies } from './find-copies.ts';
-import { copyKey, copyOfKey } from './names.ts';
+import { copyKey, copyName, copyOfKey } from './names.ts';
 import { lineageClaims } from './trusted-lineage.ts';
 
 /**
@@ -74,4 +75,18 @@ export function displacedGuests(
     const at = { cluster: current.cluster, node: current.node };
     return [{ container: guest.name, current: copyKey(current, guest.cluster), at, home }];
   });
+}
+
+/** Why a tool that knows a guest by its vmid must leave it alone now; null: that vmid is the current copy. */
+export function whyOriginalIsNotCurrent(
+  guest: ProtectedGuest,
+  { current, pending, problems }: Copies,
+  { clusters }: Observation,
+): string | null {
+  const view = clusters[guest.cluster];
+  if (current === null || view === undefined) return 'its current copy is not visible';
+  if (current.cluster !== guest.cluster || current.vmid !== guest.vmid)
+    return `its current copy is ${copyName(current)}; run \`proxwarden failback ${guest.name} --original-vmid\``;
+  if (!isNodeOnline(view, current.node)) return `its node ${current.node} is offline`;
+  return pending[0] === undefined ? (problems[0] ?? null) : `it is being restored as ${copyName(pending[0])}`;
 }

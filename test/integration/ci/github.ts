@@ -59,7 +59,9 @@ export async function fakeGitHub(t: TestContext, token: string): Promise<FakeGit
       if (path === '') return say(200, { default_branch: 'main' });
       if (method === 'GET') {
         const open = things.filter(
-          (one) => one.state === 'open' && (kind === 'issue' ? one.kind !== 'comment' : one.kind === kind),
+          (one) =>
+            one.state === new URLSearchParams(query).get('state') &&
+            (kind === 'issue' ? one.kind !== 'comment' : one.kind === kind),
         );
         // One item per page, so that every list with two needs paging.
         const page = Number(new URLSearchParams(query).get('page'));

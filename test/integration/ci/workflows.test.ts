@@ -199,6 +199,24 @@ test('the workflows run in a separate inventory repository, with the installed p
     assert.deepEqual(github.writes.splice(0), ['PATCH /issues/comments/1']);
   });
 
+  await t.test('inventory: stops reading an oversized response', async () => {
+    github.things.unshift({
+      number: 99,
+      kind: 'comment',
+      title: '',
+      body: 'x'.repeat(11e6),
+      head: '',
+      state: 'open',
+    });
+    const ran = await pull(
+      7,
+      'me/inventory',
+      edit((text) => `${text}nonsense: 1\n`),
+    );
+    github.things.shift();
+    assert.match(ran.log, /the response is larger than 10 MiB/);
+  });
+
   await t.test('inventory: for a fork, runs and writes nothing, and reports in the summary', async () => {
     const trace = join(stage.folder, 'was-run');
     const ran = await pull(8, 'stranger/inventory', () => {
@@ -295,11 +313,17 @@ test('the workflows run in a separate inventory repository, with the installed p
     assert.deepEqual(changed, ['+    home: pve3']);
   });
 
+  await t.test('drift: does not propose the moves of a closed pull request again', async () => {
+    for (const one of github.things) one.state = 'closed';
+    assert.match((await job('drift')).summary, /not proposed again, because #\d+ was closed/);
+    assert.deepEqual(github.writes, []);
+  });
+
   await t.test(
     'drift: opens an issue if pull requests are not allowed, and closes it after the merge',
     async () => {
-      // The repository doesn't let jobs open pull requests.
-      for (const one of github.things) one.state = 'closed';
+      // The closed pull request was about another move.
+      for (const one of github.things) one.body = one.body.replace('items: pve3', 'items: pve1');
       github.pullsAllowed = false;
       const branch = git(work, 'rev-parse', 'origin/proxwarden/drift');
       assert.equal((await job('drift')).code, 0);
@@ -323,6 +347,7 @@ test('the workflows run in a separate inventory repository, with the installed p
         [github.writes.splice(0), issue?.state],
         [[`PATCH /issues/${issue?.number}`], 'closed'],
       );
+      assert.doesNotMatch(issue?.body ?? '', /items:/);
     },
   );
 
@@ -351,6 +376,10 @@ test('the workflows run in a separate inventory repository, with the installed p
     assert.match((await write('--force')).stdout, /wrote .github\/workflows\/failback.yml/);
     assert.deepEqual(JSON.parse((await write('--json')).stdout), { repository: work, files: [] });
     git(work, 'add', '-A');
+    assert.match(
+      git(work, 'check-attr', 'linguist-generated', '.github/proxwarden/proxwarden.js'),
+      /: true$/,
+    );
     git(work, 'commit', '--quiet', '-m', 'The workflows');
     git(work, 'push', '--quiet', 'origin', 'main');
   });

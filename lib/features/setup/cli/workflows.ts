@@ -116,7 +116,9 @@ function shippedFiles(target: string, inventory: string, args: WorkflowsArgs): R
     path: join(PROGRAM_DIR, name),
     text: readRegularText(join(installation, 'dist', name)),
   }));
-  return [...workflows, ...program];
+  // Forges then collapse these files in a diff, and leave them out of the repository's languages.
+  const attributes = { path: join(PROGRAM_DIR, '.gitattributes'), text: '* linguist-generated=true -diff\n' };
+  return program.length === 0 ? workflows : [...workflows, ...program, attributes];
 }
 
 function writeInto(root: string, { path, text }: RepositoryFile): void {
