@@ -48,6 +48,11 @@ export const failover = defineCommand({
         requiresArg: true,
         describe: 'the maximum age of that backup, for example 26h',
       })
+      .option('approve-settings', {
+        type: 'string',
+        requiresArg: true,
+        describe: "approve the backup's root-only settings, with the code that the refusal shows",
+      })
       .option('despite-pause', {
         type: 'boolean',
         default: false,

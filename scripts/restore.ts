@@ -21,6 +21,11 @@ export const restore = defineCommand({
         requiresArg: true,
         describe: 'the backup (a volid) [the newest usable one]',
       })
+      .option('approve-settings', {
+        type: 'string',
+        requiresArg: true,
+        describe: "approve the backup's root-only settings, with the code that the refusal shows",
+      })
       .option('start', {
         type: 'boolean',
         default: false,

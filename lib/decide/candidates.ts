@@ -17,6 +17,7 @@ import { fail } from './gate.ts';
 import { backupInStandby } from './standby/choose.ts';
 import { isLagAccepted, standbyLagMs } from './standby/lag.ts';
 import { originOf, planBridges } from './target/bridges.ts';
+import { keysDroppedByToken } from './target/host-settings.ts';
 import type { PlacementInput } from './target/placement-input.ts';
 
 /** A decided move, as messages name its parts. */
@@ -76,7 +77,7 @@ export function standbyCandidate(input: GuestCase, standby: ObservedStandby): Ca
         only: { cluster, node },
         config: config === null ? null : { ...config, mounts: [] },
       };
-      return { there, gates: bridgeGates(there, standby) };
+      return { there, gates: [...bridgeGates(there, standby), ...rootGates(where)] };
     },
     stored: { standby: { vmid, node, volid: source } },
     describe: ({ original, to }) => [
@@ -116,6 +117,17 @@ function standbyData(
     );
   const evidence = `${older.gate.evidence}; ${behind}, which standby.maxLag accepts`;
   return { ...older, gate: { ...older.gate, evidence }, newerBackup: newest.volid };
+}
+
+/** A token restores a standby, so it lacks what only root's restore keeps. Its own config does not show that. */
+function rootGates({ guest, current, observation }: PlacementInput): Gate[] {
+  if (guest.failover.restoreVia === 'api') return [];
+  const keys = observation.backups.flatMap(({ vmid, archived }) =>
+    vmid === current.vmid && archived !== null ? keysDroppedByToken(archived.config) : [],
+  );
+  return keys.length === 0
+    ? []
+    : [fail('standby', `the standby lacks ${[...new Set(keys)].join(', ')}`, null)];
 }
 
 /** Fails for a standby that was created before the inventory changed the bridges for its node. */

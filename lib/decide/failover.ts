@@ -7,7 +7,9 @@ import { parseNodeKey } from '../model/cluster/node-key.ts';
 import { isNodeOnline } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
-import { listed } from '../util/text.ts';
+import type { Target } from '../model/inventory/inventory.ts';
+import { listed, shellWord } from '../util/text.ts';
+import { HOUR_MS } from '../util/units.ts';
 import { summarizeRejections } from './backups/choose.ts';
 import { createdAtByHostClock } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
@@ -27,10 +29,12 @@ import { nodesOccupiedByGroup } from './target/anti-affinity.ts';
 import { formerDisks } from './target/disk-layout.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './target/guest-issues.ts';
 import { homeTarget } from './target/home-target.ts';
+import { leftOutOf, wantedSettings, lossLabels } from './target/left-out.ts';
 import type { PlacementInput } from './target/placement-input.ts';
-import { choosePlacement } from './target/placement.ts';
+import { choosePlacement, fitOn } from './target/placement.ts';
 import { reserve } from './target/reservations.ts';
 import { resourceDemandOf } from './target/resource-demand.ts';
+import { rootDigests, rootSettingIssues, savedRootSettings } from './target/root-settings.ts';
 import { nodesUnableToRead } from './target/unreadable-backup.ts';
 
 export interface FailoverOutcome {
@@ -135,10 +139,17 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
   const here = (input.request?.to === undefined ? guest.nodes : [input.request.to]).some(
     (target) => target.cluster === current.cluster,
   );
+  const trust = {
+    ...savedRootSettings(guest, input.record, detailOf(view, current)?.config),
+    approval: input.request?.approveSettings,
+  };
   const issues =
     config === null
       ? []
-      : guestIssues({ ...guest, vmid: current.vmid }, config, here ? view : UNKNOWN_PRIVILEGES);
+      : [
+          ...rootSettingIssues(guest, config, trust, failoverCommand(input)),
+          ...guestIssues({ ...guest, vmid: current.vmid }, config, here ? view : UNKNOWN_PRIVILEGES),
+        ];
   const known = [current, ...copies.superseded, ...left];
   const highest = Math.max(...known.map((i) => i.epoch));
   const outside = vmidsOutside(guest, observation, input.state, known);
@@ -166,6 +177,7 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
     memoryUsed: input.record.identity?.memUsed ?? null,
     diskUsed: input.record.identity?.diskUsed,
     config,
+    settings: config === null ? [] : wantedSettings(config, guest.failover, leftOutOf(input.record, current)),
     vmidIn,
     over: ownVmid?.over ?? null,
     reserved: input.reserved,
@@ -218,6 +230,7 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       alternatives: alternatives.slice(0, guest.failover.maxAttempts - 1),
       ...(config?.startup === undefined ? {} : { startup: config.startup }),
       ...(former === undefined ? {} : { former }),
+      ...settingsOfAction(where, target),
       vmid,
       epoch,
       volid: chosen?.volid ?? null,
@@ -233,6 +246,30 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       takes,
     },
     why: [steps.join(', then '), ...(backup.unseen == null ? [] : [backup.unseen])].join('; '),
+  };
+}
+
+/** The command that repeats this request. */
+function failoverCommand({ guest, request }: GuestCase): string {
+  const { to, backup } = request ?? {};
+  return [
+    `proxwarden failover ${guest.name}`,
+    ...(to === undefined ? [] : [`--to ${targetLabel(to, guest.cluster)}`]),
+    ...(backup === undefined ? [] : [`--backup ${shellWord(backup.volid)}`]),
+    ...(backup?.acceptAgeMs ? [`--accept-data-loss ${Math.ceil(backup.acceptAgeMs / HOUR_MS)}h`] : []),
+  ].join(' ');
+}
+
+function settingsOfAction(
+  where: PlacementInput,
+  target: Target,
+): Pick<FailoverAction, 'hostSettings' | 'lacks' | 'rootSettings'> {
+  const { guest, config, settings = [] } = where;
+  const lacks = lossLabels(fitOn(target, where).flatMap(({ setting, isKept }) => (isKept ? [] : [setting])));
+  return {
+    ...(settings.length === 0 ? {} : { hostSettings: [...settings] }),
+    ...(lacks.length === 0 ? {} : { lacks }),
+    ...(config === null || guest.failover.restoreVia === 'api' ? {} : { rootSettings: rootDigests(config) }),
   };
 }
 

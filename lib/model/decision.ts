@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { Startup } from './cluster/guest-config.ts';
 import { GuestKind } from './cluster/guest-kind.ts';
+import { HostSetting } from './cluster/host-settings.ts';
 import { SurvivingNode } from './cluster/two-node.ts';
 import type { GateName } from './gate-rules.ts';
 import type { INTERNAL } from './internal.ts';
@@ -166,6 +167,11 @@ export const FailoverAction = z.object({
   alternatives: z.array(z.object({ cluster: z.string(), node: z.string() })),
   former: FormerDisks.optional(),
   startup: Startup.optional(),
+  /** The host settings that the copy should have, and the labels of those that it will lack on `target`; absent: none. */
+  hostSettings: z.array(HostSetting).optional(),
+  lacks: z.array(z.string()).optional(),
+  /** Digests of the root-only settings that this decision has accepted. */
+  rootSettings: z.array(z.string()).optional(),
   vmid: z.number().int(),
   epoch: z.number().int(),
   /** Null: a fresh backup of the online source is created first and used. */
@@ -246,6 +252,8 @@ export const FailoverRequest = z.object({
   ownVmid: OwnVmid.optional(),
   /** The operator knows that ProxWarden is paused. */
   despitePause: z.boolean().optional(),
+  /** The code with which the operator approves the backup's root-only settings. */
+  approveSettings: z.string().optional(),
 });
 export type FailoverRequest = z.infer<typeof FailoverRequest>;
 

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
+import { HostSetting } from './cluster/host-settings.ts';
 import { DrillResult } from './copies/drill.ts';
 import { Autostart, FailoverAction, Copy } from './decision.ts';
 import { Revision } from './inventory/checkout.ts';
@@ -134,6 +135,8 @@ export const Operation = z.object({
      */
     ownBackup: z.string().optional(),
     whole: z.string().optional(),
+    /** Replaces the action's list, because another backup may have been restored. */
+    hostSettings: z.array(HostSetting).optional(),
     /** The kept archive of the original that a failback overwrites, and the task that created it. */
     archive: z.object({ volid: z.string(), upid: z.string() }).optional(),
     /** A backup whose restores have aborted, and their tasks; absent: there is none. */

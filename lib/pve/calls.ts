@@ -160,7 +160,7 @@ export function destroyCall(node: string, guest: GuestRef): Call {
 export function setConfigCall(
   node: string,
   guest: GuestRef,
-  { onboot, protection, tags, description, nets, drives, deleteDevices = [], digest }: ConfigChanges,
+  { onboot, protection, tags, description, nets, hardware, deleteDevices = [], digest }: ConfigChanges,
 ): Call {
   const deletedKeys = [
     ...(tags?.length === 0 ? ['tags'] : []),
@@ -178,7 +178,7 @@ export function setConfigCall(
       delete: deletedKeys.length === 0 ? undefined : deletedKeys.join(','),
       digest,
       ...nets,
-      ...drives,
+      ...hardware,
     },
     what: `config change of ${guestLabel(guest)} on ${node}`,
     node,

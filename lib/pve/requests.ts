@@ -24,8 +24,8 @@ export interface ConfigChanges {
   description?: string;
   /** The NICs to write, `net0` and so on. */
   nets?: Readonly<Record<string, string>>;
-  /** Drives of a virtual machine, `ide2: none,media=cdrom`. Needs VM.Config.CDROM. */
-  drives?: Readonly<Record<string, string>>;
+  /** A VM's CD-ROM drives (`ide2: none,media=cdrom`) or cores. Needs VM.Config.CDROM or VM.Config.CPU. */
+  hardware?: Readonly<Record<string, string>>;
   /** Keys of a VM's devices to delete. Needs VM.Config.HWType, and Mapping.Use on their mappings. */
   deleteDevices?: readonly string[];
   digest?: string;

@@ -25,8 +25,8 @@ export function hostsOf({ nodes }: Context): readonly [string, ...string[]] {
   return nodes[2] === undefined ? nodes : [nodes[2]];
 }
 
-/** Protects the guests that exist now. */
-export async function setUp(t: Context): Promise<void> {
+/** Protects the guests that exist now. `answers`: those that differ from the defaults of `init`. */
+export async function setUp(t: Context, answers: Answers = []): Promise<void> {
   const { nodes, step } = t;
   const [first, second, last = second] = nodes;
   const hosts = hostsOf(t);
@@ -34,7 +34,9 @@ export async function setUp(t: Context): Promise<void> {
   await step('apt install', () => installDeb(t, hosts));
 
   await step('init, and the commands that it prints', async () => {
-    const { output } = await run(t, hosts[0], 'init', { answers: initAnswers(t, await exposeDevices(t)) });
+    const { output } = await run(t, hosts[0], 'init', {
+      answers: [...answers, ...initAnswers(t, await exposeDevices(t))],
+    });
     if (t.topology === 'standalone') {
       await allowSsh(t, second, first);
       await paste(t, second, /as root:\n((?: {2}.*\n?)+)/.exec(output)?.[1]);
@@ -111,7 +113,7 @@ export function commandIn(t: Context, received: () => string, words: string): Pr
 }
 
 /** Causes `event`, and returns the arguments of the command `proxwarden VERB` in the notification that follows. */
-async function notifiedCommand(t: Context, verb: string, event: () => Promise<void>): Promise<string> {
+export async function notifiedCommand(t: Context, verb: string, event: () => Promise<void>): Promise<string> {
   const received = inbox(t);
   await event();
   return (await commandIn(t, received, `proxwarden ${verb}`)).replace('proxwarden ', '');

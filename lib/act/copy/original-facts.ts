@@ -9,6 +9,7 @@ import {
 } from '../../decide/leftovers/archive-plan.ts';
 import type { CopyContents } from '../../decide/leftovers/cleanup.ts';
 import type { Loss } from '../../decide/leftovers/unique-data.ts';
+import type { Fit } from '../../decide/target/fit.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { diskUsedBy } from '../../model/cluster/guest-lookup.ts';
@@ -35,6 +36,7 @@ export interface Replacement extends CopyContents {
   readonly config: ArchivedConfig;
   readonly current: Copy;
   readonly successor: ArchivedConfig;
+  readonly fits: readonly Fit[];
 }
 
 export type ArchivePlan =

@@ -18,6 +18,7 @@ import {
   whyIrreplaceable,
   type Loss,
 } from '../../decide/leftovers/unique-data.ts';
+import { fitInView, leftOutOf } from '../../decide/target/left-out.ts';
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -107,7 +108,7 @@ async function findWayBack(
     );
   const replacement = await readReplacement(context, known, over);
   if ('obstacle' in replacement) return kept(replacement.obstacle, null);
-  const unique = whyIrreplaceable(replacement.unique);
+  const unique = whyIrreplaceable(replacement.unique) ?? whySettingsAreUnique(replacement);
   if (unique === null)
     return {
       own: await overwriteOf(context, replacement),
@@ -129,6 +130,13 @@ async function findWayBack(
     own: { ...(await overwriteOf(context, replacement)), archive },
     how: ` once its data is in a protected archive on ${plan.storage}; permissions, pool and jobs are kept${lost}`,
   };
+}
+
+/** With `acceptLoss` alone, a move names the commands that set them again, and proceeds. */
+function whySettingsAreUnique(replacement: Replacement): string | null {
+  const { restoreVia, runWithout, fewerCores } = replacement.guest.failover;
+  if (restoreVia !== 'auto' && runWithout === undefined && fewerCores !== true) return null;
+  return whyIrreplaceable(lossesOf({ ...replacement, original: replacement.config }));
 }
 
 /** The command that replaces the original, with the losses that it would otherwise refuse. */
@@ -239,7 +247,9 @@ async function readReplacement(
   if (view === undefined || config === undefined || current === null || successor === undefined)
     return { obstacle: 'the current copy cannot be read' };
   const contents = await readContents(context, known, original, { isOverwrite: true });
+  const leftOut = leftOutOf(state.read().containers[guest.name], current);
+  const fits = fitInView(leftOut, guest.failover, { from: current, to: original, view });
   return 'obstacle' in contents
     ? contents
-    : { ...contents, guest, view, original, config, current, successor };
+    : { ...contents, guest, view, original, config, current, successor, fits };
 }

@@ -3,7 +3,9 @@
  * The current copy keeps serving meanwhile. The overwrite checks their result again (copy/own-vmid.ts).
  */
 
+import { restoresAsRoot } from '../../decide/target/host-settings.ts';
 import { backupOmissions } from '../../decide/target/omissions.ts';
+import { rootDigests } from '../../decide/target/root-settings.ts';
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import { withLinksDown } from '../../model/cluster/nets.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -30,6 +32,7 @@ import { createBackup } from '../backup/vzdump.ts';
 import { lostDisksAdvice, listBackupsOf, reusableArchive, testRecord } from '../copy/original-facts.ts';
 import { removeTestCopy } from '../copy/remove-test-copy.ts';
 import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
+import { assertRootSettings, editAsRoot } from '../copy/root-config.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
@@ -202,6 +205,7 @@ async function restoreForTest(
     restoreVia: mayDisconnect && !config.privileged ? 'api' : guest.failover.restoreVia,
     nodeStorages: { [nodeKey({ cluster, node })]: { restoreStorage: storage, mountStorage } },
     // The test copy never starts, so it may lack anything.
+    runWithout: config.mounts.map(({ key }) => key),
     acceptLoss: [
       ...backupOmissions(config).map(({ name }) => name),
       ...config.devices.map(({ key }) => key),
@@ -209,6 +213,13 @@ async function restoreForTest(
     ],
   };
   const testing = { ...context, guest: { ...guest, failover } };
+  const isRoot = restoresAsRoot(failover, config);
+  if (isRoot)
+    assertRootSettings(
+      testing,
+      config,
+      rootDigests((await api.guestDetail(original.node, original.vmid, { signal })).config),
+    );
   await runTask(testing, record, {
     ...copy,
     verb: 'restore',
@@ -223,6 +234,10 @@ async function restoreForTest(
       ...(mayDisconnect ? { pool: DRILL_POOL, nets: withLinksDown(nets) } : {}),
     })),
   });
+  if (isRoot && config.raw.length > 0) {
+    const made = await api.guestDetail(node, vmid, { signal });
+    await editAsRoot(context, api, made, { remove: made.config.raw, set: [] });
+  }
   return `restored on ${node} as ${guestLabel(copy)} without errors`;
 }
 

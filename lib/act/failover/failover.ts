@@ -9,6 +9,7 @@ import { guardName } from '../../decide/copies/ha-guard.ts';
 import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { suspensionGate } from '../../decide/suspensions.ts';
+import { leftOutNotes } from '../../decide/target/left-out.ts';
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
@@ -148,16 +149,18 @@ export async function runFailover(
   const active = await runAttempts(context, action);
   if ('status' in active) return active;
   const { copy, otherwise } = active;
+  const losses = leftOutNotes(context.state.read().containers[op.container], copy);
   if (otherwise === null && action.stopped === undefined && !wasVerified)
     await recordServiceUp(
       context,
       [
         `running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`,
+        ...losses,
         ...replicaNotes(context, action),
         ...vmidAdvice(context, action, copy),
       ].join('; '),
     );
-  const warnings = [...(await runFinalSteps(context, copy)), ...replicaNotes(context, action)];
+  const warnings = [...losses, ...(await runFinalSteps(context, copy)), ...replicaNotes(context, action)];
   if (otherwise !== null)
     return {
       status: 'error',

@@ -11,6 +11,7 @@ import { graceLeftMs, graceOverlapMs } from '../../decide/health/grace.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import { originOf } from '../../decide/target/bridges.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
+import { approvalCode } from '../../decide/target/root-settings.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -125,7 +126,8 @@ function requestOf(action: FailoverAction, now: number): FailoverRequest | undef
       ? undefined
       : { volid: action.volid, acceptAgeMs: now - action.backupAt + 60_000 };
   const { container, mode, target: to, ownVmid } = action;
-  return { container, mode, to, backup, ...(ownVmid === undefined ? {} : { ownVmid }) };
+  const approveSettings = action.rootSettings && approvalCode(action.rootSettings);
+  return { container, mode, to, backup, approveSettings, ...(ownVmid === undefined ? {} : { ownVmid }) };
 }
 
 function actionDifference(now: FailoverAction, then: FailoverAction, home: string): string | null {

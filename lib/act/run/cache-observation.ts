@@ -9,6 +9,8 @@ import { rememberGuest } from '../../decide/copies/remember-guest.ts';
 import { mismatchProblem } from '../../decide/copies/unsettled.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { instanceNoteOf } from '../../decide/instances.ts';
+import { withoutSettled } from '../../decide/target/left-out.ts';
+import { savedRootSettings } from '../../decide/target/root-settings.ts';
 import { detailOf, detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
@@ -158,7 +160,14 @@ function withCurrentCopyFacts(
         };
   const diskUsed = diskUsedBy(observation.clusters[current.cluster], current) ?? record.identity?.diskUsed;
   const identity = known === null || diskUsed === undefined ? known : { ...known, diskUsed };
-  return { ...record, current, identity, onbootOwed };
+  const settings =
+    detail === undefined
+      ? {}
+      : {
+          ...savedRootSettings(guest, record, detail.config),
+          ...withoutSettled(record, guest, current, detail),
+        };
+  return { ...record, ...settings, current, identity, onbootOwed };
 }
 
 /** Records the onboot of the guest's copies as their nodes report it. Entries of unresponsive nodes are unchanged. */

@@ -1,7 +1,6 @@
 /** Decides on an operator's request from a fresh observation. */
 
 import { decideBatch, guestsDownOn } from '../../decide/batch-request.ts';
-import { withDroppedSettings } from '../../decide/copies/dropped-settings.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
@@ -10,6 +9,7 @@ import type { Assessment } from '../../decide/decision-input.ts';
 import { fail, stopAt, stoppingGate } from '../../decide/gate.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { withConfirmation } from '../../decide/nodes/simulate-confirmation.ts';
+import { withDroppedSettings } from '../../decide/target/dropped-settings.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
 import { clusterSuffix } from '../../model/fragments.ts';

@@ -38,6 +38,7 @@ interface FailoverArgs extends CommonArgs, RequesterArgs {
   /** The same value, under the name that FOR_ONE uses. */
   readonly 'accept-data-loss': string | undefined;
   readonly despitePause: boolean;
+  readonly approveSettings?: string | undefined;
   readonly confirmOff: string | undefined;
   readonly despitePower: boolean;
 }
@@ -142,6 +143,7 @@ interface Wish {
   readonly backup?: string | undefined;
   readonly acceptDataLoss?: string | undefined;
   readonly despitePause?: boolean | undefined;
+  readonly approveSettings?: string | undefined;
 }
 
 function requestOf(args: Wish, guest: ProtectedGuest): FailoverRequest {
@@ -152,6 +154,7 @@ function requestOf(args: Wish, guest: ProtectedGuest): FailoverRequest {
     mode: args.planned === true ? 'planned' : 'by-hand',
     to: args.to === undefined ? undefined : parseTarget(guest, args.to),
     despitePause: args.despitePause,
+    approveSettings: args.approveSettings,
     backup:
       args.backup === undefined
         ? undefined

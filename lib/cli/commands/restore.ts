@@ -17,6 +17,7 @@ interface RestoreArgs extends CommonArgs {
   readonly vmid: number | undefined;
   readonly backup: string | undefined;
   readonly start: boolean;
+  readonly approveSettings?: string | undefined;
 }
 
 export async function runRestore(args: RestoreArgs, invocation: Invocation): Promise<ExitCode> {

@@ -10,8 +10,9 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import type { Copy, OriginalArchive } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { guestForTarget } from '../copies/clusters-and-vmids.ts';
-import { droppedSettings } from '../copies/dropped-settings.ts';
 import { freeSpaceReserve, requiredDiskBytes, type RestoreContent } from '../target/disk-space.ts';
+import { droppedSettings } from '../target/dropped-settings.ts';
+import type { Fit } from '../target/fit.ts';
 import { mayChangeData } from './copy-history.ts';
 import type { Loss, UniqueData } from './unique-data.ts';
 
@@ -21,13 +22,15 @@ export interface LossInput {
   /** The config of the current copy, which takes the original's place. */
   readonly successor: ArchivedConfig;
   readonly unique: readonly UniqueData[];
+  /** What becomes of the settings that the current copy runs without. */
+  readonly fits?: readonly Fit[];
 }
 
 /** The original's data that no archive contains, and its settings that only root could restore. */
-export function lossesOf({ guest, original, successor, unique }: LossInput): Loss[] {
+export function lossesOf({ guest, original, successor, unique, fits }: LossInput): Loss[] {
   const settings = [
     // The token may insert a CD image again.
-    ...droppedSettings(original, successor, guest.failover).filter(
+    ...droppedSettings(original, successor, guest.failover, fits).filter(
       ({ key }) => original.vm?.media.some((drive) => drive.key === key) !== true,
     ),
     // The successor has something else under that key, such as a volume for a passed-through disk.

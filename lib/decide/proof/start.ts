@@ -8,7 +8,7 @@ import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import { outdatedAt } from '../../model/cluster/outdated-view.ts';
-import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
+import { isDeletedFromCopy, mappingOf } from '../../model/cluster/resource-mappings.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -204,7 +204,8 @@ export function copyObjections({
   // A device that an operator adds to a copy after its first start is meant to be there.
   const isNew = parseLineage(detail.description)?.phase === 'restored';
   const device = detail.config.devices.find((found) => isDeletedFromCopy(found, guest.failover.acceptLoss));
-  if (isNew && device !== undefined)
+  // With a root shell, a guest gets its device back on its own node, and act/copy/start/fit-copy.ts checks that.
+  if (isNew && device !== undefined && (guest.failover.restoreVia === 'api' || mappingOf(device) !== null))
     return [definiteObjection(`${guestLabel(copy)} still has ${device.key}`)];
   // A start resumes a hibernated VM.
   return detail.lock === null || detail.lock === 'suspended'

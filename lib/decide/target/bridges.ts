@@ -10,6 +10,7 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { getOwn } from '../../util/lists.ts';
+import { restoresAsRoot } from './host-settings.ts';
 import { blockingIssue, type RestoreIssue } from './issue.ts';
 
 /** The nodes on which a config may have been written. There are several only if its node is unknown. */
@@ -90,11 +91,11 @@ export function planBridges(
 /** The plan's issues, plus one if the token lacks the privilege to apply the plan in the target's cluster. */
 export function bridgeIssues(
   { failover }: ProtectedGuest,
-  { changes, issues }: BridgePlan,
+  { changes, issues, config }: BridgePlan,
   { cluster, lacksNetworkPrivilege }: Pick<ClusterView, 'cluster' | 'lacksNetworkPrivilege'>,
 ): readonly RestoreIssue[] {
   const [key] = Object.keys(changes);
-  if (key === undefined || lacksNetworkPrivilege !== true || failover.restoreVia === 'shell') return issues;
+  if (key === undefined || lacksNetworkPrivilege !== true || restoresAsRoot(failover, config)) return issues;
   return [
     ...issues,
     blockingIssue(

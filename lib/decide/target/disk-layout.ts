@@ -12,6 +12,7 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import type { Copy, FormerDisks } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { guestForTarget, targetLabel } from '../copies/clusters-and-vmids.ts';
+import { restoresAsRoot } from './host-settings.ts';
 import { lossIssue, type RestoreIssue } from './issue.ts';
 
 type Disks = Pick<ArchivedConfig, 'mounts' | 'vm'>;
@@ -21,7 +22,7 @@ type Storages = Readonly<Record<string, string>>;
 export interface LayoutInput {
   readonly guest: ProtectedGuest;
   /** The config that will be restored; null: unknown. */
-  readonly config: Disks | null;
+  readonly config: ArchivedConfig | null;
   readonly former?: FormerDisks | undefined;
 }
 
@@ -40,8 +41,8 @@ export function diskLayout(input: LayoutInput, target: Target, view: LayoutView 
   const { config } = input;
   const wanted = wantedStorages(input, target);
   if (config === null || view === undefined || Object.keys(wanted).length === 0) return { guest, issues: [] };
-  const { restoreVia, restoreStorage, mountStorage } = guest.failover;
-  const isRoot = restoreVia === 'shell';
+  const { restoreStorage, mountStorage } = guest.failover;
+  const isRoot = restoresAsRoot(guest.failover, config);
   const isUsable = (name: string): boolean =>
     (isRoot || view.spaceGrants === undefined || isGranted(view.spaceGrants, `/storage/${name}`)) &&
     view.storages.some(

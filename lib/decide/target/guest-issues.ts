@@ -10,6 +10,7 @@ import type { StorageView } from '../../model/cluster/storage.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { shellWord } from '../../util/text.ts';
+import { restoresAsRoot } from './host-settings.ts';
 import {
   blockingIssue,
   lossIssue,
@@ -53,6 +54,8 @@ export function restoreTarget(
     mappings: seen?.mappings,
     reservedDevices: reserved.devices,
     snippets: seen?.snippets,
+    paths: seen?.paths,
+    mayChangeCores: view.mayChangeCores,
     peers: view.nodes.filter(({ name }) => name !== node),
     mappingGrants: view.mappingGrants,
     maySysModify: view.maySysModify,
@@ -86,7 +89,7 @@ export const UNKNOWN_PRIVILEGES: RestorePrivileges = { maySysModify: null, mayNa
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   readonly failover: Pick<
     ProtectedGuest['failover'],
-    'restoreVia' | 'acceptLoss' | 'restoreStorage' | 'mountStorage'
+    'restoreVia' | 'acceptLoss' | 'shares' | 'runWithout' | 'restoreStorage' | 'mountStorage'
   >;
 };
 
@@ -97,7 +100,7 @@ export function guestIssues(
   rights: RestorePrivileges,
 ): RestoreIssue[] {
   if (archived.vm !== undefined) return vmIssues(guest, archived, rights);
-  const token = guest.failover.restoreVia === 'api';
+  const token = !restoresAsRoot(guest.failover, archived);
   return [
     ...(archived.template
       ? [
@@ -132,7 +135,8 @@ export function guestIssues(
 /** Whether the restore call names mount points. A bind mount is reported as a separate issue. */
 function namesDisks({ failover }: RestoredGuest, archived: ArchivedConfig): boolean {
   const barred = archived.mounts.some(
-    ({ key, kind }) => kind !== 'volume' && !failover.acceptLoss.includes(key),
+    ({ key, kind }) =>
+      kind !== 'volume' && ![...failover.acceptLoss, ...(failover.runWithout ?? [])].includes(key),
   );
   return !barred && explicitMounts(failover, archived) !== null;
 }
@@ -170,7 +174,26 @@ function dataIssue(
   omission: Omission,
 ): RestoreIssue | null {
   const { kind, key, source, by = '' } = omission;
-  const { acceptLoss, restoreVia } = guest.failover;
+  const { acceptLoss, restoreVia, shares = {}, runWithout = [] } = guest.failover;
+  const name = kind === 'raw-mount' ? source : key;
+  const isHostPath = kind !== 'volume' && kind !== 'path' && source.startsWith('/');
+  const isDropped = isHostPath && runWithout.includes(name);
+  // These are checked on each target (fit.ts).
+  if (restoreVia !== 'api' && (isDropped || (isHostPath && Object.hasOwn(shares, source)))) return null;
+  if (isDropped && kind !== 'device')
+    return lossIssue(`the copy runs without the node's ${source} (${key})`, null);
+  // `shared=1` declares that every node has the directory, and a restore by root shell keeps the bind mount.
+  const isShared = mounts.some(
+    (each) => each.key === key && each.kind === 'bind' && each.options['shared'] === '1',
+  );
+  if (restoreVia === 'auto' && isHostPath && !isShared && !acceptLoss.includes(omission.name))
+    return {
+      ...blockingIssue(
+        `${key} uses the node's ${source}, which is not backed up`,
+        `if it is a network share, add it to failover.shares (\`proxwarden init --keep-shares\`); for a copy without it, set failover.runWithout: [${name}]`,
+      ),
+      omits: omission.name,
+    };
   const issue = (what: string, fix: string): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
   const mount = mounts.find((each) => each.key === key);
   if (kind === 'path')
@@ -199,8 +222,6 @@ function dataIssue(
       `${mountName(mount)} is excluded from backups, so the copy gets an empty disk there`,
       `set backup=1 on ${key} and create a new backup`,
     );
-  // `shared=1` declares that every node has the directory, and a restore by root shell keeps the bind mount.
-  const isShared = mount.kind === 'bind' && mount.options['shared'] === '1';
   const marked = mountValue({ ...mount, options: { ...mount.options, shared: '1' } }, '');
   const share = `if every target node has the same data at ${source}, as with a NAS share, run \`pct set ${guest.vmid} --${key} ${shellWord(marked)}\` on its node`;
   const what = `${mountName(mount)} is ${hostMountText(mount)}, which is not backed up`;

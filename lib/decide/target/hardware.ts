@@ -5,8 +5,11 @@
 
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { listed } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
+import { hasShell } from './fit.ts';
+import { hostSettings } from './host-settings.ts';
 import { blockingIssue, type RestoreIssue, type RestoreTarget } from './issue.ts';
 
 type Vm = ArchivedConfig['vm'];
@@ -71,19 +74,37 @@ export function requiredCpuFlags(vm: Vm): readonly string[] {
   return CPU_MODEL_FLAGS.find(([name]) => name.test(model))?.[1] ?? [];
 }
 
-export function hardwareIssues(vm: Vm, { node, machines, flags, cpus }: RestoreTarget): RestoreIssue[] {
+/** Why a VM with more vCPUs than the node has processors cannot get fewer. */
+export function coreIssues(
+  config: ArchivedConfig,
+  failover: Pick<ProtectedGuest['failover'], 'restoreVia' | 'fewerCores'>,
+  target: RestoreTarget,
+): RestoreIssue[] {
+  const { cpus, mayChangeCores } = target;
+  const wanted = config.vm?.cpus ?? 1;
+  if (cpus === undefined || wanted <= cpus) return [];
+  const canLower = hostSettings(config).some(({ kind }) => kind === 'cores');
+  if (!canLower || failover.fewerCores !== true)
+    return [
+      blockingIssue(
+        `the node has only ${cpus} logical processors, so Proxmox VE cannot start a VM with ${wanted} vCPUs`,
+        `${canLower && failover.fewerCores === undefined ? 'set failover.fewerCores: true; or ' : ''}lower sockets × cores to ${cpus} (Hardware → Processors), and create a new backup`,
+      ),
+    ];
+  return mayChangeCores === false && !hasShell(failover, target)
+    ? [
+        blockingIssue(
+          'the copy needs fewer cores, and the token lacks VM.Config.CPU',
+          'run `proxwarden init --rights`',
+        ),
+      ]
+    : [];
+}
+
+export function hardwareIssues(vm: Vm, { node, machines, flags }: RestoreTarget): RestoreIssue[] {
   const machine = versionedMachineType(vm);
   const lacking = flags === null ? [] : requiredCpuFlags(vm).filter((flag) => !flags.includes(flag));
-  const wanted = vm?.cpus ?? 1;
   return [
-    ...(cpus === undefined || wanted <= cpus
-      ? []
-      : [
-          blockingIssue(
-            `the node has only ${cpus} logical processors, so Proxmox VE cannot start a VM with ${wanted} vCPUs`,
-            `lower sockets × cores to ${cpus} (Hardware → Processors), and create a new backup`,
-          ),
-        ]),
     ...(machine === null || machines === null || supportsMachineType(machines, machine)
       ? []
       : [

@@ -4,13 +4,14 @@ import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { HostSetting } from '../../model/cluster/host-settings.ts';
 import { mappingPath } from '../../model/cluster/resource-mappings.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { mountValue } from './mounts.ts';
 import { isDiskDevice, mountEntryDataSource, mountEntrySource } from './omissions.ts';
 
 /** Every node has these. */
 const KERNEL_DEVICES = /^\/dev\/(net(\/tun)?|fuse|kmsg|null|zero|u?random)\/?$/;
 
-export const CORE_KEYS: readonly string[] = ['sockets', 'cores', 'vcpus'];
+const CORE_KEYS: readonly string[] = ['sockets', 'cores', 'vcpus'];
 
 /** Mapped devices are not listed, because the cluster resolves them on each node. */
 export function hostSettings(config: ArchivedConfig): HostSetting[] {
@@ -63,6 +64,29 @@ function rawSetting(line: ArchivedConfig['raw'][number]): HostSetting {
     paths: [path],
     ...(isMount && options.includes('optional') ? { isOptional: true } : {}),
   };
+}
+
+/** Whether `pct restore` runs as root, in place of the API call. */
+export function restoresAsRoot(
+  { restoreVia }: Pick<ProtectedGuest['failover'], 'restoreVia'>,
+  config: ArchivedConfig | null,
+): boolean {
+  return restoreVia === 'auto'
+    ? config !== null && hostSettings(config).some(needsRootRestore)
+    : restoreVia === 'shell';
+}
+
+/** The keys that a token's restore drops, and that a standby therefore lacks. */
+export function keysDroppedByToken({ mounts, raw, vm }: ArchivedConfig): string[] {
+  const binds = vm === undefined ? mounts.filter(({ kind }) => kind !== 'volume') : [];
+  return [...new Set([...binds, ...raw].map(({ key }) => key))];
+}
+
+/** `dev0 (/dev/ttyUSB0)` */
+export function settingLabel({ kind, name, paths, lowered }: HostSetting): string {
+  if (lowered !== undefined) return `all but ${lowered} of its vCPUs`;
+  if (kind === 'privileged') return 'a privileged container';
+  return paths.length === 0 || paths.includes(name) ? name : `${name} (${paths.join(', ')})`;
 }
 
 /** Whether a token's restore drops or refuses the setting. */

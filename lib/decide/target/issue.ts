@@ -76,6 +76,8 @@ export interface RestoreTarget extends Readonly<NodeHardware> {
   readonly maySysModify: boolean | null;
   /** Whether the token has VM.Config.Disk on `/vms`; null: not read. */
   readonly mayNameDisks: boolean | null;
+  /** Whether the token has VM.Config.CPU on `/vms`; undefined: not read. */
+  readonly mayChangeCores?: boolean | undefined;
   /** The paths on which the token has Mapping.Use; undefined: not read. */
   readonly mappingGrants?: readonly string[] | undefined;
   /** The number of a mapping's devices that other failovers have reserved on this node. */

@@ -18,11 +18,11 @@ export function storageForDisk(
 /**
  * The mount points that the call must name (`rootfs`, `mp0`, …, with their values), or null if Proxmox VE can create
  * all disks as in the archive on one storage. If the call names any, PVE ignores all of the archive's, so the call
- * names them all: volumes are recreated with their size, and host paths are kept (only for root). A token must omit
- * those paths; another check decides whether that loss is accepted.
+ * names them all: volumes are recreated with their size, and host paths are kept only for `restoreVia: shell`.
+ * A token must omit them. With `auto` they are added afterward, because a named path is mounted during the extraction.
  */
 export function explicitMounts(
-  failover: Pick<Failover, 'restoreStorage' | 'mountStorage' | 'restoreVia'>,
+  failover: Pick<Failover, 'restoreStorage' | 'mountStorage' | 'restoreVia' | 'runWithout'>,
   { mounts, vm }: Pick<ArchivedConfig, 'mounts' | 'vm'>,
 ): Readonly<Record<string, string>> | null {
   // A VM's disks are created as in the archive, all on one storage, since the call cannot name them.
@@ -30,11 +30,13 @@ export function explicitMounts(
   const spread = mounts.some(
     ({ key, kind }) => kind === 'volume' && storageForDisk(failover, key) !== failover.restoreStorage,
   );
-  const leftOut = failover.restoreVia === 'api' && mounts.some(({ kind }) => kind !== 'volume');
+  const isDropped = (key: string): boolean =>
+    failover.restoreVia === 'api' || failover.runWithout?.includes(key) === true;
+  const leftOut = mounts.some(({ key, kind }) => kind !== 'volume' && isDropped(key));
   if (!spread && !leftOut) return null;
   return Object.fromEntries(
     mounts
-      .filter(({ kind }) => kind === 'volume' || failover.restoreVia === 'shell')
+      .filter(({ key, kind }) => kind === 'volume' || (failover.restoreVia === 'shell' && !isDropped(key)))
       .map((mount) => [mount.key, mountValue(mount, storageForDisk(failover, mount.key))]),
   );
 }

@@ -7,7 +7,8 @@ import { addTo } from '../../util/lists.ts';
 import { formatSize } from '../../util/units.ts';
 import { hookscriptIssues, mappingIssues, snippetIssues } from './device-issues.ts';
 import { requiredDiskBytes, restoredVolumes, freeSpaceReserve } from './disk-space.ts';
-import { hardwareIssues, vmMemoryIssues } from './hardware.ts';
+import { hasShell } from './fit.ts';
+import { hardwareIssues, vmMemoryIssues, coreIssues } from './hardware.ts';
 import {
   blockingIssue,
   lossIssue,
@@ -31,6 +32,9 @@ export function targetIssues(
     disk: (storage) => requiredDiskBytes(storage, guest.failover, archived, { rootUsed: null, backup: null }),
   },
 ): RestoreIssue[] {
+  const { failover } = guest;
+  // The shell sees the files that the API may hide (fit.ts).
+  const byApi = archived !== null && !hasShell(failover, target);
   return [
     ...storageIssues(guest, archived, target, needs),
     ...(archived?.nets ?? []).flatMap((net) => [
@@ -39,24 +43,26 @@ export function targetIssues(
     ]),
     ...(archived === null
       ? []
-      : [vmMemoryIssues, mappingIssues, snippetIssues].flatMap((check) =>
-          check(archived, guest.failover.acceptLoss, target),
-        )),
-    ...(archived === null ? [] : hookscriptIssues(archived, target)),
+      : [vmMemoryIssues, mappingIssues].flatMap((check) => check(archived, failover.acceptLoss, target))),
+    ...(byApi
+      ? [...snippetIssues(archived, failover.acceptLoss, target), ...hookscriptIssues(archived, target)]
+      : []),
     ...memoryIssues(needs, target),
     ...architectureIssues(archived?.arch ?? null, target),
+    ...(archived === null ? [] : coreIssues(archived, failover, target)),
     ...hardwareIssues(archived?.vm, target),
     ...hostPathIssues(guest, archived, target),
   ];
 }
 
-/** Issues of host paths that the restored config keeps. The API cannot show whether they exist. */
+/** Issues of host paths that the restored config keeps. Only the root shell shows whether they exist. */
 function hostPathIssues(
   { failover }: ProtectedGuest,
   archived: ArchivedConfig | null,
-  { node }: RestoreTarget,
+  { node, paths }: RestoreTarget,
 ): RestoreIssue[] {
-  if (archived === null || failover.restoreVia === 'api') return [];
+  if (archived === null || archived.vm !== undefined || failover.restoreVia === 'api' || paths != null)
+    return [];
   const needs = [
     ...archived.devices.map(({ path }) => path),
     ...(archived.hookscript === null ? [] : [`the hookscript ${archived.hookscript}`]),

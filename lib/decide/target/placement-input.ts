@@ -1,6 +1,7 @@
 /** What the choice of a target node is based on. */
 
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import type { HostSetting } from '../../model/cluster/host-settings.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Reservations } from '../../model/copies/pending-copy.ts';
@@ -27,6 +28,8 @@ export interface PlacementInput {
   readonly diskUsed?: number | null | undefined;
   /** The config that will be restored; null: unknown. */
   readonly config: ArchivedConfig | null;
+  /** The host settings that the copy should have; undefined: those of `config`. */
+  readonly settings?: readonly HostSetting[];
   /** Where that config was written; undefined: where `backup` was made. */
   readonly origin?: ConfigOrigin;
   /** The vmid that the copy would take in a cluster; null: none is free there. */

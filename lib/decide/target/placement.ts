@@ -11,8 +11,10 @@ import { nodeInMaintenance } from '../suspensions.ts';
 import { antiAffinityConflict } from './anti-affinity.ts';
 import { bridgeIssues, originOf, planBridges } from './bridges.ts';
 import { compressedVolumeIssues } from './compressed-volumes.ts';
+import type { Fit } from './fit.ts';
 import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
+import { fitInView, wantedSettings } from './left-out.ts';
 import { targetIssues } from './node-issues.ts';
 import type { PlacementInput } from './placement-input.ts';
 import { deviceKey, diskKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
@@ -164,8 +166,17 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
       : bridgeIssues(guest, bridges, view)),
     ...layout.issues,
     ...targetIssues(own, bridges?.config ?? null, there, needs),
+    ...fitOn({ cluster, node }, input).flatMap(({ issue }) => issue ?? []),
     ...compressedVolumeIssues(own, config, there.storages, input.backup),
   ];
+}
+
+export function fitOn(
+  to: Target,
+  { guest: { failover }, config, settings, current, observation }: PlacementInput,
+): Fit[] {
+  const wanted = settings ?? (config === null ? [] : wantedSettings(config, failover));
+  return fitInView(wanted, failover, { from: current, to, view: observation.clusters[to.cluster] });
 }
 
 function isHome({ cluster, node }: Target, { home }: PlacementInput): boolean {

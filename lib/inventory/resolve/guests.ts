@@ -137,6 +137,8 @@ function resolveGuest(
   const hasShortInterval = intervalMs < MINUTE_MS;
   const shares = get((s) => s.failover?.shares);
   const runWithout = get((s) => s.failover?.runWithout);
+  // For these, both keys mean the same.
+  const vmDevices = (runWithout ?? []).filter((key) => /^(usb|hostpci)\d/.test(key));
   const guest: ProtectedGuest = {
     name,
     file: part.file,
@@ -194,7 +196,7 @@ function resolveGuest(
       mountStorage: get((s) => s.failover?.restoreStorage)?.mounts ?? {},
       ...resolveNodeStorages(cluster, layers, shared),
       restoreVia: get((s) => s.failover?.restoreVia) ?? 'api',
-      acceptLoss: [...new Set(get((s) => s.failover?.acceptLoss) ?? [])],
+      acceptLoss: [...new Set([...(get((s) => s.failover?.acceptLoss) ?? []), ...vmDevices])],
       ...(shares === undefined ? {} : { shares }),
       ...(runWithout === undefined ? {} : { runWithout }),
       ...(get((s) => s.failover?.fewerCores) === true ? { fewerCores: true } : {}),

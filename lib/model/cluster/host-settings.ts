@@ -14,13 +14,15 @@ export const HostSetting = z.object({
   /** Its name in messages and in `failover.runWithout`: the key, or the path that a raw line names. */
   name: z.string(),
   /** Its config lines. Empty for `raw` and `privileged`, which are never changed and may contain secrets. */
-  lines: z.array(z.object({ key: oneLine, value: oneLine })),
+  lines: z.array(z.object({ key: oneLine, value: oneLine })).readonly(),
   /** The paths or volume IDs that it needs. Empty for a USB or PCI device, which only its own node has. */
-  paths: z.array(z.string()),
+  paths: z.array(z.string()).readonly(),
   /** The guest starts even if the path is missing. */
   isOptional: z.literal(true).optional(),
   /** Set once a copy lacks it: the `cluster/node` on which the guest last had it. */
   leftOn: z.string().optional(),
+  /** For `cores`: the number that the copy has instead. */
+  lowered: z.number().optional(),
 });
 export type HostSetting = Immutable<z.infer<typeof HostSetting>>;
 

@@ -1,7 +1,8 @@
-/** What a node offers to VMs. Each field is read only if a VM needs it, and is undefined if it was not read. */
+/** What a node offers to guests. Each field is read only if one needs it, and is undefined if it was not read. */
 
 import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
+import { HostPath } from './host-settings.ts';
 
 export const PciDevice = z.object({
   /** `0000:01:00.0` */
@@ -32,6 +33,8 @@ export const NodeHardware = z.object({
     .optional(),
   /** The volume IDs of the snippets that the token can see. */
   snippets: z.array(z.string()).optional(),
+  /** The paths and volume IDs that guests name, as the root shell sees them; null: the shell is not available. */
+  paths: z.record(z.string(), HostPath).nullish(),
   /** Read on the node of a VM that names a PCI address. */
   pci: z.array(PciDevice).optional(),
 });

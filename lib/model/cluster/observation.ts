@@ -214,6 +214,8 @@ export const ClusterView = z.object({
    * unknown.
    */
   lacksNetworkPrivilege: z.literal(true).optional(),
+  /** Whether the token has VM.Config.CPU on `/vms`; absent: not read. */
+  mayChangeCores: z.boolean().optional(),
   /** Lineage lines of all guests tagged `proxwarden`, and where they were found. */
   lineages: z.array(
     z.object({ node: z.string(), vmid: z.number().int(), type: GuestKind.optional(), line: Lineage }),

@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { plainText } from '../../util/text.ts';
 import type { FenceSuspicion } from '../cluster/fence-status.ts';
 import { GuestKind } from '../cluster/guest-kind.ts';
+import { HostSetting } from '../cluster/host-settings.ts';
 import { NodeVersion } from '../cluster/node-version.ts';
 import { MissedBy } from '../cluster/outdated-view.ts';
 import { PairCheck } from '../cluster/pair.ts';
@@ -150,6 +151,10 @@ export const StoredGuestState = z.object({
   onbootBefore: z.enum(['on', 'unknown']).optional(),
   /** What identifies the guest and its copies (decide/copies/identity.ts); absent: not recorded yet. */
   known: KnownGuest.optional(),
+  /** Digests of the root-only settings that the live guest has had; absent: none are saved. */
+  rootSettings: z.array(z.string()).optional(),
+  /** By epoch, the settings that the newest copy and its source run without. */
+  leftOut: z.record(z.string(), z.array(HostSetting).readonly()).optional(),
   /** Facts about the current copy, read from its config while its node was online. */
   identity: z
     .object({

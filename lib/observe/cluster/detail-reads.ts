@@ -28,6 +28,7 @@ import { readRunningBackups } from '../backups/running-backups.ts';
 import type { ObserveInput } from '../input.ts';
 import { readFences } from '../nodes/fences.ts';
 import { readHardware } from './hardware.ts';
+import { readTargetPaths, settingsToLookUp } from './host-paths.ts';
 import { readOfflineMacs } from './offline-configs.ts';
 import { readReportedAddresses } from './reported-addresses.ts';
 import {
@@ -101,6 +102,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       identity === null ||
       identity.vmid !== current?.vmid ||
       copies.unsettled !== undefined ||
+      (guest.failover.restoreVia !== 'api' && record.rootSettings === undefined) ||
       // The guest's onboot must be known as it was right before its node failed.
       guest.failover.autostart === 'proxwarden' ||
       record.onbootBefore !== undefined ||
@@ -213,6 +215,7 @@ export async function withDetails(
     ),
   );
   const listed = await withDueBackups(input, addressed, due);
+  const settings = assessments.flatMap((assessment) => settingsToLookUp(assessment, listed, state));
   return mapViews(listed, deps, async (view, d) => {
     if (view.via === null) return view;
     // The config of a virtual machine on an unresponsive node is known only from its backup.
@@ -223,6 +226,7 @@ export async function withDetails(
     const readings = await Promise.all([
       readHardware(view, nodesOf(targets, view.cluster), configs, d),
       readZfsReservations(view, configs, d),
+      readTargetPaths(view, nodesOf(targets, view.cluster), settings, d),
     ]);
     return withReadings(view, ...readings);
   });

@@ -111,6 +111,7 @@ export async function readPrivileges(
       maySysModify: !needsSysModify || has('/', 'Sys.Modify'),
       ...(has('/vms', 'VM.Config.Network') ? {} : { lacksNetworkPrivilege: true }),
       mayNameDisks: has('/vms', 'VM.Config.Disk'),
+      mayChangeCores: has('/vms', 'VM.Config.CPU'),
       mappingGrants: pathsWith(granted, 'Mapping.Use'),
       spaceGrants: pathsWith(granted, 'Datastore.AllocateSpace'),
     };

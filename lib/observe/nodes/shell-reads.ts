@@ -5,8 +5,10 @@ import type { HostPaths } from '../../model/cluster/host-settings.ts';
 import { AutostartGuest } from '../../model/cluster/two-node.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
 import { parseHostPaths } from '../../shell/host-paths.ts';
-import { plainText } from '../../util/text.ts';
+import { plainText, hasUnprintable } from '../../util/text.ts';
 import type { ViewDeps } from '../cluster/view.ts';
+
+const PATH_MAX = 4096;
 
 export type ShellReadDeps = Pick<ViewDeps, 'runtime' | 'signal'> & {
   readonly cluster: Pick<ViewDeps['cluster'], 'shell'>;
@@ -39,8 +41,10 @@ export async function readAutostartGuests(
 export async function readHostPaths(
   deps: ShellReadDeps,
   at: NodeAddress,
-  paths: readonly string[],
+  wanted: readonly string[],
 ): Promise<HostPaths | null> {
+  // They come from backups, and one that is no valid argument must not fail the lookup for other guests.
+  const paths = [...new Set(wanted)].filter((path) => path.length < PATH_MAX && !hasUnprintable(path));
   const reply = await shellOutput(deps, at, { kind: 'read-paths', paths });
   return reply === null ? null : parseHostPaths(paths, reply);
 }

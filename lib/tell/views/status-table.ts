@@ -4,6 +4,7 @@ import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { failoversWithinDay } from '../../decide/limits.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
+import { leftOutNotes } from '../../decide/target/left-out.ts';
 import { remainingText } from '../../decide/times/estimates.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
@@ -119,6 +120,7 @@ function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: Brake
     ...(maintenance === null ? [] : [maintenance]),
     ...(failedOver ? [`moved ${formatAgo(record.lastFailoverAt ?? now, now)}`] : []),
     whyNotRunning(record, input.observation, op) ?? verdictText(record, now),
+    ...leftOutNotes(record, record.current),
     ...(cooled === null || cooled <= now
       ? []
       : [`cooldown: ${formatSpan(cooled - now)} left (ignored if its node is off)`]),

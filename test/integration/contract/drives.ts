@@ -235,7 +235,7 @@ export const DRIVES: {
         tags: ['proxwarden'],
         description: 'of home',
         nets: { net0: 'virtio=BC:24:11:00:02:01,bridge=vmbr0,firewall=1' },
-        drives: { ide2: 'none,media=cdrom' },
+        hardware: { ide2: 'none,media=cdrom' },
         digest: 'da39a3ee5e6b4b0d3255bfef95601890afd80709',
       }),
     (api) => api.setConfig('pve1', 101, { onboot: false, tags: ['a', 'proxwarden'], description: 'ß\n' }),

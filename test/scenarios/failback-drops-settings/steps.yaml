@@ -4,7 +4,7 @@
 - expect not said /will lack/
 - cron
 - run failback app --dry-run
-- expect said /qm set 201 --usb0 host=10c4:ea60 --ide2 local:iso.haos.iso,media=cdrom/
+- expect said /qm set 201 --usb0 host=10c4:ea60. on pve1/
 - run failback app web
 - expect exit 0
 - expect vmid 201 on pve1

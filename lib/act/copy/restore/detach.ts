@@ -33,7 +33,7 @@ async function deleteDevices(context: OperationContext, api: PveApi, copy: Guest
     throw new FailedError(
       `${guestLabel(copy)} on ${copy.node} still has ${left.join(', ')}, although the removal was accepted`,
     );
-  const text = `removed ${keys.join(', ')} from ${guestLabel(copy)}, as failover.acceptLoss allows`;
+  const text = `removed ${keys.join(', ')} from ${guestLabel(copy)}, as the inventory allows`;
   reporter.report({ kind: 'note', level: 'info', container: op.container, text });
 }
 
@@ -46,7 +46,7 @@ async function ejectMedia(context: OperationContext, api: PveApi, copy: GuestDet
   const local = media.filter(({ source }) => !shared.includes(storageOf(source)));
   if (local.length === 0) return;
   await setConfig(context, api, copy, {
-    drives: Object.fromEntries(local.map(({ key }) => [key, 'none,media=cdrom'])),
+    hardware: Object.fromEntries(local.map(({ key }) => [key, 'none,media=cdrom'])),
   });
   context.reporter.report({
     kind: 'note',

@@ -4,6 +4,7 @@
  * here.
  */
 
+import { leftOutNotes } from '../../../decide/target/left-out.ts';
 import { guestLabel, storedKind, type GuestKind } from '../../../model/cluster/guest-kind.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
@@ -43,6 +44,8 @@ export interface ManualRestoreRequest {
   readonly sourceAlive: boolean;
   /** The onboot of the copy if it is started; null or undefined: that in the backup. */
   readonly onboot?: boolean | null;
+  /** Digests of the root-only settings that the plan has accepted. */
+  readonly rootSettings?: string[] | undefined;
 }
 
 /** Restores, and starts if requested. Throws the failing step's error, after deleting a copy that was not started. */
@@ -66,6 +69,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
           sourceAlive,
           fence: [],
           retire: 'nothing-to-do',
+          rootSettings: request.rootSettings,
         };
   const steps: Step[] =
     action === null
@@ -111,7 +115,10 @@ export async function restoreManually(context: ActContext, request: ManualRestor
     await releaseClaim(own);
     throw error;
   }
-  const text = `${backup.volid} restored on ${to.node} as ${guestLabel(request)}${action === null ? ', stopped' : ', started and verified'}`;
+  const text = [
+    `${backup.volid} restored on ${to.node} as ${guestLabel(request)}${action === null ? ', stopped' : ', started and verified'}`,
+    ...leftOutNotes(state.read().containers[guest.name], action === null ? null : copy),
+  ].join('; ');
   if (action !== null)
     await state.update((s) => {
       const record = s.containers[guest.name];

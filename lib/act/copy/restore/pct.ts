@@ -67,9 +67,12 @@ export async function restoreByPct(
   before: readonly string[],
 ): Promise<string> {
   const { runtime, signal } = context;
-  const shell = shellOf(context, cluster, 'restoreVia: shell');
+  const { restoreVia, runWithout = [] } = context.guest.failover;
+  const shell = shellOf(context, cluster, `restoreVia: ${restoreVia}`);
   const { vmid } = request;
-  const paths = config.mounts.flatMap(({ kind, source }) => (kind === 'volume' ? [] : [source]));
+  const paths = config.mounts.flatMap(({ key, kind, source }) =>
+    kind === 'volume' || runWithout.includes(key) ? [] : [source],
+  );
   const result = await runtime.shell({
     shell,
     node,

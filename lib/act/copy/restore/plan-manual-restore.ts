@@ -7,6 +7,7 @@ import type { Copies } from '../../../decide/copies/find-copies.ts';
 import { nextEpoch, vmidInOtherCluster, vmidsOutside } from '../../../decide/copies/next-copy.ts';
 import { refusalBeforeRestore } from '../../../decide/proof/before-restore.ts';
 import { placeManualRestore, type ManualPlacement } from '../../../decide/target/manual-restore.ts';
+import { rootDigests, rootSettingIssues, savedRootSettings } from '../../../decide/target/root-settings.ts';
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
@@ -38,6 +39,7 @@ export interface RestoreOptions {
   readonly backup?: string | undefined;
   /** Restores the next copy, which takes over the service. */
   readonly start: boolean;
+  readonly approveSettings?: string | undefined;
 }
 
 export type RestorePlan = ManualRestoreRequest & Pick<ManualPlacement, 'losses'>;
@@ -86,7 +88,13 @@ export async function planRestore(
     },
     start,
   );
-  const { to, bars, losses } = place;
+  const { to, losses } = place;
+  const trust = {
+    ...savedRootSettings(guest, state.containers[name], detailOfCopy(observation, current)?.config),
+    approval: options.approveSettings,
+  };
+  const command = `proxwarden restore ${name} ${start ? '--start' : `--vmid ${options.vmid}`} --backup ${shellWord(chosen.volid)}${options.to === undefined ? '' : ` --to ${options.to}`}`;
+  const bars = [...(config === null ? [] : rootSettingIssues(guest, config, trust, command)), ...place.bars];
   if (to === null || bars.length > 0)
     throw new BlockedError(`cannot restore ${name}: ${bars.map((bar) => bar.what).join('; ')}`, {
       hint: bars.find((bar) => bar.fix !== null)?.fix ?? undefined,
@@ -106,6 +114,7 @@ export async function planRestore(
     sourceAlive,
     // An operator had to set onboot=0 on a reachable original for this command, so that value says nothing.
     onboot: start && !sourceAlive ? newestOnboot(guest, current, observation, state.containers[name]) : null,
+    rootSettings: config === null || guest.failover.restoreVia === 'api' ? undefined : rootDigests(config),
     losses,
   };
   if (start) await assertCouldStart(context, plan, current, options);

@@ -3,6 +3,7 @@
 import { diskLayout, wantedStorages } from '../../../decide/target/disk-layout.ts';
 import { restoredVolumes } from '../../../decide/target/disk-space.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
+import { restoresAsRoot } from '../../../decide/target/host-settings.ts';
 import { explicitMounts, storageForDisk } from '../../../decide/target/mounts.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { replacementOf } from '../../../model/cluster/resource-mappings.ts';
@@ -71,7 +72,7 @@ export async function buildRestoreCall(
     force,
     allowsOtherUid,
   });
-  const byShell = guest.failover.restoreVia !== 'api';
+  const byShell = restoresAsRoot(guest.failover, config);
   const send = async (api: PveApi, sent: RestoreRequest): Promise<string> => {
     try {
       return await (byShell

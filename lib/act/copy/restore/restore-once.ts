@@ -3,6 +3,7 @@
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { isHalfRestored } from '../../../decide/copies/half-restored.ts';
 import { originOf, planBridges } from '../../../decide/target/bridges.ts';
+import { leftOutOf, wantedSettings } from '../../../decide/target/left-out.ts';
 import { dataNotInBackup, excludedFromBackup } from '../../../decide/target/omissions.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
@@ -22,6 +23,7 @@ import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import { runTask } from '../../operation/task.ts';
 import { copyNotes, copyTags } from '../notes.ts';
 import { replacesRetiredCopy } from '../own-vmid.ts';
+import { assertRootSettings } from '../root-config.ts';
 import { assertBridges, replacedNets } from './bridges.ts';
 import { detachFromSource } from './detach.ts';
 import { isIncomplete } from './incomplete-restore.ts';
@@ -40,6 +42,14 @@ export async function restoreOnce(
   const volid = volidInCluster(guest, copy.cluster, op.data.volid);
   const api = await quorateApi(context, copy.cluster);
   const archived = await api.archivedConfig(copy.node, volid, { signal: context.signal });
+  assertRootSettings(context, archived.config, action.rootSettings);
+  const settings = wantedSettings(
+    archived.config,
+    guest.failover,
+    leftOutOf(context.state.read().containers[guest.name], action.from),
+  );
+  if (settings.length > 0 || (op.data.hostSettings ?? action.hostSettings) !== undefined)
+    op.data.hostSettings = settings;
   await recordBackupCompleteness(context, action, archived.config);
   const origin = originOf(guest, action.from, { vmid: vmidOfVolid(volid) ?? guest.vmid, archived });
   const nets = await replacedNets(

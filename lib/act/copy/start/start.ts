@@ -25,6 +25,7 @@ import { copyNotes } from '../notes.ts';
 import { isCopyOfOperation, readCopy } from '../restore/restore-once.ts';
 import { waitForBootOrder } from './boot-order.ts';
 import { waitForDependencies } from './dependencies.ts';
+import { fitCopy } from './fit-copy.ts';
 import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 import { retryUntilEvidence } from './wait-for-evidence.ts';
 
@@ -79,6 +80,7 @@ async function startNow(
       verb: 'start',
       vmid: copy.vmid,
       prepare: async (to) => {
+        await fitCopy(context, to, copy, action);
         await gated.prepare(to);
         await markLive(context, to, copy, action);
         // A failed write may mean that a node or the quorum has been lost since the proof.
@@ -121,7 +123,10 @@ export async function takeOverStopped(
     isCopyOfOperation(context, before, copy) &&
     parseLineage(before.description)?.phase === 'live';
   if (!taken) {
-    await retryUntilEvidence(context, record, () => startGate(context, { guest, copy, from: action.from }));
+    await retryUntilEvidence(context, record, async () => {
+      await fitCopy(context, api, copy, action);
+      await startGate(context, { guest, copy, from: action.from });
+    });
     const wasStartRequested = hasTakenOver(op);
     try {
       await markLive(context, api, copy, action);

@@ -22,8 +22,16 @@ export function unverifiedSettings({ clusters }: DoctorContext): NotVerified[] {
         const jobs = (facts.jobs ?? []).filter(
           ({ enabled, guests }) => enabled && context.at !== null && guests.includes(context.at.vmid),
         );
+        const isLookedUp =
+          failover.restoreVia !== 'api' &&
+          context.guest.nodes.every(
+            (target) =>
+              clusters
+                .find(({ name }) => name === target.cluster)
+                ?.view?.nodes.find(({ name }) => name === target.node)?.paths !== null,
+          );
         const found = [
-          ...configsOf(context).flatMap((config) => unverifiedKeys(failover, config)),
+          ...configsOf(context).flatMap((config) => unverifiedKeys(failover, config, isLookedUp)),
           ...(facts.waking?.[context.at?.node ?? ''] ?? [])
             .filter(({ cause }) => cause === 'timer')
             .map(({ text }) => ({

@@ -40,7 +40,7 @@ export function testCopyOf(
   ];
   const tested: ProtectedGuest = {
     ...guest,
-    failover: { ...guest.failover, restoreVia: 'api', acceptLoss },
+    failover: { ...guest.failover, restoreVia: 'api', acceptLoss, fewerCores: false },
   };
   const bars = [
     ...hazardsOf(config, rights, 'a test copy', guest.failover.acceptLoss),

@@ -1,8 +1,9 @@
-/** Finds what a token needs to restore the guests that have disks on several storages. Read-only. */
+/** Finds what a token needs to restore the guests that have disks or CD-ROM images on several storages. Read-only. */
 
 import pLimit from 'p-limit';
 import { storagesOfDisks } from '../../../decide/target/disk-layout.ts';
 import type { OptionalRoles } from '../../../model/cluster/roles.ts';
+import { storageOf } from '../../../model/cluster/volid.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { isValidName } from '../inventory/draft/names.ts';
@@ -22,7 +23,13 @@ export async function withSpreadDisks(api: PveReads, needs: Needs, signal: Abort
     try {
       const { config } = (await api.survey.config(guest.node, guest, { signal })).facts;
       const storages = [...new Set(Object.values(storagesOfDisks(config)))];
-      return storages.length > 1 ? [{ storages, isContainer: config.vm === undefined }] : [];
+      // A failback inserts these again.
+      const images = (config.vm?.media ?? []).flatMap(({ source }) =>
+        source.includes(':') ? storageOf(source) : [],
+      );
+      return storages.length + images.length > 1
+        ? [{ storages: [...storages, ...images], isContainer: config.vm === undefined }]
+        : [];
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       return [];

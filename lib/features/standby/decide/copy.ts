@@ -1,6 +1,7 @@
 /** Decides how a standby is restored, or why a guest gets none. Pure. */
 
 import { guestIssues } from '../../../decide/target/guest-issues.ts';
+import { keysDroppedByToken } from '../../../decide/target/host-settings.ts';
 import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -22,16 +23,16 @@ export function standbyCopyOf(
   config: ArchivedConfig,
   rights: RestorePrivileges,
 ): StandbyCopy {
-  const guest: ProtectedGuest = { ...given, failover: { ...given.failover, restoreVia: 'api' } };
-  const onlyRoot = [
-    ...config.mounts.filter(({ kind }) => kind !== 'volume').map(({ key }) => key),
-    ...new Set(config.raw.map(({ key }) => key)),
-  ];
+  const guest: ProtectedGuest = {
+    ...given,
+    failover: { ...given.failover, restoreVia: 'api', fewerCores: false },
+  };
+  const onlyRoot = keysDroppedByToken(config);
   return {
     guest,
     bars: [
       ...hazardsOf(config, rights, 'a standby', given.failover.acceptLoss),
-      ...(given.failover.restoreVia === 'shell' && onlyRoot.length > 0
+      ...(given.failover.restoreVia !== 'api' && onlyRoot.length > 0
         ? [
             blockingIssue(
               `a failover restores its ${onlyRoot.join(', ')} through the root shell, but a standby would lack ${onlyRoot.length === 1 ? 'it' : 'them'}`,

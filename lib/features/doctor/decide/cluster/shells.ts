@@ -23,6 +23,7 @@ function shellUses(cluster: Cluster, guests: readonly ProtectedGuest[]): string[
       'failover.restoreVia: shell',
       ours.filter((c) => c.failover.restoreVia === 'shell'),
     ),
+    ...(ours.some((c) => c.failover.restoreVia === 'auto') ? ['failover.restoreVia: auto'] : []),
     ...(cluster.lowerVotes === undefined ? [] : ['lowerVotes: after-fence']),
     ...(cluster.orphans === 'stop' || Object.values(cluster.nodes).some((n) => n.orphans === 'stop')
       ? ['orphans: stop']

@@ -6,9 +6,11 @@ import { compressedVolumeIssues } from '../../../../decide/target/compressed-vol
 import { diskLayout, formerDisks } from '../../../../decide/target/disk-layout.ts';
 import { requiredDiskBytes } from '../../../../decide/target/disk-space.ts';
 import { guestIssues, restoreTarget } from '../../../../decide/target/guest-issues.ts';
-import type { ResourceNeeds, RestoreIssue } from '../../../../decide/target/issue.ts';
+import { type ResourceNeeds, type RestoreIssue, lossIssue } from '../../../../decide/target/issue.ts';
+import { fitInView, leftOutOf, leftOutNotes, wantedSettings } from '../../../../decide/target/left-out.ts';
 import { targetIssues } from '../../../../decide/target/node-issues.ts';
 import { excludedFromBackup } from '../../../../decide/target/omissions.ts';
+import { rootSettingIssues, savedRootSettings } from '../../../../decide/target/root-settings.ts';
 import type { ArchivedConfig } from '../../../../model/cluster/guest-config.ts';
 import { storedKind, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
 import { diskUsedBy, memoryUsedBy } from '../../../../model/cluster/guest-lookup.ts';
@@ -28,6 +30,7 @@ export function checkRestores(context: DoctorContext): DoctorFinding[] {
         const about: Subject = { cluster: cluster.name, kind: 'container', name: guest.guest.name };
         return [
           ...checkGuestIssues(cluster, guest, about),
+          ...checkSettings(context, guest, about),
           ...checkTargetIssues(context, guest, about),
           ...checkPciDevices(cluster, guest, about),
         ];
@@ -76,6 +79,17 @@ function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about
   );
 }
 
+/** Reports a backup with unknown root-only settings, and the settings that the current copy lacks. */
+function checkSettings({ facts }: DoctorContext, context: GuestContext, about: Subject): DoctorFinding[] {
+  const { guest, detail, copies } = context;
+  const record = facts.state.containers[guest.name];
+  const trust = savedRootSettings(guest, record, detail?.config);
+  return [
+    ...configsOf(context).flatMap((config) => rootSettingIssues(guest, config, trust)),
+    ...leftOutNotes(record, copies.current).map((text) => lossIssue(`since its last move, ${text}`, null)),
+  ].map((issue) => issueFinding(issue, issue.what, true, about));
+}
+
 /** Reports issues of individual target nodes. They are only warnings if another node can take the guest. */
 function checkTargetIssues(
   { clusters, facts }: DoctorContext,
@@ -103,6 +117,9 @@ function checkTargetIssues(
     memoryUsed: view === null ? null : memoryUsedBy(view, at),
   };
   const former = formerDisks(context.home, context.copies.superseded, facts.observation);
+  const { failover, name: guestName } = context.guest;
+  const leftOut = leftOutOf(facts.state.containers[guestName], context.copies.current);
+  const settings = configsOf(context).flatMap((each) => wantedSettings(each, failover, leftOut));
   const byIssue = new Map<string, { issue: RestoreIssue; nodes: string[] }>();
   let free = places.length;
   for (const { target, there } of places) {
@@ -120,6 +137,9 @@ function checkTargetIssues(
       ...(bridges === null ? [] : bridgeIssues(guest, bridges, there)),
       ...moved,
       ...targetIssues(own, bridges?.config ?? null, onNode, needs),
+      ...fitInView(settings, failover, { from: at, to: target, view: there }).flatMap(
+        ({ issue }) => issue ?? [],
+      ),
       ...compressedVolumeIssues(own, config, onNode.storages, content.backup),
     ]);
     if (issues.some((issue) => issue.severity === 'blocks')) free -= 1;

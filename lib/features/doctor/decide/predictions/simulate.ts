@@ -11,6 +11,7 @@ import { isGuestStoppedManually, stoppedCopyKey } from '../../../../decide/healt
 import { passedChecks } from '../../../../decide/health/unproven-checks.ts';
 import { withLastKnownMembers } from '../../../../decide/nodes/unreachable-cluster.ts';
 import { MIN_OFFLINE_MS } from '../../../../decide/proof/proof.ts';
+import { savedRootSettings } from '../../../../decide/target/root-settings.ts';
 import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { ClusterView, Observation, ProbeResult } from '../../../../model/cluster/observation.ts';
@@ -205,6 +206,7 @@ function withFailuresCounted(
     if (current === null || mismatchProblem(subject, current) !== null) continue;
     record.current ??= current;
     const detail = detailOfCopy(facts.observation, current);
+    Object.assign(record, savedRootSettings(guest, record, detail?.config));
     if (detail !== undefined && !detail.onboot) {
       const place = nodeKey(current);
       record.onbootOff[`${place}/${current.vmid}`] = detail.readAt;

@@ -6,6 +6,7 @@ import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Observation } from '../../../../model/cluster/observation.ts';
 import { roleInView } from '../../../../model/copies/guest-role.ts';
 import { groupBy } from '../../../../util/lists.ts';
+import { listed } from '../../../../util/text.ts';
 import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
 import { BOOT_PRICES } from '../../decide/cluster/mutual-boot.ts';
 import { WATCHDOG_RISKS } from '../../decide/cluster/watchdog.ts';
@@ -32,6 +33,8 @@ export interface AuditedGuest {
   readonly worstLossMs: number | null;
   /** The longest time between the guest's recent backups; null: it does not recover, has too few, or has no job. */
   readonly measuredGapMs: number | null;
+  /** The settings that the copy would run without; absent: none. */
+  readonly lacks?: readonly string[];
   readonly standby?: Consequence['standby'];
   /** Why the guest does not recover automatically; null: it does. */
   readonly why: string | null;
@@ -159,6 +162,7 @@ function audited(consequence: Consequence, now: number): AuditedGuest {
     worstLossMs: consequence.worstLossMs ?? null,
     measuredGapMs: consequence.measuredGapMs ?? null,
     ...(consequence.standby === undefined ? {} : { standby: consequence.standby }),
+    ...(isBack && action?.lacks !== undefined ? { lacks: action.lacks } : {}),
     why: outcome === 'automatic' ? null : blockReason(consequence),
     commands,
     ...(consequence.runOn === undefined ? {} : { runOn: consequence.runOn }),
@@ -191,6 +195,15 @@ function worstFirst(a: AuditedGuest, b: AuditedGuest): number {
     OUTCOME_RANK[a.outcome] - OUTCOME_RANK[b.outcome] ||
     (b.back?.ms ?? 0) - (a.back?.ms ?? 0) ||
     (b.lostMs ?? 0) - (a.lostMs ?? 0)
+  );
+}
+
+/** One sentence for each guest whose copy would run without a setting. */
+export function lossTexts(guests: readonly AuditedGuest[]): string[] {
+  return guests.flatMap(({ container, to, lacks }) =>
+    lacks === undefined
+      ? []
+      : [`On ${to ?? 'its target'}, ${container} would lack ${listed(lacks, Infinity)}.`],
   );
 }
 

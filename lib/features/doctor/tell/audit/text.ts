@@ -4,7 +4,7 @@ import { code, list, escapeMarkdown, table as markdownTable } from '../../../../
 import { table } from '../../../../tell/formats/tables.ts';
 import { wrapText, wrapHanging } from '../../../../tell/formats/wrap.ts';
 import { capitalize } from '../../../../util/text.ts';
-import type { Advice, NodeAudit } from './model.ts';
+import { type Advice, type NodeAudit, lossTexts } from './model.ts';
 import {
   AUDIT_COLUMNS,
   columnsText,
@@ -78,7 +78,9 @@ export function auditText(
 }
 
 function remarksOf(node: NodeAudit): string[] {
-  return [gapsText(node), ...standbyTexts(node), othersText(node)].filter((text) => text !== null);
+  return [...lossTexts(node.containers), gapsText(node), ...standbyTexts(node), othersText(node)].filter(
+    (text) => text !== null,
+  );
 }
 
 /** The heading for a node: a hypothetical failure, or the current situation if the node is already down. */

@@ -2,7 +2,7 @@
 
 import { groupBy } from '../../../../../util/lists.ts';
 import { counted, listed } from '../../../../../util/text.ts';
-import { auditOf, type AuditedGuest } from '../../../../doctor/tell/audit/model.ts';
+import { auditOf, type AuditedGuest, lossTexts } from '../../../../doctor/tell/audit/model.ts';
 import { testableGuests, type SetupDiagnosis } from './setup.ts';
 
 /** `init` tests one guest at most, and "ready" must not be read as "tested". */
@@ -58,5 +58,6 @@ export function readinessLines(
       ? []
       : [`${unverified.size} of ${counted(all.length, 'guest')} may recover, but could not be verified:`]),
     ...doubts.map(({ container, text }) => `  ${container}: ${text}`),
+    ...lossTexts([...audited.values()]),
   ];
 }

@@ -1,6 +1,6 @@
 /**
  * Finds the settings that tie a guest to its node, such as a USB device. A copy on another node does without them, so
- * they are missing when the guest returns, and only root may set them again. Pure.
+ * they are missing when the guest returns, unless they are recorded (left-out.ts) and can be put back. Pure.
  */
 
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
@@ -11,7 +11,10 @@ import { isDeletedFromCopy, isHostUsbDevice, type Device } from '../../model/clu
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { shellWord } from '../../util/text.ts';
-import type { Copies } from './find-copies.ts';
+import type { Copies } from '../copies/find-copies.ts';
+import { isDispensable, type Fit } from './fit.ts';
+import { hostSettings } from './host-settings.ts';
+import { fitInView, hasSetting } from './left-out.ts';
 
 interface Setting {
   readonly key: string;
@@ -37,18 +40,49 @@ export function withDroppedSettings(
   const before = last && detailOfCopy(observation, last)?.config;
   const now = detailOfCopy(observation, from)?.config;
   if (before === undefined || now === undefined) return decision;
-  const dropped = droppedSettings(before, now, guest.failover);
+  const fits = fitInView(action.hostSettings ?? [], guest.failover, {
+    from,
+    to: target,
+    view: observation.clusters[target.cluster],
+  });
+  const dropped = droppedSettings(before, now, guest.failover, fits);
   if (dropped.length === 0) return decision;
   return { ...decision, why: `${decision.why}; ${droppedSettingsAdvice(dropped, action)}` };
 }
 
-/** `now`: the config that will be restored. Only root's restore keeps raw lines. */
+/** `now`: the config that will be restored. `fits`: what becomes of the new copy's host settings. */
 export function droppedSettings(
+  before: ArchivedConfig,
+  now: ArchivedConfig,
+  failover: ProtectedGuest['failover'],
+  fits: readonly Fit[] = [],
+): Setting[] {
+  const returning = fits.flatMap(({ setting, isKept }) =>
+    isKept && setting.leftOn !== undefined ? setting.lines : [],
+  );
+  const leftOut = hostSettings(before).filter((setting) =>
+    setting.kind === 'cores'
+      ? failover.fewerCores === true && (now.vm?.cpus ?? 1) < (before.vm?.cpus ?? 1)
+      : isDispensable(setting, failover) && !hasSetting(now, setting),
+  );
+  const all = [...droppedByRestore(before, now, failover), ...leftOut.flatMap(({ lines }) => lines)];
+  return all.filter(
+    (line, index) => ![...returning, ...all.slice(0, index)].some((other) => isSameSetting(line, other)),
+  );
+}
+
+/** Only raw keys repeat. */
+function isSameSetting(a: Setting, b: Setting): boolean {
+  return a.key === b.key && (!a.key.startsWith('lxc.') || a.value === b.value);
+}
+
+/** Only root's restore keeps raw lines. */
+function droppedByRestore(
   before: ArchivedConfig,
   now: ArchivedConfig,
   { restoreVia, acceptLoss }: ProtectedGuest['failover'],
 ): Setting[] {
-  const keptRaw = restoreVia === 'shell' ? now.raw : [];
+  const keptRaw = restoreVia === 'api' ? [] : now.raw;
   const isKept = (device: Device): boolean =>
     !isHostUsbDevice(device) && !isDeletedFromCopy(device, acceptLoss);
   const taken = new Set([...now.mounts, ...(now.vm?.media ?? [])].map(({ key }) => key));

@@ -1,0 +1,123 @@
+/**
+ * Compares the root-only settings of a backup or a new copy with those that the live guest has had. Whoever can write a
+ * backup could otherwise add a hook or a bind mount, and get root on the target (docs/dev/threats.md). Pure.
+ */
+
+import { createHash } from 'node:crypto';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { mappingPath } from '../../model/cluster/resource-mappings.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { printable } from '../../util/text.ts';
+import { restoresAsRoot } from './host-settings.ts';
+import { blockingIssue, type RestoreIssue } from './issue.ts';
+import { mountValue } from './mounts.ts';
+
+type Line = ArchivedConfig['raw'][number];
+type Guest = Pick<ProtectedGuest, 'name' | 'failover'>;
+
+/** The number of former settings that are remembered, because older backups have them. */
+const FORMER_MAX = 64;
+
+function rootLines({
+  privileged,
+  mounts,
+  devices,
+  hookscript,
+  raw,
+  vm,
+  written = {},
+}: ArchivedConfig): Line[] {
+  const features = (written['features']?.split(',') ?? []).filter(
+    (value) => privileged || !value.startsWith('nesting='),
+  );
+  return [
+    ...(privileged ? [{ key: 'unprivileged', value: '0' }] : []),
+    ...features.map((value) => ({ key: 'features', value })),
+    ...mounts
+      .filter(({ kind }) => kind !== 'volume')
+      .map((mount) => ({
+        key: mount.key,
+        // A restore sorts the options.
+        value: mountValue(mount, '').split(',').toSorted().join(),
+      })),
+    ...devices
+      .filter((device) => mappingPath(device) === null)
+      .map(({ key, path }) => ({ key, value: written[key] ?? path })),
+    ...(hookscript === null ? [] : [{ key: 'hookscript', value: hookscript }]),
+    ...(vm?.args == null ? [] : [{ key: 'args', value: vm.args }]),
+    ...raw,
+  ];
+}
+
+/** 128 bits. The state has only digests, because a value may contain a secret. */
+function digestOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 32);
+}
+
+function lineDigest({ key, value }: Line): string {
+  return digestOf(`${key}: ${value}`);
+}
+
+export function rootDigests(config: ArchivedConfig): string[] {
+  return rootLines(config).map(lineDigest);
+}
+
+/** The value of `--approve-settings` for exactly these settings. */
+export function approvalCode(digests: readonly string[]): string {
+  return digestOf(digests.join());
+}
+
+/** The saved settings, completed with those of the live guest if its config was read. */
+export function savedRootSettings(
+  { failover }: Guest,
+  record: Pick<GuestState, 'rootSettings'> | undefined,
+  live: ArchivedConfig | undefined,
+): Pick<GuestState, 'rootSettings'> {
+  const saved = record?.rootSettings;
+  const now = live === undefined ? [] : rootDigests(live);
+  if (saved === undefined && (live === undefined || (now.length === 0 && failover.restoreVia === 'api')))
+    return {};
+  return { rootSettings: [...new Set([...now, ...(saved ?? [])])].slice(0, now.length + FORMER_MAX) };
+}
+
+export interface Trust extends Pick<GuestState, 'rootSettings'> {
+  /** The digests that the decision on this operation has accepted. */
+  readonly accepted?: readonly string[] | undefined;
+  /** The operator's `--approve-settings`. It counts only if no settings are saved. */
+  readonly approval?: string | undefined;
+}
+
+/** Empty: the config may be restored and started. `command`: the one that takes the approval. */
+export function rootSettingIssues(
+  { name, failover }: Guest,
+  config: ArchivedConfig,
+  { rootSettings: saved, accepted = [], approval }: Trust,
+  command = `proxwarden failover ${name}`,
+): RestoreIssue[] {
+  if (failover.restoreVia === 'api') return [];
+  const known = new Set([...(saved ?? []), ...accepted]);
+  const unknown = rootLines(config).filter((line) => !known.has(lineDigest(line)));
+  if (unknown.length === 0) return [];
+  const shown = unknown.map(lineText).join(', ');
+  if (saved !== undefined)
+    return [
+      blockingIssue(
+        `the backup has root-only settings that ${name} was never seen with (${shown})`,
+        `find out who wrote that backup; then create a new one, or choose one from \`proxwarden backup list ${name}\` for --backup`,
+      ),
+    ];
+  const code = approvalCode(rootDigests(config));
+  if (approval === code || !restoresAsRoot(failover, config)) return [];
+  return [
+    blockingIssue(
+      `no config of ${name} is saved, so the backup's root-only settings need your approval (${shown})`,
+      `if ${name} had all of them, run \`${command} --approve-settings ${code}\``,
+    ),
+  ];
+}
+
+function lineText({ key, value }: Line): string {
+  const shown = key.startsWith('lxc.environment') ? value.replace(/=.*/, '=…') : value;
+  return printable(`"${key}: ${shown}"`);
+}

@@ -1,0 +1,301 @@
+/** Guests with tunnels, shares, devices and files of their node fail over and back. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Stage } from '../../scenarios/harness/stage.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
+import { playHome, type Home, type StoryStep } from './one-guest.ts';
+
+const NAS = '10.0.0.9:/export/media';
+const TUNNEL = {
+  'lxc.cgroup2.devices.allow': 'c 10:200 rwm',
+  'lxc.mount.entry': '/dev/net/tun dev/net/tun none bind,create=file',
+};
+const GPU = { dev0: '/dev/dri/card0,gid=44' };
+const FILMS = { mp0: '/mnt/media/films,mp=/films' };
+const SHARES = `shares: { /mnt/media/films: '${NAS}/films' }`;
+const DOWN = ['cron', 'kill pve1', 'cron 2', 'word that pve1 is off'];
+const FAIL_OVER = 'run failover web';
+const FAIL_BACK = 'run failback web --yes --original-vmid';
+
+interface Case extends Pick<Home, 'kind' | 'config'> {
+  readonly rules?: string;
+  readonly via?: string;
+  /** What pve2 and pve3 have. pve1 has everything. */
+  readonly target?: { paths?: string[]; shares?: Record<string, string> };
+}
+
+function homeOf({ rules = '', via = 'auto', target, ...guest }: Case): Home {
+  const shares = { '/mnt/media': NAS };
+  const others = ['pve2', 'pve3'].map((name) => ({ name, cpus: 2, paths: [], shares, ...target }));
+  return {
+    ...guest,
+    world: { drills: true, nodes: [{ name: 'pve1', cpus: 8, shares }, ...others] },
+    failover: `restoreVia: ${via}, ${rules}`,
+    more: `nodes: { pve1: { fence: [manual] } }\n${via === 'api' ? '' : 'shell: { ssh: {} }'}`,
+  };
+}
+
+/** Asserts lines of the running copy's config. An empty value: it lacks the key. */
+function runsWith(place: string, config: Home['config'] = {}): StoryStep {
+  return async (stage) => {
+    assert.deepEqual(
+      stage.labs.running().map(({ node, vmid }) => `${node}/${vmid}`),
+      [place],
+    );
+    const [node = '', vmid] = place.split('/');
+    let text = '';
+    for (const directory of ['lxc', 'qemu-server']) {
+      const reply = await stage.run(
+        stage.lab.shell(node, { kind: 'read-config', path: `nodes/${node}/${directory}/${vmid}.conf` }),
+      );
+      if (reply.kind === 'ended') text = reply.output;
+    }
+    for (const [key, value] of Object.entries(config)) {
+      const values = text
+        .split('\n')
+        .flatMap((line) => (line.startsWith(`${key}: `) ? [line.slice(key.length + 2)] : []));
+      assert.equal(values.join('\n'), value, key);
+    }
+  };
+}
+
+/** `away`: the lines that differ on pve2. `lacks`: the name of that loss. */
+const ROUND_TRIPS: Record<string, Case & { away?: Home['config']; lacks?: string; isRoot?: true }> = {
+  'a feature': { config: { features: 'keyctl=1' } },
+  'a tunnel in a privileged container': { config: { ...TUNNEL, unprivileged: '' }, isRoot: true },
+  'a subdirectory of a share': { config: FILMS, rules: SHARES, isRoot: true },
+  'a device that the target has': {
+    config: GPU,
+    rules: 'runWithout: [dev0]',
+    target: { paths: ['/dev/dri/card0'] },
+  },
+  'a device under acceptLoss': {
+    config: GPU,
+    rules: 'acceptLoss: [dev0]',
+    away: { dev0: '' },
+    lacks: 'dev0',
+  },
+  'a raw device next to a tunnel': {
+    config: {
+      ...TUNNEL,
+      'lxc.mount.entry': `${TUNNEL['lxc.mount.entry']}\n/dev/ttyUSB0 dev/ttyUSB0 none bind`,
+    },
+    rules: 'runWithout: [/dev/ttyUSB0]',
+    away: TUNNEL,
+    lacks: '.dev.ttyUSB0',
+    isRoot: true,
+  },
+  'an optional device': {
+    config: { 'lxc.mount.entry': '/dev/nvidia0 dev/nvidia0 none bind,optional' },
+    rules: 'runWithout: [/dev/nvidia0]',
+    lacks: '.dev.nvidia0',
+    isRoot: true,
+  },
+  'a local mount whose path the target also has': {
+    config: { ...FILMS, mp1: '/srv/data,mp=/data' },
+    rules: `${SHARES}, runWithout: [mp1]`,
+    target: { paths: ['/srv/data'] },
+    away: { mp1: '' },
+    lacks: 'mp1',
+    isRoot: true,
+  },
+  'a hookscript': {
+    config: { hookscript: 'local:snippets/hook.sh' },
+    rules: 'runWithout: [hookscript]',
+    away: { hookscript: '' },
+    lacks: 'hookscript',
+  },
+  'the hardware and files of a VM': {
+    kind: 'qemu',
+    config: {
+      usb0: 'host=1234:0001',
+      hostpci0: '0000:00:02',
+      sockets: '2',
+      cores: '4',
+      vcpus: '6',
+      ide0: 'local:iso/setup.iso,media=cdrom',
+      cicustom: 'user=local:snippets/user.yaml',
+    },
+    rules: 'runWithout: [usb0, hostpci0], fewerCores: true',
+    away: { usb0: 'spice', hostpci0: '', sockets: '1', cores: '2', vcpus: '2', ide0: 'none,media=cdrom' },
+    lacks: 'usb0, hostpci0, ide0',
+  },
+  'an image, without a shell': {
+    kind: 'qemu',
+    via: 'api',
+    config: { ide0: 'local:iso/setup.iso,media=cdrom' },
+    away: { ide0: 'none,media=cdrom' },
+    lacks: 'ide0',
+  },
+};
+
+for (const [title, { away, lacks, isRoot, ...given }] of Object.entries(ROUND_TRIPS))
+  test(`fails over and back with ${title}`, () => {
+    const named =
+      lacks === undefined ? 'expect not said /(would lack|copy lacks)/' : `expect said /lacks?\\s+${lacks}/`;
+    return playHome(homeOf(given), [
+      'run audit',
+      named,
+      ...DOWN,
+      FAIL_OVER,
+      'expect exit 0',
+      named,
+      `expect ${Number(isRoot ?? false)} calls of /pct restore/`,
+      runsWith('pve2/1000101', { ...given.config, ...away }),
+      'revive pve1',
+      'cron 3',
+      `expect ${lacks === undefined ? 0 : 1} mails of /copy lacks/`,
+      'run status',
+      named,
+      FAIL_BACK,
+      'expect exit 0',
+      'expect not said /lack/',
+      runsWith('pve1/101', given.config),
+    ]);
+  });
+
+const REFUSALS: Record<string, Case> = {
+  'the node lacks .dev.dri.card0': { config: GPU },
+  'the node lacks local:snippets': { config: { hookscript: 'local:snippets/hook.sh' } },
+  'which is not backed up': { config: FILMS },
+  'is not mounted': {
+    config: { 'lxc.mount.entry': '/mnt/media/films films none bind,optional' },
+    rules: SHARES,
+    target: { shares: { '/mnt/media/films': '' } },
+  },
+  'is the share .* instead of': {
+    config: FILMS,
+    rules: SHARES,
+    target: { shares: { '/mnt/media': '10.0.0.9:/export/other' } },
+  },
+  'is an empty directory': {
+    config: { mp0: '/mnt/media,mp=/media,shared=1' },
+    via: 'shell',
+    target: { shares: { '/mnt/media': '' } },
+  },
+  'the token lacks VM.Config.CPU': {
+    kind: 'qemu',
+    via: 'api',
+    config: { cores: '4' },
+    rules: 'fewerCores: true',
+  },
+};
+
+for (const [reason, given] of Object.entries(REFUSALS))
+  test(`predicts the refusal, and restores nothing: ${reason}`, () =>
+    playHome(homeOf(given), [
+      'expect audit web stays-down',
+      ...DOWN,
+      FAIL_OVER,
+      `expect said /${reason}/`,
+      'expect copies web 1',
+    ]));
+
+test('a share that is unmounted after the restore sends the guest to the next node', () =>
+  playHome(homeOf({ config: FILMS, rules: SHARES }), [
+    ...DOWN,
+    'after /GET .nodes.pve2.lxc.1000101.config/: unmount /mnt/media from pve2',
+    FAIL_OVER,
+    'expect said /refusing to start .* is not mounted/',
+    runsWith('pve3/1000101', FILMS),
+  ]));
+
+test('a token’s restore names the tunnel that it drops', () =>
+  playHome(homeOf({ config: TUNNEL, via: 'api' }), [
+    ...DOWN,
+    FAIL_OVER,
+    'expect said /the copy lacks .*dev.net.tun/',
+  ]));
+
+const WITHOUT_GPU = homeOf({ config: GPU, rules: 'runWithout: [dev0]' });
+
+test('a device returns after two moves, and an edit that was interrupted', () =>
+  playHome(WITHOUT_GPU, [
+    'cron',
+    'after /SHELL edit-config/: runner dies',
+    'run failover web --planned --to pve2 --yes',
+    'cron 3',
+    'run failover web --planned --to pve3 --yes',
+    'expect said /the copy lacks dev0/',
+    FAIL_BACK,
+    runsWith('pve1/101', GPU),
+  ]));
+
+for (const [title, move] of Object.entries({
+  failover: [...DOWN, FAIL_OVER, 'revive pve1'],
+  'planned move': ['run failover web --planned --to pve2 --yes'],
+}))
+  test(`without a record of what a ${title} left out, the failback keeps the original`, () =>
+    playHome(WITHOUT_GPU, [
+      ...move,
+      'cron 3',
+      'wipe state',
+      'cron',
+      FAIL_BACK,
+      'expect said /--accept-loss dev0/',
+      'expect vmid 101 on pve1',
+      runsWith('pve1/2000101'),
+    ]));
+
+/** Changes the config inside web's backups. */
+function alterBackups(line: string): (stage: Stage) => void {
+  return ({ lab }) => {
+    for (const archive of lab.storages.archives)
+      Object.assign(archive, { config: `${archive.config}${line}\n` });
+  };
+}
+
+test('a backup with a root-only setting that the guest never had is not restored', async () => {
+  for (const line of [
+    'lxc.apparmor.profile: unconfined',
+    'unprivileged: 0',
+    'dev0: /dev/fuse',
+    'features: mknod=1',
+  ])
+    await playHome(homeOf({}), [
+      alterBackups(line),
+      'expect finding restore-blocked',
+      ...DOWN,
+      FAIL_OVER,
+      `expect said /never seen with ."${line}"/`,
+      'expect copies web 1',
+    ]);
+});
+
+test('a copy with a root-only setting that its backup did not show is not started', () =>
+  playHome(homeOf({ config: TUNNEL }), [
+    ...DOWN,
+    'after /GET .nodes.pve2.lxc.1000101.config/: runner dies',
+    FAIL_OVER,
+    async (stage) => {
+      const path = 'nodes/pve2/lxc/1000101.conf';
+      const read = await stage.run(stage.lab.shell('pve2', { kind: 'read-config', path }));
+      assert.ok(read.kind === 'ended');
+      await stage.run(
+        stage.lab.shell('pve2', {
+          kind: 'edit-config',
+          path,
+          sha1: read.output.slice(0, 40),
+          remove: [],
+          add: ['dev0: /dev/fuse'],
+        }),
+      );
+    },
+    'run failover web --resume OP',
+    'expect said /never seen with/',
+    'expect nothing runs of web',
+  ]));
+
+test('without a saved config, the operator approves the settings', () => {
+  const command = `${FAIL_OVER} --backup BACKUP(101,1) --accept-data-loss 9h`;
+  return playHome(homeOf({ config: TUNNEL }), [
+    ...DOWN.slice(1),
+    'cron 3',
+    `${command} --approve-settings 0123`,
+    'expect said /need your approval .*c 10:200 rwm/',
+    'expect copies web 1',
+    (stage) => carryOut(stage, `${command} ${/--approve-settings \w{32}/.exec(stage.log.recent())?.[0]}`),
+    runsWith('pve2/1000101', TUNNEL),
+  ]);
+});
