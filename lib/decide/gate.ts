@@ -66,3 +66,11 @@ export function tooOldBackup({ gates }: Pick<Decision, 'gates'>): FailoverReques
 export function isQueued({ kind, gates }: Decision): boolean {
   return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
 }
+
+/** The nodes whose confirmation the guest waits for; none if something else blocks its failover, too. */
+export function nodesAwaitingConfirmation({ gates }: Decision): string[] {
+  const failed = gates.filter(({ ok }) => !ok);
+  return failed.every(({ confirms }) => confirms !== undefined)
+    ? failed.flatMap(({ confirms }) => confirms ?? [])
+    : [];
+}

@@ -172,8 +172,8 @@ export interface PveReads {
 
 /** All calls. Writes go to the endpoint that `useEndpoint` has chosen, and throw PveError. */
 export interface PveApi extends PveReads {
-  /** How many reads have got no response through any endpoint so far. Tests of whether a node responds don't count. */
-  unansweredReads(): number;
+  /** How many reads have got no response so far, by the node that they were for; null: the cluster itself. */
+  unansweredReads(): ReadonlyMap<string | null, number>;
   /** Users and their privileges. Only root may change them. */
   readonly accounts: Accounts;
   readonly agent: GuestAgent;

@@ -40,7 +40,7 @@ import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
 import { isCopyOfOperation, readCopy } from '../copy/restore/restore-once.ts';
 import { retainForReuse } from '../copy/reusable.ts';
 import { hasCompetingCopy } from '../copy/start/competing-copy.ts';
-import { HiddenClusterError } from '../copy/start/start-gate.ts';
+import { HiddenClusterError, MissingEvidenceError } from '../copy/start/start-gate.ts';
 import { fenceNode } from '../fence/fence.ts';
 import { errorToCause, ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
 import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
@@ -54,7 +54,7 @@ import { pauseWithoutQuorum } from './quorum.ts';
 /**
  * Reverts every change and returns the outcome. `copy` may have been restored but its start was never requested, or it
  * was abandoned and is already withdrawn, unless its node is not responding. Throws DeferredError if a stopped source
- * must not be restarted while that node is not responding.
+ * must not be restarted while that node is not responding, or while other evidence is missing.
  */
 export async function rollBack(
   context: OperationContext,
@@ -136,6 +136,11 @@ export async function rollBack(
   // If the source's own node has failed meanwhile, the operation ends, so that a failover can follow.
   if ((stays instanceof BlockedError || stays instanceof NoQuorumError) && obstacle !== undefined)
     throw deferredError(context, action, stays, recoverNodeAdvice(context, obstacle));
+  if (
+    stays instanceof MissingEvidenceError ||
+    (isUnreachableError(stays) && (await isStillOnline(context, action.from)))
+  )
+    throw deferredError(context, action, stays, 'check the load and the network of the nodes');
   // The fence only served to raise the proof level. The source has started, so the proof was sufficient.
   failures.delete('undo: fence');
   if (failures.size > 0)
@@ -151,6 +156,16 @@ export async function rollBack(
     return { status: 'error', whileAlive: true, text: `${text}; ${failsEverywhereAdvice(context)}` };
   if (cause instanceof ActionRequiredError) return { status: 'error', whileAlive: true, text };
   return { status: 'cancelled', text, next: cause instanceof ProxwardenError ? cause.hint : undefined };
+}
+
+/** Whether a node that has not responded is still a member of its cluster, and so only slow. */
+async function isStillOnline(
+  { apis, signal }: OperationContext,
+  { cluster, node }: Target,
+): Promise<boolean> {
+  const api = apis.get(cluster);
+  const views = await Promise.all(api?.endpoints.map((e) => api.endpointView(e, { signal })) ?? []);
+  return views.some(({ quorate, online }) => quorate && online.includes(node));
 }
 
 /** Advice for a service that fails on every node. All copies share the same data and the same checks. */

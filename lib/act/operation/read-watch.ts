@@ -26,7 +26,7 @@ export class RequestEndedError extends BlockedError {}
 export class ReadWatch<Context extends ActContext> {
   /** The context for the watched work. */
   readonly context: Context;
-  readonly #unansweredBefore: number;
+  readonly #unansweredBefore: ReadonlyMap<string, ReadonlyMap<string | null, number>>;
   readonly #observations: Observation[] = [];
   #isStaleOrBlind = false;
 
@@ -42,12 +42,29 @@ export class ReadWatch<Context extends ActContext> {
       );
     };
     this.context = { ...outer, onObserved };
-    this.#unansweredBefore = unansweredReads(outer);
+    this.#unansweredBefore = new Map(
+      [...outer.apis].map(([cluster, api]) => [cluster, api.unansweredReads()]),
+    );
   }
 
   /** Whether a read was stale or got no response. Concurrent operations share their clients, and so their failures. */
   get isIncomplete(): boolean {
-    return this.#isStaleOrBlind || unansweredReads(this.context) > this.#unansweredBefore;
+    return (
+      this.#isStaleOrBlind ||
+      [...this.context.apis].some(([cluster, api]) =>
+        [...api.unansweredReads()].some(
+          ([node, count]) =>
+            count > (this.#unansweredBefore.get(cluster)?.get(node) ?? 0) && !this.#isOffline(cluster, node),
+        ),
+      )
+    );
+  }
+
+  /** Such a node is not slow, and would not respond to a repeated read either. */
+  #isOffline(cluster: string, node: string | null): boolean {
+    const nodes = this.#observations.at(-1)?.clusters[cluster]?.nodes ?? [];
+    const asked = nodes.filter(({ name }) => node === null || name === node);
+    return asked.length > 0 && asked.every(({ online }) => !online);
   }
 
   /** What has responded of that node or its originals; null: nothing. */
@@ -77,10 +94,6 @@ export class ReadWatch<Context extends ActContext> {
 
 export async function deleteConfirmation({ state }: ActContext, { cluster, node }: Target): Promise<void> {
   await state.update((s) => void delete s.fenceConfirmed[nodeKey({ cluster, node })]);
-}
-
-function unansweredReads({ apis }: ActContext): number {
-  return [...apis.values()].reduce((sum, api) => sum + api.unansweredReads(), 0);
 }
 
 /** Waits before the next try. The first time, it reports the obstacle. */

@@ -19,7 +19,8 @@ import { isBackupBusyError, SHORT_WAIT_MINUTES, waitForLateBackup } from '../bac
 import { ensureBackupPossible } from '../backup/before-stop.ts';
 import { withLastBackupAdvice } from '../backup/last-backup-advice.ts';
 import { createBackup } from '../backup/vzdump.ts';
-import { gatedStart, stopGate } from '../copy/start/start-gate.ts';
+import { copiesAbandonedBy } from '../copy/abandoned.ts';
+import { gatedStart, stopGate, HiddenClusterError, MissingEvidenceError } from '../copy/start/start-gate.ts';
 import { probeOnce } from '../copy/start/verify.ts';
 import { assertSameGuest } from '../operation/current-copy.ts';
 import { setConfig } from '../operation/read-back.ts';
@@ -206,11 +207,20 @@ export async function restartSource(
   try {
     return await startCurrentCopy(context, record, api, { copy, ranHere: true });
   } catch (error) {
-    // What may not start now must not start at boot either, and its onboot would block the other copy.
-    if (error instanceof BlockedError && op.data.onboot === true)
+    // The source must not start at boot beside another copy, and its onboot would block that copy.
+    if (op.data.onboot === true && mayHaveRival(context, error))
       await setConfig(context, api, action.from, { onboot: false });
     throw error;
   }
+}
+
+/** Whether a refused start points to another copy. A read that is merely slow or missing does not. */
+function mayHaveRival(context: OperationContext, refusal: unknown): boolean {
+  if (!(refusal instanceof MissingEvidenceError)) return refusal instanceof BlockedError;
+  return (
+    refusal instanceof HiddenClusterError ||
+    copiesAbandonedBy(context).some(({ unstarted }) => unstarted !== true)
+  );
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Repeats the decision on an operator's request while stale or failed reads block the failover from a failed node. */
 
-import { blockingGate } from '../../decide/gate.ts';
+import { blockingGate, nodesAwaitingConfirmation } from '../../decide/gate.ts';
 import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { GateName } from '../../model/gate-rules.ts';
@@ -50,7 +50,7 @@ export async function decideOnCompleteReads(
     const [first] = lacking;
     if (first === undefined || !watch.isIncomplete) return decisions;
     failedNodes = lacking.flatMap(sourcesOf);
-    const isAnyReady = decisions.some(({ action }) => action !== null);
+    const isAnyReady = decisions.some((d) => d.action !== null || nodesAwaitingConfirmation(d).length > 0);
     const limitMs = isConfirmed && !isAnyReady ? REPEAT_LIMIT_MS : SHORT_LIMIT_MS;
     const obstacle = blockingGate(first.gates)?.evidence ?? first.why;
     if (Math.abs(runtime.clock.now() - begunAt) >= limitMs) {

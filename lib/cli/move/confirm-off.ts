@@ -4,7 +4,7 @@ import { checkConfirmable, confirmNodeOff, confirmationText } from '../../act/fe
 import type { ActContext } from '../../act/operation/context.ts';
 import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
-import { blockingGate, stopAt } from '../../decide/gate.ts';
+import { blockingGate, stopAt, nodesAwaitingConfirmation } from '../../decide/gate.ts';
 import { outageOf, confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
@@ -110,14 +110,6 @@ function withRetryAdvice(decision: Decision): Decision {
   const advised = { ...obstacle, flip: withRetryCommand(obstacle.flip, decision.container) };
   const gates = decision.gates.map((gate) => (gate === obstacle ? advised : gate));
   return stopAt(decision, 'blocked', advised, gates);
-}
-
-/** The nodes whose confirmation the guest waits for; none if something else blocks its failover, too. */
-function nodesAwaitingConfirmation({ gates }: Decision): string[] {
-  const failed = gates.filter(({ ok }) => !ok);
-  return failed.every(({ confirms }) => confirms !== undefined)
-    ? failed.flatMap(({ confirms }) => confirms ?? [])
-    : [];
 }
 
 export function confirmationPrompt(node: string, waiting: readonly Decision[]): string {

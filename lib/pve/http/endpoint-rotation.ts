@@ -19,7 +19,7 @@ export interface EndpointRotation {
   readonly current: () => string;
   /** True for an endpoint that recently failed to respond, while another one did respond. */
   readonly recentlyUnresponsive: (endpoint: string) => boolean;
-  readonly unansweredReads: () => number;
+  readonly unansweredReads: () => ReadonlyMap<string | null, number>;
   /** Sends to this endpoint only. Whether it responds also affects later calls. */
   readonly sendTo: <T>(
     endpoint: string,
@@ -42,7 +42,9 @@ export function createRotation(options: {
   if (first === undefined)
     throw new InputError(`cluster ${cluster} has no API endpoint; add at least one to api.endpoints`);
   let used = first;
-  let unansweredReads = 0;
+  const unanswered = new Map<string | null, number>();
+  const countUnanswered = ({ node }: Call): void =>
+    void unanswered.set(node, (unanswered.get(node) ?? 0) + 1);
   const unresponsiveSince = new Map<string, number>();
 
   /**
@@ -95,10 +97,10 @@ export function createRotation(options: {
       const answer = await Promise.any(next.map(tryEndpoint)).catch(() => null);
       if (answer === null) continue;
       if ('data' in answer) return answer.data;
-      if (isPeerFailure(answer.refusal)) unansweredReads += 1;
+      if (isPeerFailure(answer.refusal)) countUnanswered(call);
       throw answer.refusal;
     }
-    if (failures.some(isNetworkFailure)) unansweredReads += 1;
+    if (failures.some(isNetworkFailure)) countUnanswered(call);
     throw failures.find(isUnknownNode) ?? combined(cluster, call, failures);
   }
 
@@ -115,7 +117,7 @@ export function createRotation(options: {
     },
     current: () => used,
     recentlyUnresponsive: (endpoint) => wasUnresponsive(endpoint) && !endpoints.every(wasUnresponsive),
-    unansweredReads: () => unansweredReads,
+    unansweredReads: () => new Map(unanswered),
     sendTo,
     read,
     write,

@@ -93,6 +93,7 @@ for (const kind of KINDS) {
       'kill pve1',
       'cron 3',
       'run failover web --confirm-off pve1',
+      'expect running web on pve2',
       'revive pve1',
       'cron 3',
       'run failback web',

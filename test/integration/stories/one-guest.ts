@@ -24,8 +24,7 @@ export const KINDS: readonly GuestKind[] = ['lxc', 'qemu'];
 /** Without these, an operator confirms each failover. */
 export const AUTOMATIC = { failover: 'auto: true', more: 'nodes: $plugs' } as const;
 
-/** Plays the steps, and checks the invariants after each. */
-export async function playHome(home: Home, steps: readonly StoryStep[]): Promise<void> {
+export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void> {
   const { kind = 'lxc', config = {}, world = {}, failover = 'auto: false', more = '' } = home;
   const web = { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], config };
   const list = kind === 'lxc' ? 'containers' : 'vms';
@@ -46,9 +45,14 @@ defaults:
 containers:
   web: { vmid: 101, nodes: [pve2${isPair ? '' : ', pve3'}], checks: [http: 'http://10.0.0.101/'] }
 ${more}
+${/^nodes:/m.test(more) ? '' : 'nodes: { pve1: { fence: [manual] }, pve2: { fence: [manual] } }'}
 `);
-  const stage = new Stage(file, { inventory });
-  await playOn(stage, async (step) => {
+  return playSteps(new Stage(file, { inventory }), steps);
+}
+
+/** Plays the steps, and checks the invariants after each. */
+export function playSteps(stage: Stage, steps: readonly StoryStep[]): Promise<void> {
+  return playOn(stage, async (step) => {
     for (const next of steps) await (typeof next === 'string' ? step(next) : next(stage));
   });
 }
