@@ -23,7 +23,12 @@ import { isNodePoweredOff, safetyGates } from './gates.ts';
 import { startAfterLostConfigReason } from './health/after-boot.ts';
 import { withStandby } from './health/grace.ts';
 import { outageFailoverReason } from './health/outages.ts';
-import { decideInPlace, fallbackStartReason, withInPlaceAdvice } from './in-place.ts';
+import {
+  decideInPlace,
+  fallbackStartReason,
+  withInPlaceAdvice,
+  startAfterVoidFailoverReason,
+} from './in-place.ts';
 import { instanceGate, overdueGate } from './instances.ts';
 import { failoversWithinDay } from './limits.ts';
 import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-recovery.ts';
@@ -202,10 +207,15 @@ function laterObstacles(guestCase: GuestCase): Gate[] {
   return gates.filter(({ ok }) => !ok);
 }
 
-/** Starts a guest whose lost config is back. Nothing is moved, so no failure threshold or grace period applies. */
+/**
+ * Starts a guest whose lost config is back, or whose copy never ran. Nothing is moved, so no failure threshold or grace
+ * period applies.
+ */
 function startAtOnce(guestCase: GuestCase): Decision | null {
   const { guest, copies, record, observation } = guestCase;
-  const why = startAfterLostConfigReason(guest, copies.current, record, observation);
+  const why =
+    startAfterLostConfigReason(guest, copies.current, record, observation) ??
+    startAfterVoidFailoverReason(guestCase);
   if (why === null) return null;
   const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAtOnce !== true);
   // A failed gate is reported later, when the failure threshold is reached.

@@ -1,17 +1,23 @@
 /** Decides when a guest is started or restarted on its current node. Pure. */
 
 import { guestCommand, guestLabel } from '../model/cluster/guest-kind.ts';
-import { detailOf } from '../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { Copy, Gate } from '../model/decision.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 import type { GuestState } from '../model/state/state.ts';
+import { HOUR_MS } from '../util/units.ts';
+import { wasStarted } from './copies/find-copies.ts';
+import { copyName } from './copies/names.ts';
+import { displacedCopy } from './copies/never-ran.ts';
+import { lineOf } from './copies/recorded-copies.ts';
 import type { GuestCase } from './decision-input.ts';
 import { blockingGate } from './gate.ts';
 import { unexpectedResponse } from './health/responses.ts';
 import { fullStorageText } from './health/stalled-vm.ts';
 import { knownOffline } from './health/verdict.ts';
+import { MAX_READ_AGE_MS } from './proof/evidence.ts';
 import { asIfStopped, startObjections, type Objection } from './proof/start.ts';
 
 export const MIN_RESTART_PAUSE_MS = 300_000;
@@ -93,6 +99,24 @@ export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[]):
   return gates.map((gate) =>
     gate === auto ? { ...gate, flip, [INTERNAL]: { ...gate[INTERNAL], mayStart } } : gate,
   );
+}
+
+/** Why an original that is current again is started: its autostart block has kept it from starting at the boot. */
+export function startAfterVoidFailoverReason(guestCase: GuestCase): string | null {
+  const { guest, copies, observation, record } = guestCase;
+  const [current, unused] = [copies.current, displacedCopy(guestCase, copies)];
+  if (guest.mode !== 'protect' || current === null || unused === null) return null;
+  // `adopt` starts nothing.
+  if (lineOf(guestCase, current)?.adopted !== undefined) return null;
+  const detail = detailOfCopy(observation, current);
+  if (detail?.status !== 'stopped' || detail.starting !== undefined || wasStarted(current, observation))
+    return null;
+  const wasTried = (record.restartedAt ?? 0) > current.since && record.calledOff === undefined;
+  // Until its reads have expired, another host may still start the unused copy. Later on, a stop is a failure.
+  const ageMs = observation.at - current.since;
+  return wasTried || ageMs < MAX_READ_AGE_MS || ageMs > HOUR_MS
+    ? null
+    : `start ${guestLabel(current)} on ${current.node} because ${copyName(unused, current.cluster)} has never run`;
 }
 
 /** Whether the last restart was cancelled before starting the guest, and so does not count. */

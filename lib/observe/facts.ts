@@ -119,6 +119,7 @@ const GUEST: Lifetimes<GuestDetail> = {
   config: 'evidence',
   lastTask: 'evidence',
   start: 'evidence',
+  neverRan: 'evidence',
   starting: 'evidence',
   savedStopped: 'evidence',
   standstill: 'evidence',

@@ -40,6 +40,7 @@ function lineageOf(
     at: Math.round(runtime.clock.now()),
     ...(op.data.whole !== undefined && op.data.whole === op.data.volid ? { whole: 'yes' as const } : {}),
     ...(phase === 'live' && action.stopped === 'by-hand' ? { stopped: 'by-hand' as const } : {}),
+    ...(op.data.tested === undefined ? {} : { tested: op.data.tested }),
     ...(kept ? { kept: 'yes' as const } : {}),
   };
 }

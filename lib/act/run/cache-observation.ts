@@ -15,10 +15,8 @@ import { detailOf, detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cl
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { missedFailoversIn, outdatedAt, outdatedCopy } from '../../model/cluster/outdated-view.ts';
-import { hasRequestedStart, stepsAt } from '../../model/phase.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
-import type { OperationStore } from '../../state/operations.ts';
 import { savedConfig } from '../../state/saved-configs.ts';
 import type { StateStore } from '../../state/store.ts';
 
@@ -99,25 +97,6 @@ export function recordMissedFailovers(state: State, { clusters }: Observation): 
       nodes: nodesThatMissedFailover(record, state).filter((name) => !hasIt(name)),
     };
   }
-}
-
-/**
- * Whether a new copy is marked live, but its failover may still take that back, or has since the observation. The state
- * never returns to a lower generation, so such a copy is not recorded.
- */
-export function isTakeoverRevocable(
-  record: GuestState,
-  { copies: { current } }: Assessment,
-  observation: Observation,
-  operations: OperationStore,
-): boolean {
-  if (current === null || current.epoch <= (record.current?.epoch ?? 0)) return false;
-  if (detailOfCopy(observation, current)?.status === 'running') return false;
-  const op = operations.recent().operations.find(({ id }) => id === current.operation);
-  if (op?.kind !== 'failover' || op.data.back !== null) return false;
-  return op.status === 'running'
-    ? !stepsAt(op, 'start').some(({ status }) => status === 'done')
-    : !hasRequestedStart(op);
 }
 
 /** Caches the facts about a guest that can be read only while its node responds. */

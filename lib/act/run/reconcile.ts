@@ -7,6 +7,7 @@
 import { copiesOf, isAttempt, type Copies } from '../../decide/copies/find-copies.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
+import { findVoidFailover } from '../../decide/copies/never-ran.ts';
 import { orphansOf, findOrphans } from '../../decide/copies/orphans.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
 import {
@@ -44,6 +45,7 @@ import { peerGuestFindings } from '../original/peer-guests.ts';
 import { olderCopyFinding, returnedCopyFinding } from '../original/returned.ts';
 import { reusableCopyFinding } from '../original/reusable-copy.ts';
 import { copiesThatMayTakeOver, keptStoppedFinding } from '../original/unreachable-partial-copy.ts';
+import { voidFailoverFinding } from '../original/void-failover.ts';
 
 /** Lists everything that has to be reconciled. It reads nothing new; `--dry-run` prints the list. */
 export function reconcileFindings(
@@ -68,18 +70,22 @@ export function reconcileFindings(
     const op = busy.get(guest.name);
     // An operation handles the original itself until its copy is live. Its remaining steps may take a long time.
     if (op !== undefined && copies.current?.operation !== op) continue;
+    const subject = { guest, observation, record: state.containers[guest.name] };
+    const voided = op === undefined ? findVoidFailover(subject, copies) : null;
     // A partial restore is not an older copy, even after a newer copy has taken over.
     const remains = copies.superseded.filter((old) => {
       const detail = detailOfCopy(observation, old);
       const isComplete = detail !== undefined && !isHalfRestored(detail);
       return isAttempt(old, state.containers[guest.name]) && !isComplete;
     });
-    for (const old of copies.superseded.filter((copy) => !remains.includes(copy))) {
+    for (const old of copies.superseded.filter(
+      (copy) => !remains.includes(copy) && copy !== voided?.original,
+    )) {
       const finding = olderCopyFinding(context, guest, copies, old, observation);
       if (finding !== null) found.push(finding);
     }
-    if (op !== undefined) continue;
-    const subject = { guest, observation, record: state.containers[guest.name] };
+    if (voided !== null) found.push(voidFailoverFinding(guest, voided));
+    if (op !== undefined || voided !== null) continue;
     const problems = copies.problems.map((text) => ({ container: guest.name, text, act: null }));
     found.push(...identityFindings(subject, copies));
     // Nothing else is changed until an operator has adopted a guest.

@@ -2,6 +2,7 @@
 
 import { internetCanaryNames } from '../../decide/canaries.ts';
 import { copyName } from '../../decide/copies/names.ts';
+import { isTakeoverRevocable, isErrorVoid } from '../../decide/copies/never-ran.ts';
 import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
@@ -41,7 +42,6 @@ import {
   recordMissedFailovers,
   lastQuorumOf,
   cacheCopyFacts,
-  isTakeoverRevocable,
 } from './cache-observation.ts';
 import { recordNetworkPosition } from './network-position.ts';
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
@@ -71,9 +71,10 @@ export async function applyObservation(
     for (const assessment of assessments) {
       const { guest } = assessment;
       const stored = s.containers[guest.name] ?? emptyGuestState();
-      const record = isTakeoverRevocable(stored, assessment, observation, context.operations)
+      const record = isTakeoverRevocable({ guest, observation, record: stored }, assessment.copies)
         ? stored
         : cacheCopyFacts(stored, assessment, observation, state);
+      if (isErrorVoid({ guest, observation, record }, assessment.copies)) record.error = null;
       // The cooldown also follows a move by the other instance.
       if (
         inventory.mutual !== undefined &&

@@ -305,8 +305,8 @@ export function isListed(copy: Copy, observation: Observation): boolean {
   return listedAt(observation.clusters[copy.cluster], copy) !== undefined;
 }
 
-/** Whether the copy is running or has ever been started. If so, it counts like any other copy. */
-function wasStarted(copy: Copy, observation: Observation): boolean {
+/** Whether the copy is running, or its task log shows a start. False proves nothing: the log may be unread or rotated. */
+export function wasStarted(copy: Copy, observation: Observation): boolean {
   const listed = listedAt(observation.clusters[copy.cluster], copy);
   const detail = detailOfCopy(observation, copy);
   const task = detail?.lastTask ?? null;

@@ -4,6 +4,7 @@
  */
 
 import { isTask, isEffectiveRestore } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Handover, LastRun } from '../../model/copies/handover.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
@@ -12,6 +13,7 @@ import { formatStamp } from '../../util/units.ts';
 import { isSameVmid } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
+import { hasNeverRun } from '../copies/never-ran.ts';
 
 interface Task {
   readonly type: string;
@@ -76,10 +78,14 @@ export function mayChangeData(task: Pick<Task, 'type' | 'isRefused'>): boolean {
 
 /** Null: there was no handover, or the log begins later. `own`: the old copy's tasks, newest first. */
 function handoverInLog(
-  { old, tasks }: HistoryInput,
+  { old, tasks, observation }: HistoryInput,
   own: readonly Task[],
   next: Lineage | null,
 ): Pick<Handover, 'kind' | 'at' | 'usedBy'> | null {
+  const unusedUntil = hasNeverRun({ observation }, old)
+    ? detailOfCopy(observation, old)?.lastTask?.startedAt
+    : undefined;
+  if (unusedUntil !== undefined) return { kind: 'unstarted', at: unusedUntil };
   if (old.phase === 'restored') {
     const restore = own.find(isEffectiveRestore);
     return restore === undefined ? null : { kind: 'unstarted', at: restore.startedAt };

@@ -82,6 +82,8 @@ export const GuestDetail = z.object({
    * only where an older copy may have taken the current one's place.
    */
   start: z.object({ by: z.enum(['operator', 'system', 'unknown']), at: z.number().optional() }).optional(),
+  /** The task log reaches back to the restore of this live copy, and shows that it has not run since. */
+  neverRan: z.object({ failedStarts: z.number() }).optional(),
   /** A running task that is starting the stopped guest, which may be up at any moment. Absent: not read, or none. */
   starting: z.string().optional(),
   /**

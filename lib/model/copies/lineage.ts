@@ -54,6 +54,8 @@ export const Lineage = z.object({
   kept: z.literal('yes').optional(),
   /** An operator has adopted this guest, so it may have any vmid. The value is the guest's vmid in the inventory. */
   adopted: z.number().int().optional(),
+  /** The copy was a standby, and this is the task that started its last test. */
+  tested: z.string().optional(),
 });
 export type Lineage = z.infer<typeof Lineage>;
 
@@ -101,6 +103,7 @@ const FIELDS = [
   'next',
   'kept',
   'adopted',
+  'tested',
 ] as const;
 
 /** Writes the line: `proxwarden-lineage: container=dns cluster=home …`. */

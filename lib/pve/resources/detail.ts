@@ -3,6 +3,7 @@
 import type * as z from 'zod';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
 import type { Clock } from '../../util/clock.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../api.ts';
@@ -19,6 +20,7 @@ import {
   standbyFrom,
   runningStartTask,
 } from '../replies/guest.ts';
+import { neverRanFrom } from '../replies/never-ran.ts';
 import { configFacts, configFromReply, configFromText, netLines } from '../replies/parse.ts';
 import { ConfigReply, ExtractedConfigReply, GuestStatusReply } from '../replies/schemas.ts';
 
@@ -114,7 +116,9 @@ export function detailMethods(
         status: isBeingBackedUp ? 'stopped' : status,
         tasks: power.tasks,
       });
-      return guestDetailFrom({
+      const neverRan =
+        status === 'stopped' ? neverRanFrom(parseLineage(facts.description), power.tasks) : undefined;
+      const detail = guestDetailFrom({
         digest: config.values['digest'],
         node,
         ...guest,
@@ -128,6 +132,7 @@ export function detailMethods(
         diskBytes: reported === null ? undefined : diskBytesOf(reported),
         ...power,
       });
+      return neverRan === undefined ? detail : { ...detail, neverRan };
     },
     config: async (node, vmid, options) => configFromReply((await configOf(node, vmid, options)).reply),
     nets: async (node, of, options) =>
