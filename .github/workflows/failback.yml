@@ -19,6 +19,9 @@ on:
       accept-loss:
         description: Losses to accept for one guest, as a refused plan names them
         type: string
+      runner:
+        description: If several nodes have a runner, the name of one that is online
+        type: string
       reason:
         description: Reason, for the journal
         required: true
@@ -44,7 +47,7 @@ env:
 
 jobs:
   failback:
-    runs-on: [self-hosted, proxwarden]
+    runs-on: [self-hosted, proxwarden, "${{ github.event.inputs.runner || 'proxwarden' }}"]
     timeout-minutes: 360
     steps:
       - run: proxwarden ci failback
@@ -54,6 +57,7 @@ jobs:
           GUESTS: ${{ inputs.guests }}
           MODE: ${{ inputs.mode }}
           ACCEPT_LOSS: ${{ inputs.accept-loss }}
+          RUNNER: ${{ inputs.runner }}
           REASON: ${{ inputs.reason }}
           PLAN: ${{ inputs.plan }}
           CONFIRM: ${{ inputs.confirm }}

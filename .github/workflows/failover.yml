@@ -25,6 +25,9 @@ on:
       accept-data-loss:
         description: Maximum age of that backup, for example 26h
         type: string
+      runner:
+        description: If several nodes have a runner, the name of one that is online
+        type: string
       reason:
         description: Reason, for the journal
         required: true
@@ -50,7 +53,7 @@ env:
 
 jobs:
   failover:
-    runs-on: [self-hosted, proxwarden]
+    runs-on: [self-hosted, proxwarden, "${{ github.event.inputs.runner || 'proxwarden' }}"]
     timeout-minutes: 360
     steps:
       - run: proxwarden ci failover
@@ -62,6 +65,7 @@ jobs:
           TARGET: ${{ inputs.target }}
           BACKUP: ${{ inputs.backup }}
           ACCEPT_DATA_LOSS: ${{ inputs.accept-data-loss }}
+          RUNNER: ${{ inputs.runner }}
           REASON: ${{ inputs.reason }}
           PLAN: ${{ inputs.plan }}
           CONFIRM: ${{ inputs.confirm }}

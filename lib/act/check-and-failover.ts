@@ -22,6 +22,7 @@ import { acknowledgeBoot } from './run/instance-notes.ts';
 import { loneNodeOf, recordNewerCopies } from './run/newer-copies.ts';
 import type { Executor, RunOperations } from './run/operations.ts';
 import { reconcileFindings, reconcile } from './run/reconcile.ts';
+import { continueRecoveries } from './run/recoveries.ts';
 import { applyObservation, markFailoversDown } from './run/update-state.ts';
 
 export interface RunOptions {
@@ -101,7 +102,10 @@ export async function decideOnGuests(
     ? state.read()
     : await protectPreOutageBackups(context, observation, busy, assess);
   const all = decide({ inventory, observation, state: finalState, now, busy, pendingCopies }, assess);
-  const decisions = all.filter((d) => options.only?.has(d.container) ?? true);
+  const requested = options.dryRun ? [] : await continueRecoveries(context, observation);
+  const decisions = all
+    .filter((d) => options.only?.has(d.container) ?? true)
+    .map((d) => requested.findLast(({ container }) => container === d.container) ?? d);
   if (!options.dryRun) await markFailoversDown(context, decisions);
   await reportDecisions(context, decisions, options);
   return { ...poll, decisions, findings: left };

@@ -63,3 +63,12 @@ export function isSameAction(fresh: StoredDecision, planned: StoredDecision): bo
 export function planHasActions(plan: Plan): boolean {
   return plan.decisions.some((d) => planIdentity(d) !== null);
 }
+
+export function requestsOf({ request, requests }: Plan): readonly FailoverRequest[] {
+  return requests ?? (request === undefined ? [] : [request]);
+}
+
+export function isPlannedMove(plan: Plan): boolean {
+  const requests = requestsOf(plan);
+  return requests.length > 0 && requests.every(({ mode }) => mode === 'planned');
+}

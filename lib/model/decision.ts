@@ -236,7 +236,12 @@ export interface Decision extends StoredDecision {
   verdict: Verdict;
   gates: Gate[];
   /** `stoppedBy`: the failed gate that `why` quotes. */
-  readonly [INTERNAL]?: { readonly stoppedBy?: Gate; readonly autostart?: Autostart };
+  readonly [INTERNAL]?: {
+    readonly stoppedBy?: Gate;
+    readonly autostart?: Autostart;
+    /** Who asked for the stored recovery that the decision continues. */
+    readonly requestedBy?: { readonly actor: string; readonly reason: string } | undefined;
+  };
 }
 
 /**

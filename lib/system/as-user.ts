@@ -39,7 +39,7 @@ async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
 
 /** What every command reads: the terminal, the locale, trusted certificates and ProxWarden's own settings. */
 const COMMON_VARIABLES =
-  /^(PATH|TERM|NO_COLOR|TZ|LANG|LC_(ALL|CTYPE)|SUDO_USER|GITHUB_ACTIONS|JOURNAL_STREAM|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|PROXWARDEN_(ALLOWED_HOOKS|DEBUG|LAB_NODE|HANDOVER|SCHEDULED))$/;
+  /^(PATH|TERM|NO_COLOR|TZ|LANG|LC_(ALL|CTYPE)|SUDO_USER|GITHUB_ACTIONS|JOURNAL_STREAM|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|PROXWARDEN_(ALLOWED_HOOKS|DEBUG|LAB_NODE|JOB|HANDOVER|SCHEDULED))$/;
 
 /** The other user can read the environment of its processes, and root's may contain unrelated secrets. */
 export function variablesToPass(env: Runtime['env'], isNeeded?: (name: string) => boolean): Runtime['env'] {

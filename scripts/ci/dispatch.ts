@@ -4,9 +4,13 @@
  */
 
 import { isActionable } from '../../lib/cli/move/move.ts';
-import { EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
+import { stateLocation } from '../../lib/state/directory/location.ts';
+import { loadPlan } from '../../lib/state/plans.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
 import { dryRun } from './dry-run.ts';
+import { reportEarlierRuns } from './earlier-runs.ts';
 import { codeBlock, report, setOutput, summarize, type Job } from './job.ts';
+import { contradictions } from './plan-inputs.ts';
 import { privilegedProgram, type Program } from './program.ts';
 
 /** A name must not be taken for a flag. */
@@ -45,8 +49,8 @@ export async function failover(job: Job): Promise<ExitCode> {
     [mode === 'planned' && variable('NODE') !== '', 'a planned move takes guests, not a node'],
   ]);
   const proxwarden = await privilegedProgram(job);
-  // Mode planned promises no data loss, so it must not execute an emergency plan.
-  if (request.plan !== '') return execute(job, proxwarden, request, mode === 'planned' ? ['--planned'] : []);
+  await reportEarlierRuns(job, proxwarden);
+  if (request.plan !== '') return execute(job, proxwarden, request);
 
   const show = (name: string, flags: readonly string[]): Promise<ExitCode> =>
     showPlan(job, proxwarden, request, { mode: name, flags: [...flag('to', variable('TARGET')), ...flags] });
@@ -62,7 +66,8 @@ export async function failback(job: Job): Promise<ExitCode> {
     [!['original-vmid', 'keep-original'].includes(mode), 'the mode must be original-vmid or keep-original'],
   ]);
   const proxwarden = await privilegedProgram(job);
-  if (request.plan !== '') return execute(job, proxwarden, request, []);
+  await reportEarlierRuns(job, proxwarden);
+  if (request.plan !== '') return execute(job, proxwarden, request);
   const flags = [`--${mode}`, ...flag('accept-loss', job.variable('ACCEPT_LOSS'))];
   return showPlan(job, proxwarden, request, { mode, flags });
 }
@@ -125,18 +130,16 @@ async function showPlan(
     mode,
     plan,
     confirm: off === undefined ? selection : `${off} is off`,
+    // A plan is stored on the host that created it.
+    ...(job.variable('RUNNER') === '' ? {} : { runner: job.variable('RUNNER') }),
   };
   const list = Object.entries(inputs).map(([name, value]) => `${name} \`${value}\``);
   report(job, `To execute this plan, run the workflow again within 30 minutes with ${list.join(', ')}.`);
   return EXIT.ok;
 }
 
-async function execute(
-  job: Job,
-  proxwarden: Program,
-  request: Request,
-  flags: readonly string[],
-): Promise<ExitCode> {
+async function execute(job: Job, proxwarden: Program, request: Request): Promise<ExitCode> {
+  assertInputsAgree(job, proxwarden, request.plan);
   report(job, `### Execution of plan ${request.plan}\n\n${codeBlock(requesterText(job))}`);
   const { code, text } = await proxwarden(
     [
@@ -145,13 +148,30 @@ async function execute(
       ...flag('confirm-off', request.off),
       ...flag('actor', actorOf(job)),
       ...flag('reason', job.variable('REASON')),
-      ...flags,
     ],
     { live: true },
   );
   summarize(job, codeBlock(text));
   if (code === EXIT.blocked) report(job, 'For a new plan, run the workflow again with an empty plan field.');
   return code;
+}
+
+/** Throws InputError, or BlockedError if the plan is not available. */
+function assertInputsAgree({ runtime, variable }: Job, { state }: Program, id: string): void {
+  const again = 'run the workflow again with an empty plan field';
+  let found: string[];
+  try {
+    found = contradictions(loadPlan(stateLocation(state).local, id, runtime.clock.now()), variable);
+  } catch (error) {
+    if (!(error instanceof BlockedError)) throw error;
+    throw new BlockedError(`plan ${id} has expired, or does not exist on this runner's host`, {
+      hint: `${again}; if several nodes have a runner, enter the same one in both runs`,
+    });
+  }
+  if (found.length > 0)
+    throw new InputError(`nothing was done, because plan ${id} contradicts the inputs: ${found.join('; ')}`, {
+      hint: `enter the inputs that the plan shows, or ${again}`,
+    });
 }
 
 function commandOf({ command, guests, node }: Request): string[] {

@@ -4,6 +4,7 @@ import { accessSync, constants } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SYSTEM_DIRS } from '../../lib/cli/directories.ts';
 import { stateLocation } from '../../lib/state/directory/location.ts';
+import { jobVariable } from '../../lib/state/lock/job.ts';
 import { installedDirs } from '../../lib/system/service-paths.ts';
 import { sh } from '../../lib/system/sh.ts';
 import { errnoOf, EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
@@ -24,14 +25,17 @@ export interface Result {
 }
 
 /** With `live`, progress and annotations go to the job's log while the command runs. */
-export type Program = (words: readonly string[], options?: { readonly live: boolean }) => Promise<Result>;
+type Run = (words: readonly string[], options?: { readonly live: boolean }) => Promise<Result>;
+export type Program = Run & Pick<Directories, 'state'>;
 
 export function programFor(job: Job, { inventory, state }: Directories): Program {
   const { io, signal } = job;
-  return async (words, { live } = { live: false }) => {
+  const ownJob = jobVariable();
+  const run: Run = async (words, { live } = { live: false }) => {
     const $ = sh({
       env: {
         ...job.env,
+        ...ownJob,
         GITHUB_ACTIONS: String(live),
         PROXWARDEN_INVENTORY: inventory,
         PROXWARDEN_STATE: state,
@@ -46,6 +50,7 @@ export function programFor(job: Job, { inventory, state }: Directories): Program
     const text = (stderr + stdout).replaceAll(/^::.*\n/gm, '').replaceAll(`${inventory}/`, '');
     return { code, stdout, stderr, text };
   };
+  return Object.assign(run, { state });
 }
 
 /** The program for jobs that reach the cluster. It never gets the inventory of an unmerged branch. */

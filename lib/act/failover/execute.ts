@@ -11,6 +11,7 @@ import { type Operation, dataOf } from '../../model/operation.ts';
 import { countDoneSteps, isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { hasJobEnded } from '../../state/lock/job.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
 import {
   BlockedError,
@@ -64,6 +65,9 @@ export async function beginOperation(
     throw new FailedError(`${guest.name}: nothing to do (${kind})`);
   const record = state.read().containers[guest.name] ?? emptyGuestState();
   const { action } = decision;
+  if (action?.sourceAlive === true && action.mode !== 'automatic' && hasJobEnded(runtime.env))
+    throw new BlockedError(`${guest.name} was not moved, because the job that requested it has ended`);
+  const requestedBy = decision[INTERNAL]?.requestedBy ?? context.requestedBy;
   const estimate =
     action === null ? null : estimatorFromJournals(context).wayBack(action, null, hasOnlyStatusCheck(guest));
   const autostart = decision[INTERNAL]?.autostart;
@@ -78,10 +82,15 @@ export async function beginOperation(
       : { expected: { ms: estimate.restoreMs + estimate.answerMs, answers: estimate.answers } }),
     ...(isFailback(decision) ? ({ failback: true } as const) : {}),
   };
-  const op = createOperation(context, guest, { kind, reason: decision.why, action, data }, (running) => {
-    const why = action === null ? null : whyQueued(context, action, running);
-    if (why !== null) throw new QueuedError(`${guest.name} is queued: ${why}`);
-  });
+  const op = createOperation(
+    { ...context, requestedBy },
+    guest,
+    { kind, reason: decision.why, action, data },
+    (running) => {
+      const why = action === null ? null : whyQueued(context, action, running);
+      if (why !== null) throw new QueuedError(`${guest.name} is queued: ${why}`);
+    },
+  );
   context.reporter.report({
     kind: 'operation-started',
     operation: op.id,

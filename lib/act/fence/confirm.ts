@@ -65,7 +65,7 @@ export async function checkConfirmable(
 interface ConfirmOptions {
   readonly by: string;
   readonly despitePower: boolean;
-  /** Runs while the state is locked. If it throws, nothing is recorded. */
+  /** Runs while the state is locked, and may add to it. If it throws, nothing is recorded. */
   readonly admit?: (state: State) => void;
 }
 
@@ -82,9 +82,9 @@ export async function confirmNodeOff(
   const key = nodeKey({ cluster, node });
   const before = nodesToConfirmTogether(state.read(), key);
   const after = await state.update((s) => {
-    admit?.(s);
     s.fenceConfirmed[key] = { at, by };
     clearAlarmIfConfirmed(s, key);
+    admit?.(s);
   });
   notes.push(...wrongPlugAdvice(before, nodesToConfirmTogether(after, key)));
   return { cluster, node, at, by, validUntil: at + validMs, notes };

@@ -129,7 +129,7 @@ async function several(
       args.dryRun && session.isolation === null
         ? saveDryRunPlan(session, decisions, requests, { confirms, node: place ?? undefined })
         : null;
-    return moveSeveral(session, { decisions, plan }, { ...args, yes: args.yes || isAgreed });
+    return moveSeveral(session, { decisions, plan, requests }, { ...args, yes: args.yes || isAgreed });
   }
   await session.reporter.end();
   const said = `nothing to fail over: no protected guest is down on ${place ?? ''}`;

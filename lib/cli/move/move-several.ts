@@ -4,8 +4,9 @@ import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { executeDecisions } from '../../act/run/batch.ts';
+import { addRecoveries, recoveredNode } from '../../act/run/recoveries.ts';
 import { blockingGate } from '../../decide/gate.ts';
-import type { Decision, Plan } from '../../model/decision.ts';
+import type { Decision, FailoverRequest, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { decisionLine } from '../../tell/progress/format.ts';
@@ -27,6 +28,13 @@ import { confirmAtTerminal, isActionable, planLine, type MoveArgs } from './move
 /** Another run may be restoring. The command waits no longer than an operation would. */
 const MAX_WAIT_MS = HOUR_MS;
 
+interface Moves {
+  readonly decisions: readonly Decision[];
+  readonly plan?: Plan | null;
+  /** Stored for the guests of a failed node, so that the service continues if this process ends. */
+  readonly requests?: readonly FailoverRequest[] | undefined;
+}
+
 interface MoveResult {
   readonly container: string;
   readonly operation: string;
@@ -42,7 +50,7 @@ interface MoveResult {
  */
 export async function moveSeveral(
   session: Session,
-  { decisions, plan = null }: { readonly decisions: readonly Decision[]; readonly plan?: Plan | null },
+  { decisions, plan = null, requests = [] }: Moves,
   args: MoveArgs,
 ): Promise<ExitCode> {
   const { invocation, reporter } = session;
@@ -62,6 +70,8 @@ export async function moveSeveral(
   const question = `${counted(moving.length, 'guest')} will be moved:\n${lines.map((line) => `  ${line}`).join('\n')}`;
   if (!(await confirmAtTerminal(question, args, invocation)))
     for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
+  if (requests.length > 1 && moving.some((decision) => recoveredNode(decision) !== null))
+    await session.state.update((s) => addRecoveries(session, s, moving, requests));
   const ended: MoveResult[] = [];
   await executeDecisions(session, moving, async (op) => void ended.push(await runToEnd(session, op)), {
     waitMs: MAX_WAIT_MS,

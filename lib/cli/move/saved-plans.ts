@@ -4,12 +4,20 @@ import { confirmationText, confirmNodeOff } from '../../act/fence/confirm.ts';
 import type { ActContext } from '../../act/operation/context.ts';
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { busyGuests } from '../../act/operation/running.ts';
+import { addRecoveries } from '../../act/run/recoveries.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
 import { decideFailbacks, decideRequest, decideRequests } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { decide } from '../../decide/decide.ts';
 import { outageOf } from '../../decide/nodes/confirmed-off.ts';
-import { makePlan, planHasActions, isSameAction, type PlanScope } from '../../decide/plan.ts';
+import {
+  makePlan,
+  planHasActions,
+  isPlannedMove,
+  isSameAction,
+  requestsOf,
+  type PlanScope,
+} from '../../decide/plan.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
@@ -71,10 +79,10 @@ export async function executePlan(session: Session, args: PlanArgs): Promise<Exi
     const change = now === undefined ? `${before.container} ${gone}` : decisionText(now, true);
     throw staleError(plan, `the situation has changed (${change})`);
   });
-  if (!args.dryRun) await recordConfirmation(session, plan, args);
+  if (!args.dryRun) await recordConfirmation(session, plan, decisions, args);
   const [decision] = decisions;
   return guest === undefined || decision === undefined
-    ? moveSeveral(session, { decisions }, args)
+    ? moveSeveral(session, { decisions, requests: plan.confirms === undefined ? plan.requests : [] }, args)
     : moveGuest(session, { guest, decision }, args);
 }
 
@@ -128,7 +136,13 @@ function assertConfirmationOpen(plan: Plan, state: State): void {
     throw staleError(plan, `${parseNodeKey(place).node} has responded or was powered on since`);
 }
 
-async function recordConfirmation(session: Session, plan: Plan, args: PlanArgs): Promise<void> {
+/** Stores the recovery in the same write, because the plan accepts its confirmation only once. */
+async function recordConfirmation(
+  session: Session,
+  plan: Plan,
+  decisions: readonly Decision[],
+  args: PlanArgs,
+): Promise<void> {
   const { confirms } = plan;
   if (confirms === undefined) return;
   const { state, runtime, reporter, requestedBy } = session;
@@ -139,13 +153,10 @@ async function recordConfirmation(session: Session, plan: Plan, args: PlanArgs):
       const now = runtime.clock.now();
       assertConfirmationOpen(loadPlan(state.local, plan.id, now), current);
       savePlan(state.local, { ...plan, confirms: { ...confirms, used: true } }, now);
+      addRecoveries(session, current, decisions, requestsOf(plan));
     },
   });
   reporter.report({ kind: 'note', level: 'info', container: null, text: confirmationText(confirmation) });
-}
-
-function isPlannedMove({ request, requests = request === undefined ? [] : [request] }: Plan): boolean {
-  return requests.length > 0 && requests.every(({ mode }) => mode === 'planned');
 }
 
 async function decideAgain(context: ActContext, plan: Plan): Promise<readonly Decision[]> {

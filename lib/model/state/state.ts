@@ -22,6 +22,7 @@ import { Activity } from './activity.ts';
 import { NetworkPosition } from './network-position.ts';
 import { Outage } from './outage.ts';
 import { OwnNode } from './own-node.ts';
+import { Recovery } from './recovery.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
 import { BootCheck, WatchdogRecord } from './watchdog.ts';
@@ -253,6 +254,8 @@ export const StoredState = z.object({
     .default({}),
   /** By `cluster/node`: an operator's confirmation that the node is off. */
   fenceConfirmed: z.record(z.string(), z.object({ at: z.number(), by: z.string() })),
+  /** Requested recoveries with guests whose failover may not have begun (act/run/recoveries.ts). */
+  recoveries: z.array(Recovery).optional(),
   /** By `cluster/node`: when an operator declined the failover of its guests. That applies until it responds. */
   failoverDeclinedAt: z.record(z.string(), z.number()).optional(),
   /** By `cluster/node`: when ProxWarden last powered the node on. That voids earlier requests for a failover. */

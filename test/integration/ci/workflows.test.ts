@@ -278,7 +278,11 @@ test('the workflows run in a separate inventory repository, with the installed p
         [{ confirm: 'dns' }, /enter the confirmation/],
         [{ mode: 'plan', confirm: 'db' }, /only shows/],
         [{ plan: '', backup: 'nas:backup/older.tar.zst' }, /a planned move uses a new backup/],
-        [{ plan: emergency, confirm: 'db' }, /is not a planned move/],
+        [{ plan: emergency, confirm: 'db' }, /its mode is emergency/],
+        [
+          { mode: 'emergency', target: 'pve1', backup: 'nas:x', confirm: 'db' },
+          /its mode is planned; it has another target; it restores another backup/,
+        ],
         [{ plan: '--resume', confirm: 'db' }, /invalid plan ID/],
         [{ container: '--help', confirm: '--help' }, /invalid guest name/],
       ] as const) {
@@ -294,6 +298,7 @@ test('the workflows run in a separate inventory repository, with the installed p
       assert.match(done.log, /^::group::db: op-/m);
       const again = await dispatch({ container: 'db', mode: 'planned', plan: id, confirm: 'db' });
       assert.equal(again.code, 4, says(again));
+      assert.match(again.summary, /db: .* done, CT 103 on pve2 → CT 1000103 on pve3 \(somebody/);
       assert.match(again.summary, /is stale because the situation has changed/);
     },
   );
