@@ -10,6 +10,8 @@ const REPEATABLE_ARGS = new Set([
   'cleanup yes',
   'cleanup accept-loss',
   'cleanup acceptLoss',
+  'init drop-mount',
+  'init dropMount',
   'script words',
 ]);
 
