@@ -83,10 +83,6 @@ export const init = defineCommand({
         default: false,
         describe: 'accept the default at every prompt, including the test restore and the installation',
       })
-      .option('all-nodes', {
-        type: 'boolean',
-        describe: 'on a node of a cluster: run ProxWarden as root on all nodes (--yes alone does not)',
-      })
       .option('auto', {
         type: 'boolean',
         default: false,

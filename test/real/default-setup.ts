@@ -35,7 +35,7 @@ export async function setUp(t: Context, answers: Answers = []): Promise<void> {
 
   await step('init, and the commands that it prints', async () => {
     const { output } = await run(t, hosts[0], 'init', {
-      answers: [...answers, ...initAnswers(t, await exposeDevices(t))],
+      answers: [...answers, [/from all nodes\?/, 'no'], ...initAnswers(t, await exposeDevices(t))],
     });
     if (t.topology === 'standalone') {
       await allowSsh(t, second, first);
@@ -76,7 +76,7 @@ export async function failOver(t: Context, guest: Guest): Promise<string> {
   });
 }
 
-function initAnswers({ site }: Context, devicesUrl: string): Answers {
+export function initAnswers({ site }: Context, devicesUrl: string): Answers {
   return [
     [/Address of the second node/, site.nodes[1]?.address ?? ''],
     [/Does the fingerprint match/, 'yes'],

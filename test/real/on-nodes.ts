@@ -12,7 +12,8 @@ import type { Context } from './sequence.ts';
 
 const PACKAGE = '/root/proxwarden.deb';
 /** The inventory and the state go first, so that nothing in them can block the removal. */
-const PURGE = `systemctl disable --now proxwarden.timer; systemctl kill -s KILL proxwarden; systemctl stop proxwarden
+export const PURGE = `systemctl disable --now proxwarden.timer; systemctl kill -s KILL proxwarden; systemctl stop proxwarden
+rm -rf /etc/pve/proxwarden /etc/pve/priv/proxwarden
 rm -rf /etc/proxwarden /var/lib/proxwarden /etc/systemd/system/proxwarden.* ${PACKAGE}
 systemctl daemon-reload; systemctl reset-failed proxwarden; dpkg -P proxwarden`;
 /** Fails if the `node` on the PATH is not from a package. */

@@ -16,6 +16,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
+import { assertMovable, copyState } from '../../../lib/features/setup/install/nodes/move.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { appendEvents, readEvents } from '../../../lib/state/events.ts';
@@ -365,5 +366,23 @@ describe('the lock on pmxcfs', () => {
     assert.equal(readFileSync(join(dir, 'counter'), 'utf8'), '320');
     assert.deepEqual(readdirSync(dir), ['counter']);
     count(t, '320 races of 8 processes for a lock made by mkdir, no increment lost');
+  });
+});
+
+test('a state that is copied from a disk opens whole on another node', async () => {
+  const cluster = new Cluster();
+  const old = join(cluster.folder, 'old');
+  const state = await cluster.state(old).update((draft) => {
+    draft.containers['web'] = emptyGuestState();
+    draft.paused = { since: 1, until: null, by: 'root', reason: 'upgrade' };
+  });
+  writeFileSync(join(old, 'made.json'), '{}');
+  writeFileSync(join(old, 'last-valid.json'), '{}');
+  fs.symlinkSync(join(cluster.folder, 'mounts'), join(old, 'phone.json'));
+  cluster.on('pve1', () => copyState(old));
+  cluster.on('pve2', () => {
+    assert.deepEqual(readdirSync(DIR).toSorted(), ['made.json', 'state.json.gz']);
+    assert.deepEqual(cluster.state().read(), state);
+    assert.throws(() => assertMovable(old, cluster.clock), /already contains another state/);
   });
 });

@@ -1,9 +1,13 @@
-/** The flags with which `init` sets up a second stand-alone node in the same run. */
+/** The flags with which `init` sets up other nodes in the same run. */
 
 import type { Argv } from 'yargs';
 
 export function peerFlags<T>(y: Argv<T>) {
   return y
+    .option('all-nodes', {
+      type: 'boolean',
+      describe: 'on a node of a cluster: run ProxWarden as root on all nodes (--yes alone does not)',
+    })
     .option('peer', {
       type: 'string',
       requiresArg: true,

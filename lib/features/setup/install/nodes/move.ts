@@ -67,7 +67,8 @@ export function copyToCluster(
   }
 }
 
-function copyState(from: string): void {
+/** Throws StateError, and the system's errors. */
+export function copyState(from: string): void {
   const { dir, local } = stateLocation(ALL_NODES_DIRS.state);
   for (const name of readdirSync(from))
     if (HOST_LOCAL.test(name)) copy(join(from, name), join(local, name));

@@ -1,0 +1,37 @@
+/** A cluster with no other host: two commands on the first node, which then fails. */
+
+import assert from 'node:assert/strict';
+import { DEFAULT_SETUP, failOver, inbox, initAnswers, paste } from '../default-setup.ts';
+import { exposeDevices, installDeb, PURGE, run } from '../on-nodes.ts';
+import { Sequence } from '../sequence.ts';
+
+export const allNodes = new Sequence('all-nodes', { ...DEFAULT_SETUP, topologies: ['three'] }, async (t) => {
+  const { nodes, step } = t;
+  const [home, second, last = second] = nodes;
+  const web = await t.createContainer('web', { node: home });
+
+  await step('apt install and init', async () => {
+    await installDeb(t, [home]);
+    for (const node of [second, last]) t.defer(async () => void (await paste(t, node, PURGE)));
+    const { output } = await run(t, home, 'init', { answers: initAnswers(t, await exposeDevices(t)) });
+    assert.match(output, /1 of 1 guest (is ready|may recover)/);
+  });
+
+  const received = inbox(t);
+  const failback = await failOver(t, web);
+  assert.equal(received().match(new RegExp(`^${home} is down`, 'gm'))?.length, 1);
+
+  await step('the command in the notification moves web back, on the node that had failed', async () => {
+    await run(t, home, failback, { answers: [[/Continue\?/, 'yes']] });
+    await web.expect({ node: home, vmid: web.vmid, marker: 'on the copy' });
+  });
+
+  await step('apt remove on each node', async () => {
+    const remove = (node: string): Promise<string> => paste(t, node, 'apt-get remove -y proxwarden');
+    for (const node of [home, second]) assert.match(await remove(node), /still protects the cluster/);
+    await run(t, last, 'check');
+    assert.match(await remove(last), /last node[^]*stay protected[^]*web: \S+vzdump/);
+    for (const node of nodes)
+      assert.equal(await paste(t, node, "find /etc/systemd /usr/bin -name 'proxwarden*'"), '');
+  });
+});
