@@ -285,6 +285,8 @@ export interface WorldSpec {
     readonly allow?: 'free' | 'existing' | 'list' | 'none';
     readonly list?: readonly string[];
   };
+  /** The datacenter options `next-id` and `token-policy`, as the API returns them. */
+  readonly policies?: Readonly<Record<string, Readonly<Record<string, number>>>> | undefined;
   /** How long a container takes to start; longer on a busy node. Default 1.5. */
   readonly startSeconds?: number;
   /** The nodes' time zone, for example `Europe/Berlin`. Archive names still use UTC. Default UTC. */

@@ -14,6 +14,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   offByShell: 'fact',
   maySysModify: 'fact',
   mayNameDisks: 'fact',
+  vmidRange: 'fact',
   mayChangeCores: 'fact',
   mappingGrants: 'fact',
   spaceGrants: 'fact',

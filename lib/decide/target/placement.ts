@@ -265,6 +265,12 @@ function backupOrVmidBlocker(
       fix: `run \`proxwarden cleanup ${guest.name}\` to delete older copies, or add vmids that are free in cluster ${cluster} to failover.vmids`,
     };
   const there = view.guests.find((g) => g.vmid === vmid);
+  const { lower = 0, upper = Infinity } = view.vmidRange ?? {};
+  if (there === undefined && (vmid < lower || vmid >= upper))
+    return {
+      what: `vmid ${vmid} is outside the range that the datacenter option next-id enforces`,
+      fix: `run \`pvesh set /cluster/options --next-id lower=${lower},upper=${upper}\` on a node to end the enforcement`,
+    };
   // With `same-vmid` the current copy frees the vmid, and in a failback so does a retired copy on the target node.
   const freesVmid =
     there !== undefined &&

@@ -25,7 +25,10 @@ export const inspectRoutes: readonly Route[] = [
   { endpoint: 'GET /cluster/config/qdevice', demands: AUDIT, answer: qdevice },
   { endpoint: 'GET /cluster/replication', answer: replication },
   { endpoint: 'GET /nodes/{node}/replication', answer: replicationStatus },
-  { endpoint: 'GET /cluster/options', answer: ({ world, caller }) => tagOptions(world, caller) },
+  {
+    endpoint: 'GET /cluster/options',
+    answer: ({ world, caller }) => ({ ...tagOptions(world, caller), ...world.spec.policies }),
+  },
 ];
 
 function time({ world, node }: Call): unknown {

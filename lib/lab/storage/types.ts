@@ -30,3 +30,10 @@ export function isShared(storage: StorageSpec): boolean {
 export function hasSnapshots(storage: StorageSpec): boolean {
   return ['lvmthin', 'zfspool', 'rbd', 'btrfs'].includes(storage.type ?? 'dir');
 }
+
+/** The volume types that 9.3 also accepts as a storage's content (Proxmox's source; unmeasured). */
+export const VOLUME_TYPES: Readonly<Record<string, string>> = { images: 'vm-vol', rootdir: 'ct-vol' };
+
+export function allowsContent({ content }: { readonly content: readonly string[] }, type: string): boolean {
+  return content.includes(type) || content.includes(VOLUME_TYPES[type] ?? type);
+}

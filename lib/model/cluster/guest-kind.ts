@@ -95,6 +95,11 @@ export function diskContent({ type = 'lxc' }: Pick<GuestRef, 'type'>): string {
   return KINDS[type].content;
 }
 
+/** Since Proxmox VE 9.3 the types of `diskContent` have narrower variants. `vm-state` contains no disk. */
+export function generalContent(content: string): string {
+  return content === 'ct-vol' ? KINDS.lxc.content : content === 'vm-vol' ? KINDS.qemu.content : content;
+}
+
 export function isSameKind({ type = 'lxc' }: Pick<GuestRef, 'type'>, other: Pick<GuestRef, 'type'>): boolean {
   return type === (other.type ?? 'lxc');
 }

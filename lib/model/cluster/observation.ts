@@ -16,6 +16,7 @@ import { NodeHardware } from './node-hardware.ts';
 import { NodeVersion } from './node-version.ts';
 import { OutdatedEntry } from './outdated-view.ts';
 import { PairView } from './pair.ts';
+import { VmidRange } from './policies.ts';
 import { StorageView, BackupView } from './storage.ts';
 import { BootedAlone, SurvivingNode } from './two-node.ts';
 
@@ -205,6 +206,8 @@ export const ClusterView = z.object({
    * read.
    */
   mayNameDisks: z.boolean().nullable().default(null),
+  /** The only vmids that a new guest may have; absent: any, or not read. */
+  vmidRange: VmidRange.optional(),
   /** The paths on which the token has Mapping.Use; undefined: not read. */
   mappingGrants: z.array(z.string()).optional(),
   /** The same for Datastore.AllocateSpace. */

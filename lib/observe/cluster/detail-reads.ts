@@ -38,6 +38,7 @@ import {
   readPowerTasks,
   readPrivileges,
   readVersions,
+  readVmidRange,
 } from './view-details.ts';
 import { mapViews, type ViewDeps } from './view.ts';
 import { readZfsReservations } from './zfs-reservations.ts';
@@ -253,7 +254,11 @@ async function withPlannedReads(
     readBootTimes(view, deps),
     ...(backups === false ? [] : [readRunningBackups(view, new Set(plan.moving.get(name)), deps)]),
     ...(isDue
-      ? [readPrivileges(view, versions, deps), readNodeFacts(view, nodesOf(plan.targets, name), deps)]
+      ? [
+          readPrivileges(view, versions, deps),
+          readVmidRange(view, versions, deps),
+          readNodeFacts(view, nodesOf(plan.targets, name), deps),
+        ]
       : []),
   ]);
   return withReadings(detailed, { fences }, ...readings);

@@ -5,6 +5,7 @@ import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
+import { isAtLeast } from '../../model/cluster/node-version.ts';
 import type { ClusterView, GuestDetail, NodeView } from '../../model/cluster/observation.ts';
 import {
   withReadings,
@@ -118,6 +119,26 @@ export async function readPrivileges(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return { ...shell, problems: [`cannot read the token's privileges: ${messageOf(error)}`] };
+  }
+}
+
+/** The first version that may enforce `next-id`. */
+const VMID_RANGE_SINCE = '9.2.12';
+
+export async function readVmidRange(
+  view: ClusterView,
+  nodeVersions: Promise<Reading>,
+  { api, signal }: ViewDeps,
+): Promise<Reading> {
+  const { nodes = view.nodes } = await nodeVersions;
+  if (!nodes.some(({ version }) => isAtLeast(version?.text, VMID_RANGE_SINCE))) return {};
+  try {
+    const { vmids } = await api.inspect.policies({ signal });
+    return vmids === null ? {} : { vmidRange: vmids };
+  } catch (error) {
+    // The restore is refused with the reason, if there is one.
+    rethrowUnlessRequestFailed(error, signal);
+    return {};
   }
 }
 

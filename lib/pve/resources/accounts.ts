@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod';
+import type { TokenTerms } from '../../model/cluster/policies.ts';
 import type { JobChange } from '../../model/cluster/storage.ts';
 import { getCall, path } from '../calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
@@ -47,8 +48,13 @@ export interface Accounts {
   /** Adds these privileges to an existing role. */
   extendRole(role: string, privileges: readonly string[], options?: CallOptions): Promise<void>;
   addUser(user: string, comment: string, options?: CallOptions): Promise<void>;
-  /** Creates a token with all privileges of its user. Returns its secret, which is shown only once. */
-  addToken(user: string, name: string, comment: string, options?: CallOptions): Promise<string>;
+  /** Unless it is separated, the token has all privileges of its user. Returns its secret, which is shown only once. */
+  addToken(
+    user: string,
+    name: string,
+    terms: TokenTerms & { readonly comment: string },
+    options?: CallOptions,
+  ): Promise<string>;
   addPool(pool: string, comment: string, options?: CallOptions): Promise<void>;
   grant(entry: AclEntry, options?: CallOptions): Promise<void>;
   revoke(entry: AclEntry, options?: CallOptions): Promise<void>;
@@ -162,10 +168,11 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
         call('POST', `creating the user ${user}`, path('access', 'users'), { userid: user, comment }),
         options,
       ),
-    async addToken(user, name, comment, options) {
+    async addToken(user, name, { comment, expire, separated }, options) {
       const apiPath = path('access', 'users', user, 'token', name);
       const request = call('POST', `creating the token ${user}!${name}`, apiPath, {
-        privsep: false,
+        privsep: separated,
+        expire: expire === 0 ? undefined : expire,
         comment,
       });
       return (await write(request, TokenReply, options)).value;

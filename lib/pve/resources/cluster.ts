@@ -2,6 +2,7 @@
 
 import type * as z from 'zod';
 import type { Bridge } from '../../model/cluster/guest-config.ts';
+import { generalContent } from '../../model/cluster/guest-kind.ts';
 import type { EndpointView, GuestView } from '../../model/cluster/observation.ts';
 import { isSentinelVm } from '../../model/cluster/sentinel.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
@@ -85,7 +86,7 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
         node: entry.node,
         active: entry.status === 'available' || reportsStorages.get(entry.node) === false,
         shared: entry.shared,
-        content: entry.content.split(',').filter((kind) => kind !== ''),
+        content: [...new Set(entry.content.split(',').map(generalContent))].filter((kind) => kind !== ''),
         total: sizeOf(entry.maxdisk),
         used: entry.disk ?? null,
         type: entry.plugintype ?? null,

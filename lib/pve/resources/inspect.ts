@@ -4,6 +4,7 @@ import type { Snapshot } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import { jobKeyEffect } from '../../model/cluster/job-keys.ts';
 import type { Exclusions } from '../../model/cluster/node-version.ts';
+import type { Policies } from '../../model/cluster/policies.ts';
 import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
 import type { BackupJob, Retention, StorageDefinition } from '../../model/cluster/storage.ts';
 import type { TagAccess } from '../../model/cluster/tag-access.ts';
@@ -15,6 +16,7 @@ import * as schemas from '../replies/inspect-schemas.ts';
 import { locationOf } from '../replies/location.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
 import { createHardwareInspection, type HardwareInspection } from './hardware.ts';
+import { readPolicies } from './policies.ts';
 import { readTagAccess } from './tags.ts';
 
 /** How many tasks are read. A job backs up all its guests in one task; ProxWarden and operators use one per guest. */
@@ -82,6 +84,7 @@ export interface Inspection extends HardwareInspection {
   snapshots(node: string, guest: GuestRef, options?: CallOptions): Promise<Snapshot[]>;
   /** The tags that the calling token may set. Without Sys.Audit on `/` only the explicitly allowed ones are known. */
   tagAccess(options?: CallOptions): Promise<TagAccess>;
+  policies(options?: CallOptions): Promise<Policies>;
   /** The replication jobs of the guests on which the token has VM.Audit. */
   replicationJobs(options?: CallOptions): Promise<ReplicationJob[]>;
   /** The replicas of a node's guests. Needs quorum. */
@@ -270,6 +273,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
         ? null
         : { state: reply.State ?? 'unknown', host: reply['QNetd host'] ?? '' };
     },
+    policies: (options) => readPolicies({ read }, options),
     tagAccess: (options) => readTagAccess({ read }, options),
     async replicationJobs(options) {
       const call = getCall('reading the replication jobs', null, '/cluster/replication');

@@ -1,6 +1,7 @@
 /** The client's calls about storages: their content, the tasks that write to them now, and deletions. */
 
 import * as z from 'zod';
+import { generalContent } from '../../model/cluster/guest-kind.ts';
 import { isVolid } from '../../model/cluster/volid.ts';
 import type { PveApi } from '../api.ts';
 import { deleteBackupCall, getCall, noteCall, path, protectCall } from '../calls.ts';
@@ -57,7 +58,10 @@ export function storageMethods(
       const reply = await read(call, VolumesReply, callOptions);
       return reply
         .filter(({ volid }) => isVolid(volid))
-        .filter((entry) => (entry.vmid ?? vmid) === vmid && ['images', 'rootdir'].includes(entry.content))
+        .filter(
+          (entry) =>
+            (entry.vmid ?? vmid) === vmid && ['images', 'rootdir'].includes(generalContent(entry.content)),
+        )
         .map(({ volid, size = 0, ctime }) => ({
           node,
           storage,

@@ -47,7 +47,12 @@ export const DRIVES: {
     (api) => api.accounts.addRole('ProxWarden', ['VM.Audit', 'VM.Backup']),
     (api) => api.accounts.extendRole('ProxWarden', ['VM.Allocate']),
     (api) => api.accounts.addUser('proxwarden@pve', 'ProxWarden'),
-    (api) => api.accounts.addToken('proxwarden@pve', 'cli', 'ProxWarden on pi'),
+    (api) =>
+      api.accounts.addToken('proxwarden@pve', 'cli', {
+        comment: 'ProxWarden on pi',
+        expire: 1_900_000_000,
+        separated: true,
+      }),
     (api) => api.accounts.addPool('proxwarden-drill', 'test copies'),
     (api) => api.accounts.grant(ACL),
     (api) => api.accounts.revoke({ ...ACL, who: 'proxwarden@pve!cli' }),
@@ -102,6 +107,7 @@ export const DRIVES: {
     (api) => api.inspect.replicationJobs(),
     (api) => api.inspect.replicas('pve1'),
     (api) => api.inspect.tagAccess(),
+    (api) => api.inspect.policies(),
   ],
   permissions: [(api) => api.permissions()],
   haResources: [(api) => api.haResources()],

@@ -139,6 +139,7 @@ const Cluster = z.strictObject({
   /** 8 for scenarios about 8.4. */
   pve: z.union([z.literal(8), z.literal(9)]).optional(),
   version: z.string().optional(),
+  policies: z.record(z.string(), z.record(z.string(), z.number())).optional(),
   nodes: z.array(Node).default([1, 2, 3].map((n) => ({ name: `pve${n}`, memoryMiB: ALL_MEMORY_MIB }))),
   storages: z.array(Storage).default([
     { ...STORAGE, id: 'local', content: ['rootdir', 'images'], shared: false },
@@ -299,6 +300,7 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
       : { qdevice: { host: file.qdevice === true ? '10.0.0.9' : file.qdevice } }),
     ...(file.twoNode ? { twoNode: true } : {}),
     tagAccess: file.tagAccess,
+    policies: file.policies,
     ...(file.zone === undefined ? {} : { zone: file.zone }),
     memoryUse: file.memoryUse,
     cacheMiB: file.cacheMiB,

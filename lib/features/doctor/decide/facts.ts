@@ -4,6 +4,7 @@ import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
 import type { GuestRef } from '../../../model/cluster/guest-kind.ts';
 import type { NodeNetwork } from '../../../model/cluster/node-hardware.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
+import type { TokenPolicy } from '../../../model/cluster/policies.ts';
 import type { Replica } from '../../../model/cluster/replication.ts';
 import type { BackupJob, LastBackupResult, StorageDefinition } from '../../../model/cluster/storage.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
@@ -53,6 +54,8 @@ export interface ClusterFacts extends VoteFacts {
   readonly tokenId: string | null;
   /** Null: the token may not read its own entry. */
   readonly token: { readonly expires: number | null; readonly separated: boolean } | null;
+  /** Read only for a token that expires. */
+  readonly tokenPolicy?: TokenPolicy | undefined;
   readonly endpoints: readonly EndpointFacts[];
   readonly nodes: readonly NodeFacts[];
   /** Privileges by path; true: the privilege propagates to the paths below. Null: not read. */

@@ -257,6 +257,8 @@ async function clusterFacts(
     credentialProblem: null,
     tokenId,
     token,
+    tokenPolicy:
+      token?.expires == null ? undefined : (await orNull(inspect.policies(options), options))?.token,
     endpoints,
     nodes,
     privileges,

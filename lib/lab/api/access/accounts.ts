@@ -8,6 +8,7 @@ import { majorOf } from '../../release.ts';
 import type { TokenSpec, WorldSpec } from '../../spec.ts';
 import { ApiError, parameterError } from '../http.ts';
 import { splitList } from '../params.ts';
+import { demandAllowedToken } from '../policies.ts';
 import type { Call, Route } from '../route.ts';
 
 interface AclEntry {
@@ -234,10 +235,12 @@ function addToken(call: Call): unknown {
   demandWritable(call, 'generating token');
   if (!accounts.users.has(user)) throw new ApiError(500, `generating token failed: no such user ('${user}')`);
   const privsep = params.text('privsep') ?? '1';
+  const expire = params.integer('expire') ?? 0;
+  demandAllowedToken(world, expire, privsep === '1');
   const comment = params.text('comment');
   const value = accounts.addToken({
     id,
-    expire: params.integer('expire') ?? 0,
+    expire,
     privsep: privsep === '1',
     ...(comment === undefined ? {} : { comment }),
   });

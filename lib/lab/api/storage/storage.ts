@@ -1,5 +1,5 @@
 import type { StorageSpec } from '../../spec.ts';
-import { isDirectory, isPbs, isShared } from '../../storage/types.ts';
+import { isDirectory, isPbs, isShared, allowsContent } from '../../storage/types.ts';
 import type { World } from '../../world.ts';
 import type { Caller } from '../access/auth.ts';
 import { parameterError } from '../http.ts';
@@ -70,7 +70,7 @@ function list({ world, caller, node, params }: Call): unknown {
     .on(node)
     .filter((storage) => readable(caller, storage.id))
     .filter((storage) => only === undefined || storage.id === only)
-    .filter((storage) => wanted.length === 0 || wanted.some((type) => storage.content.includes(type)))
+    .filter((storage) => wanted.length === 0 || wanted.some((type) => allowsContent(storage, type)))
     .map((storage) => {
       const { total, used } = world.storages.usage(storage, node);
       const away = world.storages.lostSince(storage.id, node) !== null;

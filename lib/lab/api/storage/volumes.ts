@@ -2,12 +2,13 @@
 
 import { HOUR_MS } from '../../../util/units.ts';
 import { KINDS } from '../../guests/kind.ts';
+import { hasRelease } from '../../release.ts';
 import type { StorageSpec } from '../../spec.ts';
 import { archiveOwner, archiveVmid, badVolume } from '../../storage/names.ts';
 import { isLocked } from '../../storage/snapshot-locks.ts';
 import { TEMPLATE } from '../../storage/storage.ts';
 import type { Archive, Disk } from '../../storage/storage.ts';
-import { isPbs, isShared, isSubvolume } from '../../storage/types.ts';
+import { isPbs, isShared, isSubvolume, allowsContent, VOLUME_TYPES } from '../../storage/types.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { Caller } from '../access/auth.ts';
 import { ApiError } from '../http.ts';
@@ -29,7 +30,7 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
   const type = params.text('content');
   const vmid = params.integer('vmid');
   const wanted = (kind: string): boolean =>
-    (type === undefined ? true : type === kind) && storage.content.includes(kind);
+    (type === undefined ? true : type === kind) && allowsContent(storage, kind);
   const here = (volume: { storage: string; node: string | null }): boolean =>
     volume.storage === storage.id && (volume.node === null || volume.node === node);
   const entries: Record<string, unknown>[] = [];
@@ -38,12 +39,14 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
       if (here(archive) && mayRead(caller, archive.storage, archive.vmid))
         if (!isPbs(storage)) entries.push(archiveEntry(archive, world.spec.zone));
         else if (world.storages.servers.lists(storage, archive.vmid)) entries.push(snapshotEntry(archive));
-  // A container's disk is listed as rootdir while its config names the disk; all others are listed as images.
+  const hasVolumeTypes = hasRelease(world, node, '9.2.29');
+  // A container's disk is listed as rootdir while its config names it, and in 9.3 so is any subvolume.
   for (const disk of world.storages.disks) {
     if (!here(disk)) continue;
     const owner = world.cfs.find(disk.vmid);
     const used = owner !== null && (world.cfs.read(owner, disk.vmid) ?? '').includes(disk.volid);
-    const kind = used ? KINDS[world.guests.kindOf(disk.vmid)].content : 'images';
+    const orphaned = hasVolumeTypes && isSubvolume(disk.volid) ? 'rootdir' : 'images';
+    const kind = used ? KINDS[world.guests.kindOf(disk.vmid)].content : orphaned;
     const pool = world.attached.pools.get(disk.vmid);
     // Callers without the privilege get a shorter list and no error, whether or not they asked for that guest.
     const shown =
@@ -56,6 +59,7 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
     entries.push({
       volid: disk.volid,
       content: kind,
+      ...(hasVolumeTypes ? { vtype: VOLUME_TYPES[kind] } : {}),
       format: formatOf(disk),
       vmid: disk.vmid,
       size: Math.floor(disk.sizeMiB * 1_048_576),

@@ -3,8 +3,10 @@ import { ApiError, denied, parameterError } from '../../api/http.ts';
 import { bridgePath } from '../../api/network.ts';
 import type { Params } from '../../api/params.ts';
 import { splitList } from '../../api/params.ts';
+import { demandAllowedVmid } from '../../api/policies.ts';
 import { majorOf } from '../../release.ts';
 import { archiveVmid, badVolume } from '../../storage/names.ts';
+import { allowsContent } from '../../storage/types.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 import { changedConfig, formatNet, netKeys, parseConfig, parseProperties } from '../config.ts';
@@ -57,6 +59,7 @@ export function checkCreate(world: World, caller: Caller, node: string, params: 
   const owner = cfs.find(vmid);
   const overwrite = owner === node && restore && params.flag('force') && guests.kindOf(vmid) === 'lxc';
   if (!overwrite && owner !== null) throw new ApiError(500, takenBy(world, vmid, owner));
+  if (owner === null) demandAllowedVmid(world, vmid);
   if (overwrite) {
     if (guests.copy(node, vmid) !== undefined) throw new ApiError(500, "can't overwrite running container");
     if (guests.config(node, vmid, 'lxc').config.values.get('protection') === '1')
@@ -82,7 +85,7 @@ export function checkCreate(world: World, caller: Caller, node: string, params: 
   const named = restore ? givenMounts(given).flatMap(([, value]) => /^([^:/]+):/.exec(value)?.[1] ?? []) : [];
   // If the call names a root disk, its `storage` is not checked.
   for (const id of named.length > 0 ? new Set(named) : [storageId]) {
-    if (!storages.demand(id, node).content.includes('rootdir'))
+    if (!allowsContent(storages.demand(id, node), 'rootdir'))
       throw parameterError({ storage: `storage '${id}' does not support container directories` });
     caller.demand(`/storage/${id}`, 'Datastore.AllocateSpace');
   }

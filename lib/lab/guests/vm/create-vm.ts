@@ -1,6 +1,7 @@
 import type { Caller } from '../../api/access/auth.ts';
 import { ApiError, denied, parameterError } from '../../api/http.ts';
 import type { Params } from '../../api/params.ts';
+import { demandAllowedVmid } from '../../api/policies.ts';
 import type { World } from '../../world.ts';
 import { changedConfig, netKeys, type GuestConfig } from '../config.ts';
 import { checkArchiveAccess, demandBridges, normalised, takenBy } from '../container/create.ts';
@@ -72,6 +73,7 @@ export function checkRestoreVm(world: World, caller: Caller, node: string, param
   }
   const failed = (why: string): ApiError => new ApiError(500, `unable to restore VM ${vmid} - ${why}`);
   const owner = cfs.find(vmid);
+  if (owner === null) demandAllowedVmid(world, vmid);
   if (owner !== null && !force) throw failed(takenBy(world, vmid, owner));
   if (owner !== null && !here)
     throw failed(

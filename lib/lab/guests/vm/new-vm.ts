@@ -7,7 +7,7 @@ import type { Caller } from '../../api/access/auth.ts';
 import { ApiError, parameterError } from '../../api/http.ts';
 import type { Params } from '../../api/params.ts';
 import type { Disk } from '../../storage/storage.ts';
-import { isDirectory } from '../../storage/types.ts';
+import { isDirectory, allowsContent } from '../../storage/types.ts';
 import { TaskAborted, TaskFailure, type Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
 import { parseProperties, type GuestConfig } from '../config.ts';
@@ -48,7 +48,7 @@ export function checkNewVm(world: World, caller: Caller, node: string, params: P
     const id = NEW_DISK.exec(value)?.[1];
     if (id === undefined) throw new ApiError(501, 'the lab gives new virtual machines only new disks');
     caller.demand(`/storage/${id}`, 'Datastore.AllocateSpace');
-    if (!storages.demand(id, node).content.includes('images'))
+    if (!allowsContent(storages.demand(id, node), 'images'))
       throw parameterError({ storage: `storage '${id}' does not support vm images` });
   }
   if (params.has('description')) demand('VM.Config.Options');

@@ -9,7 +9,7 @@ import { hasIdentities } from '../../release.ts';
 import { isSaved } from '../../storage/archived.ts';
 import { withLocks } from '../../storage/snapshot-locks.ts';
 import { DATASET, VOLUME_GROUP, type Archive, type Disk } from '../../storage/storage.ts';
-import { isDirectory, isPbs, isThick } from '../../storage/types.ts';
+import { isDirectory, isPbs, isThick, allowsContent } from '../../storage/types.ts';
 import { TaskAborted, TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
@@ -145,7 +145,7 @@ function targetOf({ storages }: World, request: RestoreVmRequest, source: Source
   const [was = ''] = volid.split(':', 1);
   const there = storages.on(request.node).some(({ id }) => id === was);
   const id = request.storage ?? (there ? was : 'local');
-  if (!storages.demand(id, request.node).content.includes('images'))
+  if (!allowsContent(storages.demand(id, request.node), 'images'))
     throw source.failed(`Content type 'images' is not available on storage '${id}'`);
   return id;
 }

@@ -115,7 +115,7 @@ function checkVersions({ view, facts }: ClusterContext, about: Subject): DoctorF
       finding(
         'version-unmeasured',
         about,
-        `ProxWarden was tested with Proxmox VE 8.4, 9.1 and 9.2, not ${listed(fresh)}; ${fresh.every(isGuardTestedOn) ? 'it assumes the behavior of 9.2' : 'it does not rely on the autostart block, so a failover from a failed node needs failover.autostart: proxwarden'}`,
+        `ProxWarden was tested with Proxmox VE 8.4, 9.1 and 9.2, not ${listed(fresh)}; ${fresh.every(isGuardTestedOn) ? 'it assumes the behavior of 9.3, which was only simulated' : 'it does not rely on the autostart block, so a failover from a failed node needs failover.autostart: proxwarden'}`,
       ),
     );
   return found;

@@ -4,6 +4,7 @@ import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.
 import { isGuardEnforced } from '../../../../decide/copies/ha-guard.ts';
 import { nextVmid } from '../../../../decide/copies/next-copy.ts';
 import { needsNoGuard } from '../../../../decide/proof/autostart-block.ts';
+import { tokenTerms } from '../../../../model/cluster/policies.ts';
 import { heldAt, STANDARD_PATHS } from '../../../../model/cluster/privileges.ts';
 import {
   isDeletedFromCopy,
@@ -87,15 +88,33 @@ function userOf(tokenId: string | null): string {
 
 function checkExpiry({ facts }: ClusterContext, now: number, about: Subject): DoctorFinding[] {
   const left = facts.token?.expires == null ? Infinity : facts.token.expires - now;
-  if (left > EXPIRY_WARNING_MS) return [];
+  const { tokenPolicy: policy } = facts;
+  // A short-lived token would otherwise be reported from its first day.
+  if (left > Math.min(EXPIRY_WARNING_MS, (policy?.maxLifetimeMs ?? Infinity) / 3)) return [];
   const [user = '', name = ''] = (facts.tokenId ?? '').split('!');
+  const { expire = 0, separated = false } = policy === undefined ? {} : tokenTerms(policy, now);
+  const text = `the token expires in ${formatDuration(left)}`;
+  if (policy?.forbidsExtension !== true)
+    return [
+      finding(
+        'token-expires',
+        about,
+        text,
+        expire === 0 ? 'remove the expiration date:' : 'extend it as far as the token policy allows:',
+        [`pveum user token modify ${user} ${name} --expire ${expire}`],
+      ),
+    ];
+  const next = name.replace(/(?:-(\d+))?$/, (_, number: string | undefined) => `-${Number(number ?? 1) + 1}`);
   return [
     finding(
       'token-expires',
       about,
-      `the token expires in ${formatDuration(left)}`,
-      'remove the expiration date:',
-      [`pveum user token modify ${user} ${name} --expire 0`],
+      text,
+      'the token policy forbids an extension, so create another token, and store it as ID=SECRET where api.token points:',
+      [
+        `pveum user token add ${user} ${next} --privsep ${Number(separated)} --expire ${expire}`,
+        ...(separated ? ['proxwarden init --rights'] : []),
+      ],
     ),
   ];
 }

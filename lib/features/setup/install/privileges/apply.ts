@@ -23,8 +23,8 @@ export async function readAccessConfig(
 }
 
 /**
- * Applies the plan. The token is created last, so that it has all privileges from the start. Returns its secret; null:
- * the plan creates no token. Throws PveError.
+ * Applies the plan. The token is created as late as possible, since its secret is lost if a later step fails. Returns
+ * that secret; null: the plan creates no token. Throws PveError.
  */
 export async function applyPrivilegePlan(
   plan: PrivilegePlan,
@@ -36,6 +36,11 @@ export async function applyPrivilegePlan(
     await accounts[isNew ? 'addRole' : 'extendRole'](role, lacks, { signal });
   if (plan.createsUser) await accounts.addUser(user, 'ProxWarden', { signal });
   if (plan.createsPool) await accounts.addPool(DRILL_POOL, 'ProxWarden test copies', { signal });
-  for (const grant of plan.grants) await accounts.grant(grant, { signal });
-  return token === null ? null : accounts.addToken(user, token, 'ProxWarden', { signal });
+  for (const grant of plan.grants) if (grant.who === user) await accounts.grant(grant, { signal });
+  const secret =
+    token === null
+      ? null
+      : await accounts.addToken(user, token, { ...plan.terms, comment: 'ProxWarden' }, { signal });
+  for (const grant of plan.grants) if (grant.who !== user) await accounts.grant(grant, { signal });
+  return secret;
 }

@@ -1,5 +1,6 @@
 /** Plans what a cluster lacks for ProxWarden: its user, roles, pool and ACL entries. Pure. */
 
+import type { TokenTerms } from '../../../../model/cluster/policies.ts';
 import { heldAt, type Privileges } from '../../../../model/cluster/privileges.ts';
 import {
   DRILL_POOL,
@@ -42,6 +43,7 @@ export interface PrivilegePlan {
   readonly grants: readonly (AclEntry & Grant)[];
   /** The name of the token to create, such as `cli`; null: a token already exists. */
   readonly token: string | null;
+  readonly terms: TokenTerms;
   /** The cluster has Proxmox VE 8, with its own privileges. */
   readonly before9: boolean;
 }
@@ -50,6 +52,8 @@ export interface PrivilegeRequest {
   readonly user: string;
   /** The token that is in use; null: a new one is needed. */
   readonly token: string | null;
+  /** What the datacenter demands of a new token. Default: nothing. */
+  readonly terms?: TokenTerms;
   /** The backup storages and the restore storages. */
   readonly storages: readonly string[];
   /** The SDN zones of the guests' vnets. */
@@ -58,7 +62,7 @@ export interface PrivilegeRequest {
 }
 
 export function planPrivileges(
-  { user, token, storages, zones, optional }: PrivilegeRequest,
+  { user, token, terms = { expire: 0, separated: false }, storages, zones, optional }: PrivilegeRequest,
   existing: AccessConfig,
 ): PrivilegePlan {
   const grants = grantsFor(storages, zones, optional);
@@ -71,8 +75,10 @@ export function planPrivileges(
     return lacks.length === 0 ? [] : [{ role, lacks, isNew: granted === undefined }];
   });
   const tokens = existing.users.get(user) ?? [];
-  const separated = tokens.some(({ name, separated: own }) => name === token && own);
-  const holders = [user, ...(separated ? [`${user}!${token ?? ''}`] : [])];
+  const tokenName = token ?? freeTokenName(tokens.map(({ name }) => name));
+  const separated =
+    token === null ? terms.separated : tokens.some(({ name, separated: own }) => name === token && own);
+  const holders = [user, ...(separated ? [`${user}!${tokenName}`] : [])];
   const wanted = grants.flatMap((grant) => holders.map((who) => ({ ...grant, who })));
   return {
     user,
@@ -81,7 +87,8 @@ export function planPrivileges(
     roles,
     createsPool: !existing.pools.includes(DRILL_POOL),
     grants: wanted.filter((grant) => !existing.acl.some((entry) => covers(entry, grant))),
-    token: token === null ? freeTokenName(tokens.map(({ name }) => name)) : null,
+    token: token === null ? tokenName : null,
+    terms,
     before9,
   };
 }

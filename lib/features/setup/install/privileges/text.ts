@@ -10,6 +10,7 @@ import {
   type Role,
 } from '../../../../model/cluster/roles.ts';
 import { groupBy } from '../../../../util/lists.ts';
+import { formatStamp } from '../../../../util/units.ts';
 import type { PrivilegePlan } from './plan.ts';
 
 /** Column width: the longest privilege name plus a space. */
@@ -25,6 +26,9 @@ export function privilegePlanText(plan: PrivilegePlan): string[] {
   return [
     ...(plan.createsUser ? [`  user      ${user}`] : []),
     ...(token === null ? [] : [`  token     ${user}!${token}`]),
+    ...(token === null || plan.terms.expire === 0
+      ? []
+      : [`            expires ${formatStamp(plan.terms.expire * 1000)}, as the token policy requires`]),
     ...(plan.createsPool ? [`  pool      ${DRILL_POOL}, for test copies`] : []),
     ...(plan.createsUser || grants.length === 0 ? [] : [`  ${existingUserText(plan)}, and gets`]),
     ...[...grantsByPath].flatMap(([where, given]) => [

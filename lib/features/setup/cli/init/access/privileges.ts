@@ -6,6 +6,7 @@
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
+import { tokenTerms } from '../../../../../model/cluster/policies.ts';
 import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { InputError, InterruptedError } from '../../../../../util/errors.ts';
@@ -86,9 +87,12 @@ export async function planTokens(
 async function planToken(
   { api: root, cluster, storages }: TokenRequest,
   givenPath: string | undefined,
-  { dir, invocation: { signal } }: InitContext,
+  { dir, invocation: { runtime, signal } }: InitContext,
 ): Promise<TokenPlan> {
-  const existing = await readAccessConfig(root, signal);
+  const [existing, policies] = await Promise.all([
+    readAccessConfig(root, signal),
+    root.inspect.policies({ signal }),
+  ]);
   const defaultPath = givenPath ?? defaultTokenPath(cluster, dir);
   const storedToken = readStoredToken(defaultPath);
   const known =
@@ -98,6 +102,7 @@ async function planToken(
     {
       user: known ? storedToken.user : PROXWARDEN_USER,
       token: known ? storedToken.name : null,
+      terms: tokenTerms(policies.token, runtime.clock.now()),
       ...(await withSpreadDisks(root, { storages }, signal)),
       zones: await zonesInUse(root, signal),
     },
