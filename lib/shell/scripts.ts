@@ -30,6 +30,8 @@ const STALE_SECONDS = 20;
 /** uname and not hostname, since Proxmox VE names its nodes by uname. */
 const PREAMBLE = `
 PATH=$PATH:/usr/sbin:/sbin
+# A local shell inherits the strict umask of the service, with which pct cannot restore an unprivileged container.
+umask 022
 node=$1 root=$2
 shift 2
 refuse() { echo "$1"; echo 'proxwarden: not begun'; exit 0; }
