@@ -90,7 +90,7 @@ export async function decideWithConfirmation(
     hasConfirmed = true;
   }
   return {
-    decisions: hasConfirmed ? await decideRepeatedly(true) : decisions,
+    decisions: (hasConfirmed ? await decideRepeatedly(true) : decisions).map(withRestoreObstacle),
     isAgreed: approved.size === decisions.length,
   };
 }
@@ -102,6 +102,14 @@ function hasValidConfirmation({ inventory, state, runtime }: Session): boolean {
     const fences = fencesOf(inventory, parseNodeKey(place));
     return (confirmationStatus(place, fences, known, runtime.clock.now())?.leftMs ?? 0) > 0;
   });
+}
+
+/** No confirmation is taken for a guest that cannot be restored, so the missing proof is not the reason to show. */
+function withRestoreObstacle(decision: Decision): Decision {
+  const proof = blockingGate(decision.gates);
+  const other = decision.gates.find(({ gate, ok }) => !ok && (gate === 'restore' || gate === 'target'));
+  if (proof?.confirms === undefined || other === undefined) return decision;
+  return stopAt(decision, 'blocked', other, [...decision.gates.filter((gate) => gate !== proof), proof]);
 }
 
 function withRetryAdvice(decision: Decision): Decision {

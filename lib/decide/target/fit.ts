@@ -5,7 +5,7 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { getOwn } from '../../util/lists.ts';
 import { needsRootRestore, settingLabel } from './host-settings.ts';
-import { blockingIssue, lossIssue, type RestoreIssue } from './issue.ts';
+import { blockingIssue, lossIssue, type RestoreIssue, USE_ROOT_SHELL } from './issue.ts';
 
 type Rules = Pick<
   ProtectedGuest['failover'],
@@ -70,7 +70,7 @@ function fateOf(setting: HostSetting, rules: Rules, place: FitPlace): Fate {
     return without(setting, 'which stays with its node');
   const problem = pathProblem(setting, rules, place, isOwnNode);
   if (problem === null || (setting.isOptional === true && isOwnNode)) return KEPT;
-  // `restoreVia: shell` has always started such a copy.
+  // Only `auto` asks for consent to a loss that does not prevent the start.
   const isTolerated =
     setting.isOptional === true && rules.restoreVia === 'shell' && shareOf(setting, rules) === undefined;
   if (mayLack || isTolerated) return without(setting, 'which the node lacks');
@@ -89,7 +89,7 @@ function tokenFate(setting: HostSetting, rules: Rules, place: FitPlace): Fate {
   if (problem !== null) return blocked(problem, 'provide it on that node');
   if (!isDispensable(setting, rules)) return KEPT;
   const what = `a token cannot remove ${settingLabel(setting)}, so the copy starts only if the node has it`;
-  return { ...KEPT, issue: lossIssue(what, 'set failover.restoreVia: auto') };
+  return { ...KEPT, issue: lossIssue(what, USE_ROOT_SHELL) };
 }
 
 /** A VM does not start without its image, and hardly ever needs it, so that loss needs no consent. */

@@ -18,6 +18,7 @@ import {
   type RestoreIssue,
   type RestorePrivileges,
   type RestoreTarget,
+  USE_ROOT_SHELL,
 } from './issue.ts';
 import { explicitMounts, mountValue } from './mounts.ts';
 import { backupOmissions, isDiskDevice, omissionIssue, type Omission } from './omissions.ts';
@@ -114,7 +115,7 @@ export function guestIssues(
       ? [
           blockingIssue(
             'the container is privileged, and the token needs Sys.Modify on / to restore it',
-            "grant the token's role Sys.Modify on / (`pveum role modify`), set failover.restoreVia: shell, or make the container unprivileged (restore a backup with --unprivileged 1)",
+            `${USE_ROOT_SHELL}, or grant the token's role Sys.Modify on / (\`pveum role modify\`)`,
           ),
         ]
       : []),
@@ -210,7 +211,7 @@ function dataIssue(
     return restoreVia === 'api'
       ? issue(
           `the raw line ${key} mounts ${source}, which is not backed up and which a token cannot restore, so the copy starts without it`,
-          'set failover.restoreVia: shell',
+          USE_ROOT_SHELL,
         )
       : issue(
           `the raw line ${key} mounts ${source}, which is not backed up; ${hostPathText(source)}`,
@@ -229,8 +230,8 @@ function dataIssue(
     return issue(
       `${what} and which a token cannot restore${acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
       mount.kind === 'bind' && !isShared
-        ? `${share}, create a new backup and set failover.restoreVia: shell`
-        : 'set failover.restoreVia: shell',
+        ? 'if it is a network share, run `proxwarden init --root-shell --keep-shares`'
+        : USE_ROOT_SHELL,
     );
   if (isShared) return null;
   return issue(
@@ -249,7 +250,7 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
     found.push(
       blockingIssue(
         `a token does not restore ${program.map(({ key }) => key).join(', ')}, so the copy would start its program as root in /`,
-        'set failover.restoreVia: shell; or set failover.acceptLoss: [lxc.init] to accept a copy without these lines',
+        `${USE_ROOT_SHELL}; or set failover.acceptLoss: [lxc.init] to accept a copy without these lines`,
       ),
     );
   const names = [...new Set(raw.map(({ key }) => key))];
@@ -257,7 +258,7 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
     found.push(
       lossIssue(
         `${names.length === 1 ? 'the raw line' : 'the raw lines'} ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} dropped in a restore with a token`,
-        'set failover.restoreVia: shell to keep raw lines',
+        `to keep raw lines, ${USE_ROOT_SHELL}`,
       ),
     );
   return found;

@@ -84,7 +84,7 @@ export function keysDroppedByToken({ mounts, raw, vm }: ArchivedConfig): string[
 
 /** `dev0 (/dev/ttyUSB0)` */
 export function settingLabel({ kind, name, paths, lowered }: HostSetting): string {
-  if (lowered !== undefined) return `all but ${lowered} of its vCPUs`;
+  if (lowered !== undefined) return `some of its vCPUs (${lowered} remain)`;
   if (kind === 'privileged') return 'a privileged container';
   return paths.length === 0 || paths.includes(name) ? name : `${name} (${paths.join(', ')})`;
 }

@@ -84,6 +84,8 @@ export interface RestoreTarget extends Readonly<NodeHardware> {
   readonly reservedDevices?: ((mappingPath: string) => number) | undefined;
 }
 
+export const USE_ROOT_SHELL = 'set failover.restoreVia: auto (`proxwarden init --root-shell`)';
+
 /** An issue that prevents the restore. */
 export function blockingIssue(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'blocks' };

@@ -13,7 +13,7 @@ import { backupOmissions, omissionIssue, type Omission } from './omissions.ts';
 
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   readonly failover: Pick<ProtectedGuest['failover'], 'acceptLoss'> &
-    Partial<Pick<ProtectedGuest['failover'], 'restoreVia' | 'identity'>>;
+    Partial<Pick<ProtectedGuest['failover'], 'restoreVia' | 'identity' | 'runWithout'>>;
 };
 
 interface VmLimitation {
@@ -42,7 +42,8 @@ export function vmIssues(
   config: ArchivedConfig,
   rights: RestorePrivileges,
 ): RestoreIssue[] {
-  const { mounts, devices, hookscript, vm } = config;
+  const { mounts, devices, vm } = config;
+  const hookscript = failover.runWithout?.includes('hookscript') === true ? null : config.hookscript;
   return [
     ...vmLimitations(failover).map(({ what, fix }) => blockingIssue(what, fix)),
     ...(config.template

@@ -1,6 +1,8 @@
 /** Guests with tunnels, shares, devices and files of their node fail over and back. */
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
@@ -14,22 +16,25 @@ const TUNNEL = {
 const GPU = { dev0: '/dev/dri/card0,gid=44' };
 const FILMS = { mp0: '/mnt/media/films,mp=/films' };
 const SHARES = `shares: { /mnt/media/films: '${NAS}/films' }`;
-const DOWN = ['cron', 'kill pve1', 'cron 2', 'word that pve1 is off'];
-const FAIL_OVER = 'run failover web';
+const DOWN = ['cron', 'kill pve1', 'cron 2'];
+const FAIL_OVER = 'run failover web --confirm-off pve1';
 const FAIL_BACK = 'run failback web --yes --original-vmid';
 
 interface Case extends Pick<Home, 'kind' | 'config'> {
+  /** Lines whose value differs in each copy. */
+  readonly extra?: Home['config'];
   readonly rules?: string;
   readonly via?: string;
   /** What pve2 and pve3 have. pve1 has everything. */
   readonly target?: { paths?: string[]; shares?: Record<string, string> };
 }
 
-function homeOf({ rules = '', via = 'auto', target, ...guest }: Case): Home {
+function homeOf({ rules = '', via = 'auto', target, extra, ...guest }: Case): Home {
   const shares = { '/mnt/media': NAS };
   const others = ['pve2', 'pve3'].map((name) => ({ name, cpus: 2, paths: [], shares, ...target }));
   return {
     ...guest,
+    config: { ...guest.config, ...extra },
     world: { drills: true, nodes: [{ name: 'pve1', cpus: 8, shares }, ...others] },
     failover: `restoreVia: ${via}, ${rules}`,
     more: `nodes: { pve1: { fence: [manual] } }\n${via === 'api' ? '' : 'shell: { ssh: {} }'}`,
@@ -108,6 +113,7 @@ const ROUND_TRIPS: Record<string, Case & { away?: Home['config']; lacks?: string
   },
   'the hardware and files of a VM': {
     kind: 'qemu',
+    extra: { ide2: 'local:101/vm-101-cloudinit.qcow2,media=cdrom' },
     config: {
       usb0: 'host=1234:0001',
       hostpci0: '0000:00:02',
@@ -117,9 +123,17 @@ const ROUND_TRIPS: Record<string, Case & { away?: Home['config']; lacks?: string
       ide0: 'local:iso/setup.iso,media=cdrom',
       cicustom: 'user=local:snippets/user.yaml',
     },
-    rules: 'runWithout: [usb0, hostpci0], fewerCores: true',
-    away: { usb0: 'spice', hostpci0: '', sockets: '1', cores: '2', vcpus: '2', ide0: 'none,media=cdrom' },
-    lacks: 'usb0, hostpci0, ide0',
+    rules: 'runWithout: [usb0, hostpci0, cicustom], fewerCores: true',
+    away: {
+      usb0: 'spice',
+      cicustom: '',
+      hostpci0: '',
+      sockets: '1',
+      cores: '2',
+      vcpus: '2',
+      ide0: 'none,media=cdrom',
+    },
+    lacks: 'usb0, hostpci0, cicustom .*, ide0',
   },
   'an image, without a shell': {
     kind: 'qemu',
@@ -207,6 +221,43 @@ test('a token’s restore names the tunnel that it drops', () =>
     FAIL_OVER,
     'expect said /the copy lacks .*dev.net.tun/',
   ]));
+
+test('audit sees that a share fails with the guest’s node', () => {
+  const share = '10.0.0.11:/tank';
+  const home = homeOf({
+    config: FILMS,
+    rules: `shares: { /mnt/media/films: '${share}' }`,
+    target: { shares: { '/mnt/media/films': share } },
+  });
+  return playHome(home, ['run audit', 'expect said /stay down: the server of the share .* runs on pve1/']);
+});
+
+test('a test copy gets no share or tunnel', () =>
+  playHome(homeOf({ config: { ...FILMS, ...TUNNEL }, rules: SHARES }), [
+    'cron',
+    'run drill web',
+    'expect exit 0',
+    'expect said /mp0.*raw LXC settings/',
+    'expect 0 calls of /pct restore|edit-config/',
+  ]));
+
+test('a standby from before the root shell, which lacks the tunnel, is not used', () => {
+  const home = homeOf({ config: TUNNEL, via: 'api' });
+  const edit = (from: string, to: string) => (stage: Stage) =>
+    stage.inventory(readFileSync(join(stage.folder, 'inventory/home.yaml'), 'utf8').replace(from, to));
+  return playHome({ ...home, more: `${home.more}shell: { ssh: {} }` }, [
+    edit('vmid: 101,', 'vmid: 101, standby: { node: pve2 },'),
+    'cron',
+    'run standby web',
+    'expect exit 0',
+    edit('restoreVia: api', 'restoreVia: auto'),
+    ...DOWN.slice(1),
+    `${FAIL_OVER} --dry-run`,
+    'expect said /the standby lacks lxc/',
+    FAIL_OVER,
+    runsWith('pve2/1000101', TUNNEL),
+  ]);
+});
 
 const WITHOUT_GPU = homeOf({ config: GPU, rules: 'runWithout: [dev0]' });
 

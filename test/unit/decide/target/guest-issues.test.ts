@@ -108,12 +108,12 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a privileged container without Sys.Modify',
     { archived: { privileged: true } },
-    /^blocks: the container is privileged.*Sys\.Modify on \/ to restore it — grant the token's role Sys\.Modify on \/ .*restoreVia: shell/,
+    /^blocks: the container is privileged.*Sys\.Modify on \/ to restore it — .*init --root-shell.* grant the token's role Sys\.Modify/,
   ],
   [
     'a bind mount with a token',
     { mounts: [BIND] },
-    /^blocks: mp0 \(\/data\) is a bind mount of the node's \/srv\/data, which is not backed up and which a token cannot restore — if .*`pct set 101 --mp0 \/srv\/data,mp=\/data,shared=1`.* set failover\.restoreVia: shell; or set failover\.acceptLoss: \[mp0\] to accept the loss$/,
+    /^blocks: mp0 \(\/data\) is a bind mount of the node's \/srv\/data, which is not backed up and which a token cannot restore — if .*`proxwarden init --root-shell --keep-shares`; or set failover\.acceptLoss: \[mp0\] to accept the loss$/,
   ],
   [
     'a bind mount with a token, accepted: left out',
@@ -166,7 +166,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
         ],
       },
     },
-    /^loses: the raw line lxc\.idmap is dropped in a restore with a token — set failover\.restoreVia: shell to keep raw lines$/,
+    /^loses: the raw line lxc\.idmap is dropped in a restore with a token — to keep raw lines, .*init --root-shell/,
   ],
   [
     'data bound by a raw line, via the shell',

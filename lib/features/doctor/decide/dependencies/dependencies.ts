@@ -9,11 +9,11 @@ import { hostIn } from '../../../../util/url.ts';
 import type { ClusterFacts } from '../facts.ts';
 
 export interface Dependency {
-  readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'canary' | 'notification';
+  readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'share' | 'canary' | 'notification';
   /** Null: the dependency belongs to no cluster. */
   readonly cluster: string | null;
   /**
-   * The endpoint's URL, the fenced node, the storage, the canary's label or the notification target; otherwise empty.
+   * The endpoint's URL, the fenced node, the storage or share, the canary's label or the notification target; otherwise empty.
    */
   readonly name: string;
   /** The host name or address; empty: the ProxWarden host, or a host that the inventory does not show. */
@@ -32,6 +32,9 @@ export function dependenciesOf(
     const { endpoints = [], nodes = {}, canaries = [] } = inventory.clusters[cluster] ?? {};
     const entry = (kind: Dependency['kind'], name: string, host: string | undefined): Dependency[] =>
       host === undefined || host === '' ? [] : [{ kind, cluster, name, host }];
+    const shares = Object.values(inventory.guests).flatMap((guest) =>
+      guest.cluster === cluster ? Object.values(guest.failover.shares ?? {}) : [],
+    );
     const qnetd = qdevice === null || qdevice === 'unread' ? '' : qdevice.host.replace(/:\d+$|[[\]]/g, '');
     return [
       ...entry('qdevice', '', qnetd),
@@ -40,6 +43,7 @@ export function dependenciesOf(
         [...new Set(fence.flatMap(hostsOfFence))].flatMap((host) => entry('fence', node, host)),
       ),
       ...(storages ?? []).flatMap(({ storage, location }) => entry('storage', storage, location.server)),
+      ...[...new Set(shares)].flatMap((share) => entry('share', share, serverOfShare(share))),
       ...canaries.flatMap((spec) => entry('canary', spec.label, probeHost(spec))),
     ];
   });
@@ -54,6 +58,12 @@ export function dependenciesOf(
       isSecret: Object.hasOwn(secretHosts, name),
     })),
   ];
+}
+
+/** The host in `nas:/export`, `me@nas:/home` or `//nas/media`. */
+function serverOfShare(share: string): string | undefined {
+  const [, cifs, other] = /^(?:\/\/([^/]+)|(?:[^@/]+@)?\[?([\w.:-]+?)\]?:\/)/.exec(share) ?? [];
+  return cifs ?? other;
 }
 
 export function hostsOfFence(fence: FenceConfig): string[] {

@@ -112,6 +112,7 @@ function needs(
 ): boolean {
   if (at === null || kind === 'notification' || kind === 'canary') return false;
   if (kind === 'fence') return cluster === at.cluster && name === at.node;
+  if (kind === 'share') return Object.values(guest.failover.shares ?? {}).includes(name);
   if (kind !== 'storage' || cluster === null) return true;
   const backups = backupStoragesIn(guest, cluster);
   const isLost = (id: string): boolean =>

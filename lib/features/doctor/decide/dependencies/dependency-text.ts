@@ -39,6 +39,7 @@ function subjectOf({ kind, name, host, isSecret }: Dependency): string {
     endpoint: `the API endpoint ${host}`,
     fence: `the fence device of ${name} (${host})`,
     storage: `the server of storage ${name} (${host})`,
+    share: `the server of the share ${name}`,
     canary: `the canary ${name}`,
     notification: `the notification target ${name}${isSecret === true || host === '' ? '' : ` (${host})`}`,
   }[kind];
@@ -50,13 +51,14 @@ export function lossAdvice({ kind, role, host, machine: { node } }: Loss): strin
   if (role === 'gateway')
     return kind === 'notification'
       ? `add a notification target in the local network that does not run on ${node}, such as your own ntfy server`
-      : `connect ${kind === 'storage' || kind === 'qdevice' ? 'the nodes' : 'the ProxWarden host'} directly to the network of ${host}`;
+      : `connect ${kind === 'storage' || kind === 'share' || kind === 'qdevice' ? 'the nodes' : 'the ProxWarden host'} directly to the network of ${host}`;
   return {
     host: 'run ProxWarden on a machine outside the cluster, such as a Raspberry Pi or the NAS',
     qdevice: 'run corosync-qnetd on a machine outside the cluster',
     endpoint: 'list the nodes’ own addresses under api.endpoints',
     fence: `control the plug of ${node} directly (\`shelly\`, \`tasmota\`), or through a machine that does not run on ${node}`,
     storage: `use a storage whose server does not run on ${node} for the guests of ${node}`,
+    share: `serve the share from a machine that does not fail with ${node}`,
     canary: 'use canaries outside the cluster',
     notification: `add a notification target that does not run on ${node}`,
   }[kind];

@@ -91,7 +91,7 @@ export function lossesWhile(
   const causeOf = ({ kind, cluster, host }: Dependency): Cause | null => {
     if (kind === 'host')
       return inventory.mutual !== undefined || hasOtherHost(facts) ? null : down(facts.runner, 'provider');
-    if (kind === 'storage' || kind === 'qdevice') return fromNodes(cluster, host);
+    if (kind === 'storage' || kind === 'share' || kind === 'qdevice') return fromNodes(cluster, host);
     const cause = onRoute(host) ?? onLookup(host);
     // A node's own API is part of the node.
     return kind === 'endpoint' && cause?.role === 'provider' && cause.machine.guest === null ? null : cause;
@@ -147,13 +147,13 @@ export function unlocatedOn(
   const here = machines.filter((machine) => machine.cluster === cluster && machine.node === node);
   return dependenciesOf(inventory, facts.clusters, secretHosts).flatMap((dependency): Unlocated[] => {
     const { kind, host } = dependency;
-    if ((kind !== 'storage' && kind !== 'notification') || isLoopback(host)) return [];
+    if ((kind !== 'storage' && kind !== 'share' && kind !== 'notification') || isLoopback(host)) return [];
     if (host === '') return [{ ...dependency, why: 'unknown-host', candidates: [] }];
     const identity = identityOf(host, routes[host]);
     const [address = ''] = identity.addresses;
     // Only the nodes need a storage's name, so they may resolve one that this machine does not.
     if (isIP(address) === 0)
-      return kind === 'storage' ? [{ ...dependency, why: 'unresolved', candidates: [] }] : [];
+      return kind !== 'notification' ? [{ ...dependency, why: 'unresolved', candidates: [] }] : [];
     if (isPublic(address) || locate(machines, identity) !== null) return [];
     const candidates = here.filter(
       ({ guest, addresses, macs }) =>

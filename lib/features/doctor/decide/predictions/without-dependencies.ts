@@ -1,5 +1,6 @@
 /** Simulates the failure of a node together with the dependencies that it provides. Pure. */
 
+import type { HostPath } from '../../../../model/cluster/host-settings.ts';
 import type { ClusterView, Observation } from '../../../../model/cluster/observation.ts';
 import { fenceName } from '../../../../model/inventory/fence.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
@@ -62,8 +63,13 @@ function viewWithout(view: ClusterView, inventory: Inventory, lost: readonly Dep
   const isLostFence = ({ node, driver }: ClusterView['fences'][number]): boolean =>
     has(lost, 'fence', cluster, node) &&
     inventory.clusters[cluster]?.nodes[node]?.fence.some((fence) => fenceName(fence) === driver) !== true;
+  const afterLoss = (path: HostPath): HostPath =>
+    lost.some(({ kind, name }) => kind === 'share' && name === path.share) ? { state: 'unresponsive' } : path;
   return {
     ...view,
+    nodes: view.nodes.map((node) =>
+      node.paths == null ? node : { ...node, paths: mapValues(node.paths, afterLoss) },
+    ),
     storages: view.storages.map((storage) =>
       has(lost, 'storage', cluster, storage.storage) ? { ...storage, active: false } : storage,
     ),
