@@ -1,9 +1,10 @@
 /** Describes, for a reviewer, how an inventory change affects each guest's protection. Pure. */
 
 import { nodeKey } from '../model/cluster/node-key.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { Cluster, ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { getOwn } from '../util/lists.ts';
 import { formatDuration } from '../util/units.ts';
+import { differences } from './differences.ts';
 import { localPartOf } from './read/shared-inventory.ts';
 
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
@@ -119,6 +120,12 @@ function risksOf(old: ProtectedGuest | undefined, now: ProtectedGuest | undefine
     false,
     'the vmid changed, so the entry refers to a different guest',
   );
+  const { storage, storages = [storage] } = now.backup;
+  addIfNew(
+    old !== undefined && !storages.includes(old.backup.storage),
+    false,
+    `the backups on ${old?.backup.storage ?? ''} are no longer used, so a failover needs one on ${storages.join(' or ')}`,
+  );
   return risks;
 }
 
@@ -142,6 +149,7 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
     const [old, now] = [getOwn(a.clusters, name), getOwn(b.clusters, name)];
     const hosts = (now?.endpoints ?? []).filter((endpoint) => old?.endpoints.includes(endpoint) !== true);
     add(`cluster ${name}`, withoutLocations(old, before), withoutLocations(now, after), [
+      ...(old === undefined || now === undefined ? [] : lostMeans(old, now)),
       ...(hosts.length === 0 ? [] : [`the token will be sent to ${hosts.join(', ')}`]),
       ...(now?.tls.kind === 'insecure' && old?.tls.kind !== 'insecure'
         ? ['tls.insecure lets a man in the middle read the token']
@@ -150,8 +158,14 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
   }
   add('limits', a.limits, b.limits);
   add('keepApart', a.keepApart, b.keepApart);
-  add('notify', withoutLocations(a.notify, before), withoutLocations(b.notify, after));
-  add('heartbeat', a.heartbeat, b.heartbeat);
+  add('notify', withoutLocations(a.notify, before), withoutLocations(b.notify, after), lostAlerts(a, b));
+  add(
+    'heartbeat',
+    withoutLocations(a.heartbeat ?? undefined, before),
+    withoutLocations(b.heartbeat ?? undefined, after),
+    b.heartbeat === null ? ['nothing will notice if ProxWarden stops running'] : [],
+  );
+  add('pair', a.mutual?.nodes, b.mutual?.nodes);
   for (const path of new Set([...Object.keys(before.programs), ...Object.keys(after.programs)])) {
     const [old, now] = [getOwn(before.programs, path), getOwn(after.programs, path)];
     if (old === now) continue;
@@ -165,12 +179,52 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
   return changes;
 }
 
+/** The fences and the shell that a failover can no longer use. */
+function lostMeans(old: Cluster, now: Cluster): string[] {
+  const risks = Object.entries(old.nodes).flatMap(([node, { fence }]) => {
+    const left = getOwn(now.nodes, node)?.fence ?? [];
+    const loses = (isManual: boolean): boolean => {
+      const [had, has] = [fence, left].map((list) =>
+        list.some(({ driver }) => (driver === 'manual') === isManual),
+      );
+      return had === true && has === false;
+    };
+    if (left.length === 0 && fence.length > 0)
+      return `${node} loses its last fence, so its guests cannot be failed over if it fails`;
+    if (loses(false)) return `${node} can no longer be fenced automatically`;
+    return loses(true) ? `you can no longer confirm that ${node} is off` : [];
+  });
+  return old.shell !== null && now.shell === null
+    ? [...risks, 'guests that need the root shell can no longer be failed over']
+    : risks;
+}
+
+function lostAlerts(old: Inventory, now: Inventory): string[] {
+  if (losesAlerts(old, now)) return ['no target is notified any longer when action is required'];
+  return old.notify.to.flatMap(({ name, topics, via }) => {
+    const next = now.notify.to.find((target) => target.name === name);
+    if (next === undefined) return `${name} is no longer notified`;
+    const lost = topics.filter((topic) => !next.topics.includes(topic));
+    if (lost.length > 0) return `${name} loses the topics ${lost.join(', ')}`;
+    return 'confirm' in via && !('confirm' in next.via) ? `${name} loses its buttons` : [];
+  });
+}
+
+/** Whether the change leaves no target for alerts, including the one about this change. */
+export function losesAlerts(old: Inventory, now: Inventory): boolean {
+  const hasTarget = ({ notify }: Inventory): boolean =>
+    notify.to.some(({ topics }) => topics.includes('needs-person'));
+  return hasTarget(old) && !hasTarget(now);
+}
+
 /** The guest with its nodes as written in the file: `pve2, attic/pve9`. */
 function asWritten(guest: ProtectedGuest | undefined): object | undefined {
   if (guest === undefined) return undefined;
   const { cluster: home, nodes } = guest;
   return {
     ...guest,
+    // It follows from the entries of other guests.
+    failover: { ...guest.failover, othersVmids: undefined },
     nodes: nodes.map(({ cluster, node }) => (cluster === home ? node : nodeKey({ cluster, node }))),
   };
 }
@@ -188,28 +242,4 @@ function withoutLocations(value: object | undefined, { inventory }: InventoryVer
   );
   const copy: unknown = JSON.parse(json);
   return copy;
-}
-
-/** Returns `a.b: old → new` for every leaf that differs. */
-function differences(old: unknown, now: unknown): string[] {
-  const [before, after] = [flatten(old), flatten(now)];
-  const keys = new Set([...before.keys(), ...after.keys()]);
-  return [...keys]
-    .toSorted()
-    .filter((key) => before.get(key) !== after.get(key))
-    .map((key) => `${key}: ${before.get(key) ?? 'none'} → ${after.get(key) ?? 'none'}`);
-}
-
-function flatten(value: unknown, path = '', found = new Map<string, string>()): Map<string, string> {
-  if (Array.isArray(value) && value.every((item) => typeof item !== 'object')) {
-    if (value.length > 0) found.set(path, value.join(', '));
-  } else if (typeof value === 'object' && value !== null) {
-    for (const [key, item] of Object.entries(value))
-      flatten(item, path === '' ? key : `${path}.${key}`, found);
-  } else if (typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean') {
-    const ms = /^(.*)Ms$/.exec(path)?.[1];
-    if (ms !== undefined && typeof value === 'number') found.set(ms, formatDuration(value));
-    else found.set(path === '' ? 'it' : path, String(value));
-  }
-  return found;
 }

@@ -2,7 +2,8 @@
 
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { sh, type CommandResult } from '../../lib/system/sh.ts';
+import { whyCommitIsTooLarge } from '../../lib/inventory/read/commit-limits.ts';
+import { sh, type CommandResult, type Sh } from '../../lib/system/sh.ts';
 import { FailedError, InputError } from '../../lib/util/errors.ts';
 import type { Job, PullRequest } from './job.ts';
 
@@ -15,11 +16,14 @@ const SETTINGS = [
   'user.email=proxwarden@users.noreply.github.com',
 ].flatMap((setting) => ['-c', setting]);
 
+function shellOf(job: Job): Sh {
+  const env = { ...job.env, GITHUB_TOKEN: job.variable('GITHUB_TOKEN'), GIT_TERMINAL_PROMPT: '0' };
+  return sh({ env, timeoutMs: GIT_TIMEOUT_MS, signal: job.signal });
+}
+
 /** Runs git, and leaves its exit code to the caller. */
 export function tryGit(job: Job, dir: string, ...words: string[]): Promise<CommandResult> {
-  const env = { ...job.env, GITHUB_TOKEN: job.variable('GITHUB_TOKEN'), GIT_TERMINAL_PROMPT: '0' };
-  const $ = sh({ env, timeoutMs: GIT_TIMEOUT_MS, signal: job.signal });
-  return $`git -C ${dir} ${SETTINGS} ${words}`;
+  return shellOf(job)`git -C ${dir} ${SETTINGS} ${words}`;
 }
 
 /** Runs git, and returns its output. Throws FailedError. */
@@ -54,6 +58,11 @@ export async function mergedInventory(job: Job, { number, base }: PullRequest): 
     base?.ref === undefined ? 'HEAD' : `refs/heads/${base.ref}`,
   );
   await git(job, root, 'fetch', '--quiet', 'origin', `refs/pull/${number}/head`);
+  const excess = await whyCommitIsTooLarge(shellOf(job), root, 'FETCH_HEAD');
+  if (excess !== null)
+    throw new InputError(`pull request ${number} was not checked out, because ${excess}`, {
+      hint: 'keep large files in another repository',
+    });
   const { failure, stdout } = await tryGit(job, root, 'merge', '--no-ff', '--no-commit', 'FETCH_HEAD');
   if (failure !== null)
     throw new InputError(`pull request ${number} cannot be merged: ${stdout.trim() || failure}`, {

@@ -3,8 +3,10 @@
 import { vmLimitations } from '../../decide/target/vm-issues.ts';
 import { protectionChanges } from '../../inventory/changes.ts';
 import { loadInventory } from '../../inventory/load.ts';
-import { programDigests } from '../../inventory/program-digests.ts';
+import { inventoryPrograms, programDigests } from '../../inventory/program-digests.ts';
 import { readInventoryVersion } from '../../inventory/read/git-version.ts';
+import { whyMalformedScript } from '../../inventory/read/script.ts';
+import { findUnreadFiles, unreadFileWarning } from '../../inventory/read/unread-files.ts';
 import { inventoryJsonSchema } from '../../inventory/schema/file.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
@@ -41,6 +43,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
       signal,
       (folder) => side(loadInventory(folder, { env })),
     );
+    printWarnings(io, fileWarnings(inventory));
     const changes = protectionChanges(before, side(inventory));
     if (args.json) io.out(toJson(changes));
     else if (args.markdown) io.out(changesMarkdown(changes));
@@ -48,7 +51,11 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
     return changes.length === 0 ? EXIT.ok : EXIT.unhealthy;
   }
   const guests = Object.values(inventory.guests);
-  const warnings = [...inventory.warnings, ...ofVms(guests, stateDir(args, invocation))];
+  const warnings = [
+    ...inventory.warnings,
+    ...fileWarnings(inventory),
+    ...ofVms(guests, stateDir(args, invocation)),
+  ];
   const protectedOnes = guests.filter((c) => c.mode === 'protect');
   const auto = protectedOnes.filter((c) => c.failover.auto).length;
   if (args.json)
@@ -78,6 +85,14 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
     if (unasked.length > 0) printOut(invocation.io, `${listed(unasked)}: ${STATUS_ONLY_TEXT} (runs: true)`);
   }
   return EXIT.ok;
+}
+
+function fileWarnings(inventory: Inventory): string[] {
+  const scripts = inventoryPrograms(inventory).flatMap((path) => {
+    const why = whyMalformedScript(path);
+    return why === null ? [] : `${path} ${why}`;
+  });
+  return [...findUnreadFiles(inventory.dir).map(unreadFileWarning), ...scripts];
 }
 
 /**

@@ -31,6 +31,8 @@ const SyncProblem = z.object({
   key: z.string(),
   since: z.number(),
   isReported: z.boolean(),
+  /** Its age in whole days at the last reminder. */
+  remindedDay: z.number().optional(),
   text: z.string(),
 });
 
@@ -42,17 +44,29 @@ export const SyncRecord = z.object({
   commit: CommitId,
   /** The SHA-256 of that commit's inventory files and programs, by relative path. Null: it was edited already. */
   files: z.record(z.string(), z.string().nullable()),
+  /** The protected guests at that commit, for noticing what a manual checkout has dropped. */
+  protected: z.array(z.string()).optional(),
+  /** The remote's default branch, and when it was read. */
+  remoteHead: z.object({ ref: z.string(), at: z.number() }).optional(),
   ranAt: z.number(),
   /** A schedule has run it, so more runs are expected. Removing the schedule deletes the record. */
   isScheduled: z.boolean().optional(),
   /** Set while git rewrites `paths`, which are relative to the clone. */
   applying: z
-    .object({ at: z.number(), commit: CommitId, paths: z.array(z.string()), message: SyncMessage })
+    .object({
+      at: z.number(),
+      commit: CommitId,
+      paths: z.array(z.string()),
+      message: SyncMessage,
+      isSilent: z.boolean().optional(),
+    })
     .nullable(),
   /** Why the upstream commit is not applied. */
   refusal: SyncProblem.nullable(),
   /** Why the remote cannot be fetched. */
   outage: SyncProblem.nullable(),
+  /** Other users can read a credential in the remote's URL. */
+  exposure: SyncProblem.nullish(),
   /** For the service to send, oldest first. */
   messages: z.array(SyncMessage),
 });

@@ -363,6 +363,8 @@ export const StoredState = z.object({
     })
     .nullable()
     .default(null),
+  /** The digest of the synced inventory with which the daily check last ran. */
+  checkedInventory: z.string().optional(),
   /** Problems that require action, by subject: since when, and when they were last reported (null: not yet). */
   needs: z
     .record(

@@ -8,9 +8,9 @@ const INTERRUPTED_MS = 60_000;
 
 export function syncWarnings({ checkout }: Pick<Inventory, 'checkout'>, now: number): string[] {
   if (checkout === undefined) return [];
-  const { refusal, outage, applying, ranAt } = checkout.record;
+  const { refusal, outage, exposure, applying, ranAt } = checkout.record;
   return [
-    ...[refusal, outage].flatMap((problem) => problem?.text ?? []),
+    ...[refusal, outage, exposure].flatMap((problem) => problem?.text ?? []),
     ...(applying !== null && now - ranAt > INTERRUPTED_MS ? ['the last sync was interrupted'] : []),
     ...(isSyncOverdue(checkout.record, now) ? [`the last sync was ${formatAgo(ranAt, now)}`] : []),
   ].map((text) => `${text}; run \`proxwarden sync\``);

@@ -217,3 +217,17 @@ test('the default setup notifies of a sync that no longer runs, if it was schedu
   await sync(true);
   await home.step('cron', 'expect subjects Resolved: .*sync');
 });
+
+test('the default setup repeats the daily check after a merge', async (t) => {
+  const home = await homeFor(t);
+  const { folder, clock } = home.stage;
+  const dir = join(folder, 'inventory');
+  const push = publish(dir, folder, '');
+  await home.step('cron', 'wait 20m', 'cron');
+  push({
+    'home.yaml': readFileSync(join(dir, 'home.yaml'), 'utf8').replaceAll('storage: nas', 'storage: pbs'),
+  });
+  const git = openGit(dir, process.env, t.signal);
+  await syncClone({ git, dir, service: await readService(undefined, {}), clock, dryRun: false });
+  await home.step('cron 2', 'expect 1 mails of /failed over/');
+});

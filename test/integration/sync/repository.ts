@@ -1,7 +1,7 @@
 /** Real repositories: a forge, an author's clone, and the clone of a ProxWarden host. */
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, execSync } from 'node:child_process';
 import { mkdtempSync, chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -18,6 +18,12 @@ export function git(cwd: string, ...args: string[]): string {
   const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.invalid'];
   const env = { PATH: process.env['PATH'] };
   return execFileSync('git', [...identity, ...args], { cwd, env, encoding: 'utf8', stdio: 'pipe' }).trim();
+}
+
+/** Runs the first git or rm command in the advice, as printed. */
+export function follow(output: string): void {
+  const command = /`((?:git|rm) [^`]*)`/.exec(output)?.[1] ?? assert.fail(output);
+  execSync(command, { stdio: 'pipe', env: { PATH: process.env['PATH'] } });
 }
 
 export function write(dir: string, files: Files): void {

@@ -12,22 +12,17 @@ import { readService } from '../../../lib/features/sync/observe/service.ts';
 import { openGit } from '../../../lib/features/sync/system/git.ts';
 import { loadInventoryDirectory } from '../../../lib/inventory/load.ts';
 import { withPinnedFiles } from '../../../lib/inventory/pin-files.ts';
+import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
 import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { password } from '../../secrets.ts';
 import { listen } from '../observe/probe-helpers.ts';
-import { cluster, git, guest, repository, write } from './repository.ts';
+import { cluster, follow, git, guest, repository, write } from './repository.ts';
 
 const REFUSED = 'an inventory change was not applied';
 const APPLIED = 'inventory commit was applied';
 const DB = { 'db.yaml': guest('db', 102) };
 const HOOKED = { 'web.yaml': guest('web', 101, 'hooks: { after: [hooks/a.sh] }') };
-
-/** Runs the git command in the advice. */
-function follow(output: string): void {
-  const command = /`git (-C [^`]*)`/.exec(output)?.[1] ?? assert.fail(output);
-  execSync(`git -c user.name=test -c user.email=test@example.invalid ${command}`, { stdio: 'pipe' });
-}
 
 test('a commit is applied, and names the guests that gain and lose protection', async (t) => {
   const { clone, push, sync, guests, revision, titles } = repository(t);
@@ -45,6 +40,8 @@ for (const [what, files, reason] of [
   ['no guest', { 'web.yaml': null }, /has no guests/],
   ['no directory', { 'web.yaml': null, 'home.yaml': null, 'hooks/a.sh': null }, /has no guests/],
   ['a deleted hook', { 'hooks/a.sh': null }, /hooks.*does not exist/],
+  ['a hook with CRLF', { 'hooks/a.sh': '#!/bin/sh\r\n' }, /Windows line endings/],
+  ['a missing interpreter', { 'hooks/a.sh': '#!/usr/bin/env nosuchshell\n' }, /needs nosuchshell/],
   ['a missing secret', { 'home.yaml': cluster('file:token') }, /token does not exist/],
   ['a committed secret', { 'home.yaml': cluster('file:token'), token: 'x' }, /keep it out of git/],
   ['an unset variable', { 'home.yaml': cluster('env:UNSET') }, /UNSET is not set/],
@@ -64,14 +61,14 @@ test('rewound or rewritten history is refused until it is accepted', async (t) =
   await sync();
   git(join(folder, 'author'), 'reset', '--hard', 'HEAD~');
   git(join(folder, 'author'), 'push', '--force');
-  assert.match(await sync(4), /was rewritten/);
+  assert.match(await sync(4), /was rewritten.*Lost protection: db/);
   push({ 'dns.yaml': guest('dns', 103) });
   const output = await sync(4);
   assert.deepEqual(guests(), ['db', 'web']);
   follow(output);
   await sync();
   assert.deepEqual(guests(), ['dns', 'web']);
-  assert.deepEqual(titles(), [APPLIED, REFUSED, 'Resolved: the inventory is up to date']);
+  assert.deepEqual(titles(), [APPLIED, REFUSED, APPLIED]);
 });
 
 test('local edits are shown at once, kept, and validated together with the commit', async (t) => {
@@ -157,7 +154,7 @@ test(
   },
 );
 
-test('an unreachable remote alerts once after an hour', async (t) => {
+test('an unreachable remote alerts after an hour, and then daily', async (t) => {
   const { folder, clone, dir, sync, titles } = repository(t);
   renameSync(join(folder, 'forge'), join(folder, 'away'));
   const clock = new VirtualClock();
@@ -167,6 +164,8 @@ test('an unreachable remote alerts once after an hour', async (t) => {
     [59, 0],
     [1, 1],
     [600, 1],
+    [800, 2],
+    [1, 2],
   ] as const) {
     await clock.run(clock.sleep(minutes * 60_000));
     await assert.rejects(syncClone({ ...context, dir, clock, dryRun: false }), { exitCode: 5 });
@@ -201,4 +200,50 @@ test("git's stored credentials are used, and nobody is asked for them", async (t
   });
   await sync();
   assert.deepEqual(guests(), ['db', 'web']);
+});
+
+const notify = (...topics: string[]): Record<string, string> => ({
+  'notify.yaml': `notify: { to: [{ exec: hooks/a.sh, when: [${topics.join(', ')}] }] }\n`,
+});
+
+test('a commit is reported by its effect', async (t) => {
+  const { clone, token, push, sync } = repository(t, {
+    ...HOOKED,
+    ...notify('needs-person', 'down'),
+    'hooks/a.sh': '#!/bin/sh\n',
+  });
+  const home = cluster(`file:${token}`);
+  for (const [files, level, text] of [
+    [
+      { Dockerfile: 'FROM wiki', 'stacks/compose.yaml': 'services: {}', 'home.yaml': `# A comment\n${home}` },
+      'none',
+      /Nothing that/,
+    ],
+    [{ 'hooks/a.sh': '#!/bin/sh\ntrue\n' }, 'info', /Changed: hooks\/a\.sh\./],
+    [{ 'home.yaml': `${home}nodes: { pve1: { fence: [manual] } }\n` }, 'info', /Changed: cluster home/],
+    [{ 'home.yaml': home }, 'warning', /pve1 loses its last fence/],
+    [
+      { 'guests/db.yaml': DB['db.yaml'], 'db.yaml.txt': DB['db.yaml'] },
+      'warning',
+      /txt is not read.*guests\/db\.yaml is not read/,
+    ],
+    [notify('needs-person'), 'warning', /loses the topics down/],
+    [
+      { 'web.yaml': HOOKED['web.yaml'].replace('checks: [', 'checks: [ping: 127.0.0.1, ') },
+      'info',
+      /web \(checks: tcp \S+ → ping \S+, tcp \S+\)\./,
+    ],
+  ] as const) {
+    const commit = push(files);
+    assert.match(await sync(), text);
+    const message = readSyncRecord(clone)?.messages.find(({ event }) => event === commit);
+    assert.equal(
+      message === undefined ? 'none' : message.isWarning ? 'warning' : 'info',
+      level,
+      String(text),
+    );
+  }
+  push(notify('down'));
+  follow(await sync(2));
+  assert.match(await sync(), /up to date/);
 });

@@ -4,6 +4,7 @@ import type { RunResult } from '../../../act/check-and-failover.ts';
 import type { Session } from '../../../cli/session.ts';
 import { ownUptimeMs } from '../../../decide/instances.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
+import { sharedDigest } from '../../../inventory/digest.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
@@ -16,6 +17,8 @@ import { reportTrialWeek } from './trial-week.ts';
 
 /** The delay before a daily check is repeated if it could not run, or has found a problem. */
 const RETRY_MS = HOUR_MS;
+/** Hosts that share a state may have different commits for a while, and must not repeat the check in every poll. */
+const AFTER_MERGE_MS = 5 * MINUTE_MS;
 /** How often the backups of frequent jobs are listed. */
 const LIST_MS = 15 * MINUTE_MS;
 /** A reboot or a failover has usually ended after this time. */
@@ -36,9 +39,13 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const recheckAt = recheckTime(result.state, now);
   if (ahead === null || !isSettled(result, now)) return;
   if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return;
-  const isDue =
-    Math.abs(now - ahead.at) >= (hasFindings ? RETRY_MS : DAY_MS) || now >= (recheckAt ?? Infinity);
+  // `sync` has validated a merged change without access to the cluster.
+  const digest = inventory.checkout === undefined ? undefined : sharedDigest(inventory);
+  const isChanged = digest !== undefined && digest !== result.state.checkedInventory;
+  const intervalMs = isChanged ? AFTER_MERGE_MS : hasFindings ? RETRY_MS : DAY_MS;
+  const isDue = Math.abs(now - ahead.at) >= intervalMs || now >= (recheckAt ?? Infinity);
   if (!isDue && !(await hasFrequentJobStopped(session, result))) return;
+  if (isChanged) await state.update((s) => void (s.checkedInventory = digest));
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
     const { facts, diagnosis } = await runDiagnosis(input, invocation);

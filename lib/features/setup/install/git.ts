@@ -7,6 +7,7 @@ import { localPartOf } from '../../../inventory/read/shared-inventory.ts';
 import { createDirectory, realPath } from '../../../util/directory.ts';
 import { errnoOf, FailedError, trySyscall } from '../../../util/errors.ts';
 import { readRegularFile } from '../../../util/read-file.ts';
+import { withoutCredentials } from '../../../util/url.ts';
 import { rewriteFile } from '../../../util/write-file.ts';
 
 /** The branch and the URL, without credentials, that the clone around `dir` follows; null: there is none. */
@@ -23,7 +24,7 @@ export function remoteOf(dir: string): { readonly url: string; readonly branch: 
   if (local === undefined) return null;
   const url = setting(`remote "${setting(`branch "${local}"`, 'remote') ?? 'origin'}"`, 'url');
   const branch = setting(`branch "${local}"`, 'merge')?.replace('refs/heads/', '') ?? local;
-  return url === undefined ? null : { url: url.replace(/(?<=^https?:\/\/)[^/]*@/, ''), branch };
+  return url === undefined ? null : { url: withoutCredentials(url), branch };
 }
 
 /** If the path is in a clone, makes git ignore it there, and its backup. Throws FailedError. */

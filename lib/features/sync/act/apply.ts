@@ -29,18 +29,16 @@ export function saveSnapshot(clone: string, dir: string, commit: string, { kept,
   syncDirectory(syncPath(clone, 'snapshots'));
 }
 
-export async function fastForward(git: Git, { commit, paths, merged }: Update): Promise<void> {
+/** `isRewritten`: the operator has accepted a history that does not contain HEAD. */
+export async function moveWorkTree(
+  git: Git,
+  { commit, paths, merged }: Update,
+  isRewritten: boolean,
+): Promise<void> {
   // git accepts an edit that equals the commit only if it is staged.
   await git.forPaths(merged, 'update-index', '--add', '--remove');
-  await git.run(
-    'merge',
-    '--quiet',
-    '--ff-only',
-    '--no-squash',
-    '--no-autostash',
-    '--no-overwrite-ignore',
-    commit,
-  );
+  const merge = ['merge', '--ff-only', '--no-squash', '--no-autostash', '--no-overwrite-ignore'];
+  await git.run(...(isRewritten ? ['reset', '--keep'] : merge), '--quiet', commit);
   flush(git.clone, paths);
 }
 

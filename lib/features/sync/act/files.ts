@@ -38,6 +38,11 @@ export function pruneSnapshots(clone: string, now: number): void {
   }
 }
 
+/** Node.js decodes other names with replacement characters, and cannot open them. Only git writes those files. */
+export function isUtf8Name(path: string): boolean {
+  return !path.includes('\ufffd');
+}
+
 /** Relative paths and their parent directories, including `.`. */
 export function withParents(paths: Iterable<string>): Set<string> {
   const all = new Set<string>();
@@ -59,7 +64,7 @@ export function mirror(
   for (const entry of readdirSync(join(from, below), { withFileTypes: true })) {
     const path = join(below, entry.name);
     const [source, target] = [join(from, path), join(to, path)];
-    if (path === '.git' || paths.omitted?.has(path) === true) continue;
+    if (path === '.git' || !isUtf8Name(path) || paths.omitted?.has(path) === true) continue;
     if (!paths.kept.has(path)) symlinkSync(source, target);
     else if (entry.isDirectory()) mirror(from, to, paths, path);
     else if (entry.isSymbolicLink()) symlinkSync(readlinkSync(source), target);

@@ -4,16 +4,21 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { loadInventory, loadInventoryDirectory, InventoryError } from '../../../inventory/load.ts';
+import { inventoryPrograms } from '../../../inventory/program-digests.ts';
 import { syncPath } from '../../../inventory/read/clone.ts';
+import { whyCommitIsTooLarge } from '../../../inventory/read/commit-limits.ts';
 import { type InventoryDirectory, isInventoryFile, readSnapshot } from '../../../inventory/read/files.ts';
+import { findUnreadFiles } from '../../../inventory/read/unread-files.ts';
+import { secretLocations } from '../../../inventory/secret-locations.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { BlockedError, InputError } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
+import type { ChangedFiles } from '../decide/messages.ts';
 import { accessProblems } from '../observe/access.ts';
 import { changedPaths, filesOf } from '../observe/history.ts';
 import type { Service } from '../observe/service.ts';
 import type { Git } from '../system/git.ts';
-import { incomingDir, contentOf, mirror, removeTree, withParents } from './files.ts';
+import { incomingDir, contentOf, isUtf8Name, mirror, removeTree, withParents } from './files.ts';
 
 export interface Update {
   readonly commit: string;
@@ -26,6 +31,7 @@ export interface Update {
   readonly inventory: Inventory;
   /** The directory in which it was validated. */
   readonly candidate: string;
+  readonly files: ChangedFiles;
 }
 
 /** Those of the clone's paths that are in `dir`, relative to `dir`. */
@@ -56,8 +62,16 @@ export async function prepareUpdate(
   }: { readonly dir: string; readonly service: Service; readonly current: Inventory | null },
 ): Promise<Update> {
   const { clone } = git;
-  const changed = await changedPaths(git, 'HEAD', commit);
+  const excess = await whyCommitIsTooLarge(git.$, clone, commit);
+  if (excess !== null)
+    throw new InputError(excess, {
+      hint: `revert it, or check the free space and run ${git.advice(`merge --ff-only ${commit}`)}, then \`proxwarden validate\``,
+    });
+  const changed = (await changedPaths(git, 'HEAD', commit)).filter(isUtf8Name);
   const [before, after] = [await filesOf(git, 'HEAD'), await filesOf(git, commit)];
+  for (const name of pathsWithin(clone, dir, after))
+    if (!isUtf8Name(name) && !name.includes(sep) && isInventoryFile(name))
+      throw new InputError(`the file name ${name} is not UTF-8`, { hint: 'rename the file in a new commit' });
   const written = changed.filter((path) => after.has(path));
   removeTree(syncPath(clone, 'work'));
   mkdirSync(incomingDir(clone), { recursive: true });
@@ -77,6 +91,8 @@ export async function prepareUpdate(
   const inventory = usableInventory(readSnapshot(dir, candidate), current, service, (path) =>
     path.startsWith(dir + sep) ? join(candidate, relative(dir, path)) : path,
   );
+  const inside = pathsWithin(clone, dir, written);
+  const named = new Set([...inventoryPrograms(inventory), ...secretLocations(inventory).files]);
   return {
     commit,
     paths: changed.filter((path) => !merged.includes(path)),
@@ -84,6 +100,10 @@ export async function prepareUpdate(
     kept,
     inventory,
     candidate,
+    files: {
+      used: inside.filter((path) => named.has(join(dir, path))),
+      unread: findUnreadFiles(candidate).filter((path) => inside.includes(path)),
+    },
   };
 }
 
@@ -124,6 +144,6 @@ async function mergedEdits(
   );
   if (conflicts.length === 0) return edited;
   throw new BlockedError(`it conflicts with local edits of ${listed(conflicts)}`, {
-    hint: `merge your edits and push them, or set them aside with ${git.advice(`stash push --all -- ${conflicts.map(shellWord).join(' ')}`)}`,
+    hint: `merge the same edits by pull request, or set them aside with ${git.advice(`stash push --all -- ${conflicts.map(shellWord).join(' ')}`)}`,
   });
 }

@@ -6,6 +6,7 @@
 import { rmSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { isInventoryFile, readInventoryDirectory } from '../../../inventory/read/files.ts';
+import { shortCommit } from '../../../model/inventory/checkout.ts';
 import { readText, writeDurable } from '../../../state/durable.ts';
 import { withLock } from '../../../state/lock/lock.ts';
 import type { Clock } from '../../../util/clock.ts';
@@ -51,7 +52,15 @@ export async function planPublication(
   if (!isUnchanged()) return null;
   const isKnown =
     shared.commit !== null && (await git.attempt('cat-file', '-e', shared.commit)).failure === null;
-  const changes = await changedFiles(context, shared.dir, isKnown ? shared.commit : base, commit);
+  // This node was down while the forge had that commit. Publishing would accept the loss for all nodes.
+  if (shared.commit !== null && !isKnown)
+    throw new BlockedError(
+      `the cluster uses commit ${shortCommit(shared.commit)}, which the forge no longer has`,
+      {
+        hint: `run \`proxwarden sync\` on another node; if none has that commit, delete ${join(shared.dir, COMMIT_FILE)}`,
+      },
+    );
+  const changes = await changedFiles(context, shared.dir, shared.commit ?? base, commit);
   if (changes.size > 0) {
     const sources = [
       ...readInventoryDirectory(shared.dir).sources.filter(({ file }) => !changes.has(file)),

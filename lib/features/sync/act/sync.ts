@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { losesAlerts } from '../../../inventory/changes.ts';
 import { formatProblem, InventoryError } from '../../../inventory/problems.ts';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';
 import { fileDigest, readSyncRecord, snapshotDir, syncPath } from '../../../inventory/read/clone.ts';
@@ -14,33 +15,42 @@ import type { Clock } from '../../../util/clock.ts';
 import {
   errnoOf,
   FailedError,
-  InconclusiveError,
+  EXIT,
   InputError,
   LockedError,
   messageOf,
   ProxwardenError,
 } from '../../../util/errors.ts';
 import { redact } from '../../../util/redact.ts';
+import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import {
   appliedMessage,
   compareProtection,
+  switchMessage,
+  SyncError,
   withMessage,
   withoutProblem,
   withProblem,
   type ProtectionChange,
 } from '../decide/messages.ts';
 import {
-  assertFastForward,
+  assertNoLocalCommits,
+  damageError,
+  isAncestor,
+  keepCommand,
   changedPaths,
   filesOf,
   readBase,
   readUpstream,
   type Upstream,
 } from '../observe/history.ts';
+import { branchName, exposedCredential, readBranches } from '../observe/remote.ts';
 import type { Service } from '../observe/service.ts';
 import type { Git } from '../system/git.ts';
-import { fastForward, removeStaleLocks, repair, saveSnapshot } from './apply.ts';
+import { moveWorkTree, removeStaleLocks, repair, saveSnapshot } from './apply.ts';
+import { fetchUpstream, followAdvice } from './fetch.ts';
 import { pruneSnapshots, removeTree, writeRecord } from './files.ts';
+import { assertUnlocked, removeLeftovers } from './leftovers.ts';
 import { currentInventory, pathsWithin, prepareUpdate } from './prepare.ts';
 import { planPublication, type SharedInventory } from './publish.ts';
 
@@ -92,6 +102,7 @@ async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
   const { git, dir, service, dryRun } = context;
   let commit: string | null = null;
   try {
+    removeLeftovers(git.clone);
     const upstream = await readUpstream(git);
     const interrupted = readSyncRecord(git.clone)?.applying ?? null;
     if (interrupted !== null) {
@@ -100,19 +111,34 @@ async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
       await repair(git, interrupted);
     }
     await recordWorkTree(context, upstream, currentInventory(dir, service));
-    commit = await fetchUpstream(context, upstream);
+    const exposure = exposedCredential(git.clone);
+    updateRecord(context, (record) =>
+      exposure === null
+        ? withoutProblem(record, 'exposure')
+        : withProblem(record, 'exposure', { key: 'url', ...exposure }),
+    );
+    assertUnlocked(git.clone);
+    commit = await fetchUpstream(git, upstream);
+    updateRecord(context, (record) => withoutProblem(record, 'outage'));
+    await watchDefaultBranch(context, upstream);
     const change = await applyCommit(context, upstream, commit);
     updateRecord(context, (record) => withoutProblem(record, 'refusal'));
     return { upstream: upstream.name, commit, change };
   } catch (thrown) {
-    const error = explained(thrown, git.clone);
+    const found = explained(thrown, git.clone);
+    const mayBeDamage = found instanceof FailedError || (commit === null && found.exitCode === EXIT.usage);
+    const error = (mayBeDamage ? await damageError(git) : null) ?? found;
     const why =
       error instanceof InventoryError ? error.problems.map(formatProblem).join('; ') : error.message;
     const text = redact(commit === null ? why : `commit ${shortCommit(commit)} was not applied: ${why}`);
     const next = error.hint ?? 'fix that in a new commit, or on this host';
     // A conflict lasts through later commits, but each invalid commit is news to its author.
-    const key = `${error.name} ${error instanceof InputError ? (commit ?? '') : ''}`;
-    const kind = error instanceof InconclusiveError ? 'outage' : 'refusal';
+    const key =
+      error instanceof SyncError
+        ? error.key
+        : `${error.name} ${error instanceof InputError ? (commit ?? '') : ''}`;
+    const kind =
+      error.exitCode === EXIT.inconclusive || error.exitCode === EXIT.locked ? 'outage' : 'refusal';
     updateRecord(context, (record) => withProblem(record, kind, { key, text, next }));
     throw new ProxwardenError(text, { exitCode: error.exitCode, hint: next, cause: error });
   } finally {
@@ -120,20 +146,25 @@ async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
   }
 }
 
-/** Returns the upstream commit. Rejects with InconclusiveError. */
-async function fetchUpstream(
-  context: SyncContext,
-  { name, ref, remote, remoteRef }: Upstream,
-): Promise<string> {
-  const { git } = context;
-  const flags = ['--quiet', '--no-tags', '--no-recurse-submodules', '--no-write-fetch-head'];
-  const { failure } = await git.attempt('fetch', ...flags, '--', remote, `+${remoteRef}:${ref}`);
-  if (failure !== null)
-    throw new InconclusiveError(`cannot fetch ${name} (${failure})`, {
-      hint: `check that ${git.advice('fetch')} works for the clone's owner without a prompt`,
-    });
-  updateRecord(context, (record) => withoutProblem(record, 'outage'));
-  return git.run('rev-parse', '--verify', `${ref}^{commit}`);
+/** If the old branch stays, every fetch succeeds, while pull requests are merged into the new one. */
+async function watchDefaultBranch(context: SyncContext, upstream: Upstream): Promise<void> {
+  const { git, clock, dryRun } = context;
+  const [known, at] = [readSyncRecord(git.clone)?.remoteHead, clock.now()];
+  if (dryRun || (known !== undefined && Math.abs(at - known.at) < HOUR_MS)) return;
+  const { head: ref = known?.ref ?? '' } = await readBranches(git, upstream.remote);
+  const message = {
+    at,
+    event: ref,
+    isWarning: true,
+    title: "the default branch of the inventory's repository has changed",
+    text: `Merges into ${branchName(ref)} are not applied, because this host follows ${upstream.name}.`,
+    next: followAdvice(git, upstream, ref),
+  };
+  const hasChanged = known?.ref === upstream.remoteRef && ref !== known.ref;
+  updateRecord(context, (record) => ({
+    ...(hasChanged ? withMessage(record, message) : record),
+    remoteHead: { ref, at },
+  }));
 }
 
 async function applyCommit(
@@ -149,18 +180,43 @@ async function applyCommit(
     if (!dryRun) await publish?.();
     return null;
   }
-  await assertFastForward(git, upstream, base, commit);
+  await assertNoLocalCommits(git, upstream, base);
   const current = currentInventory(dir, service);
   const update = await prepareUpdate(git, commit, { dir, service, current });
-  const change = compareProtection(current, update.inventory);
+  const change = compareProtection(current, update.inventory, update.files);
+  const isRewritten = !(await isAncestor(git, base, commit));
+  // What the operator has accepted on one node applies to all.
+  if (context.shared?.commit !== commit) {
+    const accept = `to accept it, run ${git.advice(keepCommand(base), `reset --keep ${shortCommit(commit)}`)}`;
+    if (isRewritten)
+      throw new SyncError(
+        'rewritten',
+        EXIT.blocked,
+        `the history of ${upstream.name} was rewritten or restored from a backup, and lacks the active commit ${shortCommit(base)}. This would be its effect. ${change.text.replace(/\.$/, '')}`,
+        `to restore the missing commits, pull this clone into your working copy and push (docs/sync.md); ${accept}`,
+      );
+    if (current !== null && losesAlerts(current, update.inventory))
+      throw new InputError(
+        'it leaves no notification target with the topic needs-person, so you would get no alerts',
+        {
+          hint: `add a target in a new commit; ${accept}`,
+        },
+      );
+  }
   const publish = await planPublication(context, { base, commit, candidate: update.candidate });
   if (dryRun) return change;
   saveSnapshot(git.clone, dir, readSyncRecord(git.clone)?.commit ?? base, update);
   const at = clock.now();
-  const applying = { at, commit, paths: [...update.paths], message: appliedMessage(commit, change, at) };
+  const applying = {
+    at,
+    commit,
+    paths: [...update.paths],
+    message: appliedMessage(commit, change, at),
+    isSilent: change.level === 'none',
+  };
   updateRecord(context, (record) => ({ ...record, applying }));
   try {
-    await fastForward(git, update);
+    await moveWorkTree(git, update, isRewritten);
   } catch (error) {
     await repair(git, applying);
     await recordWorkTree(context, upstream, current);
@@ -191,12 +247,17 @@ async function recordWorkTree(
     (path) => [path, edited.includes(path) ? null : (fileDigest(join(dir, path)) ?? null)] as const,
   );
   const before = readSyncRecord(clone);
-  const { applying = null, refusal = null, outage = null, messages = [] } = before ?? {};
+  const { refusal = null, outage = null, messages = [] } = before ?? {};
   const record: SyncRecord = {
+    ...before,
     version: 1,
     inventory: relative(clone, dir),
     commit,
     files: Object.fromEntries(files),
+    protected:
+      inventory === null
+        ? before?.protected
+        : Object.values(inventory.guests).flatMap(({ name, mode }) => (mode === 'protect' ? name : [])),
     ranAt: clock.now(),
     isScheduled: isScheduled || before?.isScheduled,
     applying: null,
@@ -204,10 +265,8 @@ async function recordWorkTree(
     outage,
     messages,
   };
-  writeRecord(
-    clone,
-    applying?.commit === commit ? withMessage({ ...record, refusal: null }, applying.message) : record,
-  );
+  const message = before === null ? null : switchMessage(before, record);
+  writeRecord(clone, message === null ? record : withMessage({ ...record, refusal: null }, message));
   removeTree(snapshotDir(clone, commit));
 }
 
@@ -216,7 +275,9 @@ function updateRecord({ git, clock, dryRun }: SyncContext, change: (record: Sync
   if (record === null || dryRun) return;
   const before = { ...record, ranAt: clock.now() };
   const after = change(before);
-  if (!isDeepStrictEqual(before, after)) writeRecord(git.clone, after);
+  // A sync that fails early has run too, and must not be reported as stopped.
+  if (!isDeepStrictEqual(before, after) || Math.abs(before.ranAt - record.ranAt) > MINUTE_MS)
+    writeRecord(git.clone, after);
 }
 
 /** Rethrows bugs and interruptions. */

@@ -5,7 +5,7 @@ import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
 import { inventoryDir, type CommonArgs } from '../../../cli/directories.ts';
-import { printOut } from '../../../cli/terminal/print.ts';
+import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { readSyncRecord } from '../../../inventory/read/clone.ts';
 import { readInventoryDirectory } from '../../../inventory/read/files.ts';
 import { isSharedInventory, localPartOf } from '../../../inventory/read/shared-inventory.ts';
@@ -21,6 +21,7 @@ import { mergeCopy } from '../act/merge-copy.ts';
 import { readSharedInventory } from '../act/publish.ts';
 import { syncClone } from '../act/sync.ts';
 import { requireClone } from '../observe/history.ts';
+import { exposedCredential } from '../observe/remote.ts';
 import { installedServiceFile, readService } from '../observe/service.ts';
 import { openGit } from '../system/git.ts';
 
@@ -64,6 +65,8 @@ export async function runSync(args: SyncArgs, invocation: Invocation): Promise<E
   const file = args.service === undefined ? installedServiceFile(used) : resolve(cwd, args.service);
   const service = await readService(file, runtime.env);
   const git = openGit(clone, withOwnHome(runtime.env), signal);
+  const exposure = args.quiet ? null : trySyscall(() => exposedCredential(clone));
+  if (exposure != null) printWarnings(io, [`${exposure.text}; ${exposure.next}`]);
   // The service's user must be able to read what git writes.
   const umask = process.umask(0o022);
   const { upstream, commit, change } = await syncClone({

@@ -1,64 +1,136 @@
 /** Decides what a sync reports, and when. Pure. */
 
-import { protectionChanges } from '../../../inventory/changes.ts';
+import { protectionChanges, type InventoryChange } from '../../../inventory/changes.ts';
+import { unreadFileWarning } from '../../../inventory/read/unread-files.ts';
 import { shortCommit, type SyncMessage, type SyncRecord } from '../../../model/inventory/checkout.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { ProxwardenError, type ExitCode } from '../../../util/errors.ts';
+import { groupBy } from '../../../util/lists.ts';
 import { listed, plainText } from '../../../util/text.ts';
-import { HOUR_MS } from '../../../util/units.ts';
+import { DAY_MS, HOUR_MS } from '../../../util/units.ts';
 
 const MAX_MESSAGES = 20;
 const MAX_NAMES = 30;
+const MAX_DETAILS = 3;
 
 const PROBLEMS = {
   refusal: { delayMs: 0, title: 'an inventory change was not applied', over: 'the inventory is up to date' },
   // The forge may be a guest that is just being recovered.
   outage: {
     delayMs: HOUR_MS,
-    title: "the inventory's repository is unreachable",
+    title: "the inventory's repository cannot be fetched",
     over: "the inventory's repository is reachable",
   },
+  exposure: {
+    delayMs: 0,
+    title: 'a git credential is exposed',
+    over: 'the git credential is no longer exposed',
+  },
 };
+
+/** An error whose `key` tells its cause from others, so that each is reported with its own advice. */
+export class SyncError extends ProxwardenError {
+  readonly key: string;
+  constructor(key: string, exitCode: ExitCode, message: string, hint: string) {
+    super(message, { exitCode, hint });
+    this.key = key;
+  }
+}
 
 export interface ProtectionChange {
   readonly gained: readonly string[];
   readonly lost: readonly string[];
   readonly text: string;
+  /** `none`: nothing that ProxWarden reads has changed. */
+  readonly level: 'none' | 'info' | 'warning';
+}
+
+/** Other files that a commit changes, relative to the inventory directory. */
+export interface ChangedFiles {
+  /** Programs and certificates. */
+  readonly used: readonly string[];
+  readonly unread: readonly string[];
 }
 
 /** `before` null: the inventory was invalid. */
-export function compareProtection(before: Inventory | null, after: Inventory): ProtectionChange {
-  if (before === null) return { gained: [], lost: [], text: 'It replaces an invalid inventory.' };
+export function compareProtection(
+  before: Inventory | null,
+  after: Inventory,
+  files: ChangedFiles,
+): ProtectionChange {
+  if (before === null)
+    return { gained: [], lost: [], text: 'It replaces an invalid inventory.', level: 'info' };
   const changes = protectionChanges({ inventory: before, programs: {} }, { inventory: after, programs: {} });
   const isProtected = (name: string): boolean =>
     [before, after].some(({ guests }) => guests[name]?.mode === 'protect');
   const gained = changes.filter(({ kind, subject }) => kind === 'gains' && isProtected(subject));
   const lost = changes.filter(({ kind, subject }) => kind === 'loses' && isProtected(subject));
-  const sentence = (label: string, group: typeof changes): string[] => {
-    const names = group.map(({ subject, short }) =>
-      short === undefined ? subject : `${subject} (${short})`,
-    );
-    return names.length === 0 ? [] : [`${label}: ${listed(names, MAX_NAMES)}.`];
-  };
+  const risks = changes.filter(({ subject }) => subject in after.guests || !(subject in before.guests));
+  const warnings = [
+    ...sentence('Lost protection', lost.map(levelText)),
+    ...grouped(risks, (change) => change.risks.join('; ')).flatMap(([names, text]) =>
+      text === '' ? [] : `Review ${names}: ${text}.`,
+    ),
+    ...files.unread.slice(0, MAX_DETAILS).map((path) => `${unreadFileWarning(path)}.`),
+  ];
+  const others = changes.filter((change) => !gained.includes(change) && !lost.includes(change));
+  // The address of one target must not reach the others.
+  const changed = grouped(others, ({ kind, details }) =>
+    kind === 'everything' ? '' : listed(details, MAX_DETAILS),
+  );
+  const all = [
+    ...warnings,
+    ...sentence('Gained protection', gained.map(levelText)),
+    ...sentence('Changed', [
+      ...changed.map(([names, text]) => (text === '' ? names : `${names} (${text})`)),
+      ...files.used,
+    ]),
+  ];
   return {
     gained: gained.map(({ subject }) => subject),
     lost: lost.map(({ subject }) => subject),
-    text: [
-      ...sentence('Lost protection', lost),
-      ...sentence('Gained protection', gained),
-      ...(lost.length + gained.length === 0 ? ['No guest gained or lost protection.'] : []),
-      ...sentence(
-        'Changed',
-        changes.filter((change) => !gained.includes(change) && !lost.includes(change)),
-      ),
-    ].join(' '),
+    text: plainText(all.join(' '), 2_000) || 'Nothing that ProxWarden reads has changed.',
+    level: warnings.length > 0 ? 'warning' : all.length > 0 ? 'info' : 'none',
   };
 }
 
-export function appliedMessage(commit: string, { lost, text }: ProtectionChange, at: number): SyncMessage {
+function sentence(label: string, items: readonly string[]): string[] {
+  return items.length === 0 ? [] : [`${label}: ${listed(items, MAX_NAMES)}.`];
+}
+
+function levelText({ subject, short }: InventoryChange): string {
+  return short === undefined ? subject : `${subject} (${short})`;
+}
+
+/** Each text once, with its subjects. A changed default is the same change for all guests. */
+function grouped(
+  changes: readonly InventoryChange[],
+  textOf: (change: InventoryChange) => string,
+): [string, string][] {
+  return [...groupBy(changes, textOf)].map(([text, group]) => [
+    listed(group.map(({ subject }) => subject)),
+    text,
+  ]);
+}
+
+/** The message about the switch from one record's commit to the next, by `sync` or by the owner's own git command. */
+export function switchMessage(before: SyncRecord, after: SyncRecord): SyncMessage | null {
+  const { applying } = before;
+  if (applying?.commit === after.commit) return applying.isSilent === true ? null : applying.message;
+  const lost = (before.protected ?? []).filter((name) => after.protected?.includes(name) === false);
+  const [text] = before.commit === after.commit ? [] : sentence('Lost protection', lost);
+  return text === undefined ? null : appliedMessage(after.commit, { text, level: 'warning' }, after.ranAt);
+}
+
+export function appliedMessage(
+  commit: string,
+  { level, text }: Pick<ProtectionChange, 'level' | 'text'>,
+  at: number,
+): SyncMessage {
   return {
     at,
     event: commit,
-    isWarning: lost.length > 0,
+    isWarning: level === 'warning',
     title: `inventory commit ${shortCommit(commit)} was applied`,
     text,
   };
@@ -68,7 +140,7 @@ export function withMessage(record: SyncRecord, message: SyncMessage): SyncRecor
   return { ...record, messages: [...record.messages, message].slice(-MAX_MESSAGES) };
 }
 
-/** Records a problem, and reports it once for each `key`. */
+/** Records a problem, and reports it for each `key`, and then daily. */
 export function withProblem(
   record: SyncRecord,
   kind: keyof typeof PROBLEMS,
@@ -81,14 +153,15 @@ export function withProblem(
   const wasReported = known?.isReported === true;
   const isReported = wasReported || at - since >= delayMs;
   const text = plainText(full, 600);
-  const updated = { ...record, [kind]: { key, since, isReported, text } };
-  if (isReported === wasReported) return updated;
+  const remindedDay = Math.floor((at - since) / DAY_MS);
+  const updated = { ...record, [kind]: { key, since, isReported, remindedDay, text } };
+  if (isReported === wasReported && remindedDay === (known?.remindedDay ?? 0)) return updated;
   return withMessage(updated, {
     at,
-    event: eventOf({ key, since }),
+    event: `${eventOf({ key, since })} ${remindedDay}`,
     isWarning: true,
     title,
-    text: `${text}. The current inventory stays in use.`,
+    text: kind === 'exposure' ? `${text}.` : `${text}. The current inventory stays in use.`,
     next,
   });
 }
@@ -99,8 +172,9 @@ function eventOf({ key, since }: { readonly key: string; readonly since: number 
 }
 
 export function withoutProblem(record: SyncRecord, kind: keyof typeof PROBLEMS): SyncRecord {
+  if (record[kind] == null) return record;
   const updated = { ...record, [kind]: null };
-  return record[kind]?.isReported === true
+  return record[kind].isReported
     ? withMessage(updated, {
         at: record.ranAt,
         event: `resolved ${eventOf(record[kind])}`,

@@ -7,6 +7,7 @@ import { realpathSync, statSync, type Stats } from 'node:fs';
 import { dirname, sep } from 'node:path';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';
 import { errorCode } from '../../../inventory/read/files.ts';
+import { whyScriptCannotStart } from '../../../inventory/read/script.ts';
 import { secretLocations } from '../../../inventory/secret-locations.ts';
 import { readSecret } from '../../../inventory/secrets.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
@@ -31,6 +32,13 @@ export function accessProblems(
   const { files, secretFiles, variables } = secretLocations(next);
   const used = current === null ? null : secretLocations(current);
   const programs = inventoryPrograms(next);
+  // A script that is broken already must not hold up other changes.
+  const whyNewlyBroken = (path: string): string | null => {
+    const [before, after = null] = [path, locate(path)].map((file) =>
+      whyScriptCannotStart(file, service.env['PATH']),
+    );
+    return after === before && current !== null && inventoryPrograms(current).includes(path) ? null : after;
+  };
   const problemOf = (path: string): string | null => {
     try {
       const real = realpathSync(locate(path));
@@ -38,7 +46,8 @@ export function accessProblems(
       return (
         whyHidden([path, real], service) ??
         (secretFiles.includes(path) ? whyNoSecret(real, path, service) : null) ??
-        whyDenied(real, needed, service, next.dir)
+        whyDenied(real, needed, service, next.dir) ??
+        (programs.includes(path) ? whyNewlyBroken(path) : null)
       );
     } catch (error) {
       const code = errorCode(error);

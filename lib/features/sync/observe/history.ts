@@ -1,10 +1,12 @@
 /** Reads how a clone relates to its upstream branch. */
 
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { findClone } from '../../../inventory/read/clone.ts';
-import { BlockedError, InputError } from '../../../util/errors.ts';
+import { findClone, readSyncRecord } from '../../../inventory/read/clone.ts';
+import { shortCommit } from '../../../model/inventory/checkout.ts';
+import { EXIT, InputError } from '../../../util/errors.ts';
 import { shellWord } from '../../../util/text.ts';
+import { SyncError } from '../decide/messages.ts';
 import type { Git } from '../system/git.ts';
 
 export interface Upstream {
@@ -15,16 +17,25 @@ export interface Upstream {
   readonly remoteRef: string;
 }
 
+/** By the file in `.git` that marks it: a command that stopped at a conflict. */
+const UNFINISHED = {
+  'rebase-merge': 'rebase',
+  'rebase-apply': 'rebase',
+  MERGE_HEAD: 'merge',
+  CHERRY_PICK_HEAD: 'cherry-pick',
+  REVERT_HEAD: 'revert',
+};
+
 /** The top directory of the clone that contains `dir`. Throws InputError. */
 export function requireClone(dir: string): string {
   const clone = findClone(dir);
   if (clone !== null) return clone;
   throw new InputError(`the inventory ${dir} is not in an ordinary git clone`, {
-    hint: 'put it into one (see docs/sync.md), or specify another inventory with --inventory',
+    hint: 'run `proxwarden init --git URL`, or specify another inventory with --inventory',
   });
 }
 
-/** Rejects with InputError if the current branch has none, or git is not installed. */
+/** Rejects with exit code 2 if the current branch has none, or git is not installed. */
 export async function readUpstream(git: Git): Promise<Upstream> {
   if ((await git.attempt('--version')).failure !== null)
     throw new InputError('git is not installed', { hint: 'run `apt install git`' });
@@ -34,18 +45,82 @@ export async function readUpstream(git: Git): Promise<Upstream> {
     throw new InputError(`git refuses ${git.clone}, because it has another owner than its .git`, {
       hint: `run \`chown ${uid} ${shellWord(git.clone)}\` as root`,
     });
+  for (const [file, command] of Object.entries(UNFINISHED))
+    if (existsSync(join(git.clone, '.git', file)))
+      throw new SyncError(
+        'unfinished',
+        EXIT.blocked,
+        `a git ${command} is unfinished in ${git.clone}`,
+        `finish it, or run ${git.advice(`${command} --abort`)}`,
+      );
   const branch = await git.run('branch', '--show-current');
-  if (branch === '')
-    throw new InputError(`${git.clone} is not on a branch`, {
-      hint: `switch to the branch to follow, for example with ${git.advice('switch main')}`,
-    });
+  if (branch === '') throw await noUpstreamError(git, branch);
   const format = '--format=%(upstream:short)%00%(upstream)%00%(upstream:remotename)%00%(upstream:remoteref)';
   const [name, ref, remote, remoteRef] = await git.list('for-each-ref', format, `refs/heads/${branch}`);
   if (name === undefined || ref === undefined || remote === undefined || remoteRef === undefined)
-    throw new InputError(`the branch ${branch} of ${git.clone} has no upstream branch`, {
-      hint: `commit the inventory, then run ${git.advice('push -u origin HEAD')}`,
-    });
+    throw await noUpstreamError(git, branch);
   return { name, ref, remote, remoteRef };
+}
+
+/** The local branch that has an upstream branch. This works in a damaged clone too. */
+async function followedBranch(git: Git): Promise<string | undefined> {
+  const { stdout } = await git.attempt(
+    'config',
+    '--file=.git/config',
+    '--get-regexp',
+    String.raw`^branch\..*\.merge$`,
+  );
+  return /^branch\.(\S+)\.merge /.exec(stdout)?.[1];
+}
+
+async function noUpstreamError(git: Git, branch: string): Promise<SyncError> {
+  const what =
+    branch === ''
+      ? `${git.clone} is not on a branch`
+      : `the branch ${branch} of ${git.clone} has no upstream branch`;
+  const error = (hint: string): SyncError => new SyncError(`no-upstream ${branch}`, EXIT.usage, what, hint);
+  const followed = await followedBranch(git);
+  if (branch === '' || (followed ?? branch) !== branch) {
+    const keep = branch === '' ? [keepCommand(await git.run('rev-parse', 'HEAD'))] : [];
+    return error(`run ${git.advice(...keep, `switch ${shellWord(followed ?? 'main')}`)}`);
+  }
+  const [remote] = (
+    await git.run('for-each-ref', '--format=%(refname:short)', `refs/remotes/*/${branch}`)
+  ).split('\n');
+  return error(
+    remote === undefined || remote === ''
+      ? 'run `proxwarden init --git URL` with the URL of the repository'
+      : `run ${git.advice(`branch -u ${shellWord(remote)}`)}`,
+  );
+}
+
+/** The arguments that keep a commit in a branch, before HEAD leaves it. */
+export function keepCommand(commit: string): string {
+  return `branch -f saved-${shortCommit(commit)} ${shortCommit(commit)}`;
+}
+
+/** Null: git's own files are intact. A power cut can leave any of them empty. The advice changes no file of the work tree. */
+export async function damageError(git: Git): Promise<SyncError | null> {
+  const branch = await followedBranch(git);
+  if (branch === undefined) return null;
+  const { failure, timedOut } = await git.attempt('fsck', '--no-dangling', '--no-progress');
+  if (failure === null || timedOut || /Permission denied|dubious ownership/.test(failure)) return null;
+  const commands = [
+    `init -q -b ${shellWord(branch)} .repair`,
+    `cd ${shellWord(git.clone)}`,
+    'cp -a .git/config .git/info .repair/.git',
+    'git -C .repair fetch -q',
+    `git -C .repair reset -q ${readSyncRecord(git.clone)?.commit ?? 'FETCH_HEAD'}`,
+    'mv .git .repair/.git/damaged',
+    'mv .repair/.git .',
+    'rmdir .repair',
+  ];
+  return new SyncError(
+    'damaged',
+    EXIT.failed,
+    `git's data in ${git.clone} is damaged (${failure})`,
+    `to download it again and keep your files, run ${git.advice(commands.join(' && '))}`,
+  );
 }
 
 /** The newest commit of HEAD that has ever been in the upstream branch. Later ones are local commits. */
@@ -56,25 +131,20 @@ export async function readBase(git: Git, { ref }: Upstream): Promise<string> {
   return (await git.attempt('merge-base', ref, 'HEAD')).stdout.trim() || git.run('rev-parse', 'HEAD');
 }
 
-async function isAncestor(git: Git, older: string, newer: string): Promise<boolean> {
+export async function isAncestor(git: Git, older: string, newer: string): Promise<boolean> {
   return (await git.run('rev-list', '--max-count=1', `${newer}..${older}`, '--')) === '';
 }
 
-/** Rejects with BlockedError. */
-export async function assertFastForward(
-  git: Git,
-  { name }: Upstream,
-  base: string,
-  commit: string,
-): Promise<void> {
-  if (!(await isAncestor(git, base, commit)))
-    throw new BlockedError(`the history of ${name} was rewritten`, {
-      hint: `review it; to accept it, run ${git.advice(`reset --keep ${name}`)}, then \`proxwarden validate\``,
-    });
-  if (!(await isAncestor(git, 'HEAD', commit)))
-    throw new BlockedError(`${git.clone} has commits that are not in ${name}`, {
-      hint: `run ${git.advice('pull --rebase --autostash')}, then push them`,
-    });
+/** A rebase could stop at a conflict, and leave its markers in the inventory. So the advice changes no file. */
+export async function assertNoLocalCommits(git: Git, { name }: Upstream, base: string): Promise<void> {
+  const head = await git.run('rev-parse', 'HEAD');
+  if (head !== base)
+    throw new SyncError(
+      'local-commits',
+      EXIT.blocked,
+      `${git.clone} has commits that are not in ${name}`,
+      `to keep them as local edits, run ${git.advice(keepCommand(head), `reset -q ${shortCommit(base)}`)}`,
+    );
 }
 
 /** The files of a commit, relative to the clone. */
