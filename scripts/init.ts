@@ -1,5 +1,6 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
+import { connectionFlags } from '../lib/features/setup/cli/connection-flags.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
 import { obstacleFlags } from '../lib/features/setup/cli/obstacle-flags.ts';
 import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
@@ -7,47 +8,7 @@ import { watchdogFlags } from '../lib/features/setup/cli/watchdog-flags.ts';
 
 export const init = defineCommand({
   flags: (y) =>
-    obstacleFlags(peerFlags(watchdogFlags(commonFlags(y))))
-      .option('endpoint', {
-        type: 'string',
-        array: true,
-        default: [] as string[],
-        describe: 'https://HOST:8006 of one or more nodes, separated by spaces; the others are discovered',
-      })
-      .option('token', {
-        type: 'string',
-        requiresArg: true,
-        describe: 'an existing API token, as env:NAME or file:PATH',
-      })
-      .option('password-file', {
-        type: 'string',
-        requiresArg: true,
-        describe:
-          "a file (mode 600) with root's password, or - for stdin; used to create the token, and not stored",
-      })
-      .conflicts('token', 'password-file')
-      .option('token-file', {
-        type: 'string',
-        requiresArg: true,
-        describe: 'a new file in which to store the created token [/etc/proxwarden/CLUSTER.token]',
-      })
-      .option('fingerprint', {
-        type: 'string',
-        requiresArg: true,
-        describe:
-          "the SHA-256 fingerprint of the first endpoint's certificate, from `pvenode cert info` on the node",
-      })
-      .option('ca', {
-        type: 'string',
-        requiresArg: true,
-        describe: 'trust the cluster CA instead (a copy of /etc/pve/pve-root-ca.pem)',
-      })
-      .option('system-roots', {
-        type: 'boolean',
-        default: false,
-        describe: 'trust certificates that are signed by a public CA',
-      })
-      .conflicts('fingerprint', 'ca')
+    obstacleFlags(peerFlags(watchdogFlags(connectionFlags(commonFlags(y)))))
       .option('cluster', {
         type: 'string',
         requiresArg: true,
@@ -82,6 +43,11 @@ export const init = defineCommand({
         type: 'boolean',
         default: false,
         describe: 'accept the default at every prompt, including the test restore and the installation',
+      })
+      .option('git', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'only push the inventory to the empty repository at this URL, and schedule sync',
       })
       .option('auto', {
         type: 'boolean',

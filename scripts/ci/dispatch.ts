@@ -109,7 +109,11 @@ async function showPlan(
   const { code, plan, decisions, text } =
     place === undefined ? unconfirmed : await dryRun(proxwarden, [...words, ...flag('confirm-off', place)]);
   report(job, `### Plan of a ${command} (${mode})\n\n${codeBlock(`${requesterText(job)}\n\n${text}`)}`);
-  if (plan === undefined) return code;
+  if (plan === undefined) {
+    if (node !== '' && decisions.some(isActionable))
+      report(job, `A plan needs quorum. Run \`proxwarden failover --node ${node}\` on the runner's node.`);
+    return code;
+  }
 
   setOutput(job, mode, plan);
   const off = place?.endsWith(`/${node}`) === true ? node : place;

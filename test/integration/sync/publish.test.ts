@@ -14,7 +14,8 @@ import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
 import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { git, guest, repository, write } from './repository.ts';
+import { ProxwardenError } from '../../../lib/util/errors.ts';
+import { follow, git, guest, repository, write } from './repository.ts';
 
 function twoNodes(t: TestContext) {
   const { folder, clone: first, dir, push } = repository(t);
@@ -77,4 +78,20 @@ test('edits of the shared files are validated with a commit, and never overwritt
   write(sharedDir, { 'db.yaml': guest('db', 102) });
   await sync(first);
   assert.equal(vmids(), 'db=102 web=105');
+});
+
+test('only an operator accepts a forge that has lost a commit, and does so on one node', async (t) => {
+  const { first, second, push, sync, vmids } = twoNodes(t);
+  const wasDown = `${second}-down`;
+  cpSync(second, wasDown, { recursive: true });
+  push({ 'db.yaml': guest('db', 102) });
+  for (const clone of [first, second]) await sync(clone);
+  git(join(first, '../forge'), 'update-ref', 'refs/heads/main', 'main~');
+  await assert.rejects(sync(wasDown), /which the forge no longer has/);
+  const refusal = await sync(first).catch((error: unknown) => error);
+  assert.ok(refusal instanceof ProxwardenError);
+  assert.equal(vmids(), 'db=102 web=101');
+  follow(refusal.hint ?? '');
+  for (const clone of [first, second, wasDown]) await sync(clone);
+  assert.equal(vmids(), 'web=101');
 });

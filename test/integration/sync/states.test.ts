@@ -89,7 +89,10 @@ test('a broken download leaves no file, and a commit that unpacks to too much is
 
 test('no form of a credential in the URL is shown, and a readable one is reported', async (t) => {
   const { clone, sync, titles } = repository(t);
-  const host = `127.0.0.1:${await listen(t, createServer((_, response) => response.writeHead(500).end()))}`;
+  const host = `127.0.0.1:${await listen(
+    t,
+    createServer((_, response) => response.writeHead(500).end()),
+  )}`;
   // Stands in for a transport that quotes its whole address, and pieces of it.
   write(clone, { '.git/ssh': '#!/bin/sh\necho "$@" >&2; git config remote.origin.url >&2; exit 1\n' });
   git(clone, 'config', 'core.sshCommand', join(clone, '.git/ssh'));

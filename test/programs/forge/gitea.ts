@@ -6,6 +6,7 @@ import { as, eventually } from './host.ts';
 
 export const SERVER = 'http://127.0.0.1:3000';
 export const REPOSITORY = 'owner/inventory';
+export const SSH_URL = `ssh://gitea@127.0.0.1:2222/${REPOSITORY}.git`;
 
 /** By default Gitea listens on all addresses, and checks for updates. */
 const SETTINGS = `RUN_USER = gitea
@@ -13,7 +14,10 @@ WORK_PATH = /srv/gitea
 [server]
 HTTP_ADDR = 127.0.0.1
 ROOT_URL = ${SERVER}/
-DISABLE_SSH = true
+START_SSH_SERVER = true
+SSH_LISTEN_HOST = 127.0.0.1
+SSH_PORT = 2222
+SSH_SERVER_HOST_KEYS = /srv/gitea/host-key
 OFFLINE_MODE = true
 [cron.update_checker]
 ENABLED = false
@@ -41,6 +45,7 @@ export async function startGitea(): Promise<Gitea> {
   const $ = as('gitea');
   writeFileSync('/srv/gitea.ini', SETTINGS);
   await $`cp /srv/gitea.ini app.ini`;
+  await $`ssh-keygen -q -t ed25519 -N '' -f host-key`;
   const gitea = ['gitea', '--work-path', '/srv/gitea', '--config', '/srv/gitea/app.ini'];
   await $`${gitea} migrate`;
   const created =

@@ -1,10 +1,11 @@
 /**
  * Stands in for Gitea's runner, which is built on act. It registers with Gitea, fetches a job with its workflow, event
- * and token, runs it with act in host mode, and reports the result.
+ * and token, runs it with act in host mode, and reports the result. It stops a job that Gitea has cancelled.
  */
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { jsonOf, REPOSITORY, SERVER, type Gitea } from './gitea.ts';
 import { as, eventually } from './host.ts';
@@ -49,7 +50,11 @@ export async function registerRunner(
       // The hourly job would arrive at any point of the story.
       return next !== undefined && next.context.event_name !== 'schedule' && next;
     });
-    const ran = await act(gitea, task, user, labels);
+    const isCancelled = async (): Promise<boolean> =>
+      JSON.stringify(await call('UpdateTask', { state: { id: task.id } }, identity)).includes(
+        'RESULT_CANCELLED',
+      );
+    const ran = await act(gitea, task, { user, labels, isCancelled });
     const result = ran.ok ? 'RESULT_SUCCESS' : 'RESULT_FAILURE';
     await call('UpdateTask', { state: { id: task.id, result, stoppedAt: new Date() } }, identity);
     return ran;
@@ -69,8 +74,11 @@ async function call(method: string, json: object, headers: Record<string, string
 async function act(
   gitea: Gitea,
   { id, context, vars }: z.infer<typeof Task>,
-  user: string,
-  labels: readonly string[],
+  {
+    user,
+    labels,
+    isCancelled,
+  }: { user: string; labels: readonly string[]; isCancelled: () => Promise<boolean> },
 ): Promise<JobResult> {
   const [workflow, event] = [`/srv/job-${id}.yml`, `/srv/job-${id}.json`];
   // The task has a rewritten workflow, whose quoted numbers only Gitea's fork of act accepts.
@@ -97,9 +105,17 @@ async function act(
     DOCKER_HOST: 'unix:///srv/no-docker',
     GITHUB_TOKEN: context.token,
   });
-  const { ok, stdall: log } =
-    await $`act ${context.event_name} -W ${workflow} -e ${event} -a ${context.actor} -s GITHUB_TOKEN ${flags}`.nothrow();
-  assert.match(log, /Job (succeeded|failed)/, `the job did not run:\n${log}`);
+  const running =
+    $`act ${context.event_name} -W ${workflow} -e ${event} -a ${context.actor} -s GITHUB_TOKEN ${flags}`.nothrow();
+  let wasCancelled = false;
+  while ((await Promise.race([running, sleep(1_000)])) === undefined)
+    if (await isCancelled()) {
+      wasCancelled = true;
+      // act then kills the process group of the step, as the runner does.
+      running.child?.kill('SIGTERM');
+    }
+  const { ok, stdall: log } = await running;
+  if (!wasCancelled) assert.match(log, /Job (succeeded|failed)/, `the job did not run:\n${log}`);
   assert.ok(!log.includes('\u001b'), `the log has escape sequences:\n${log}`);
   if (process.env['SHOW'] !== undefined) console.log(log);
   return { ok, log };

@@ -1,8 +1,8 @@
-/** Follows docs/workflows.md from an empty repository, with the inventory that `init` writes. SHOW=1 prints the jobs. */
+/** Follows docs/sync.md and workflows.md from an empty repository, with the inventory that `init` writes. SHOW=1 prints the jobs. */
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import * as z from 'zod';
@@ -10,7 +10,7 @@ import { loadInventory } from '../../../lib/inventory/load.ts';
 import { containers, network } from '../../e2e/init-stage.ts';
 import { openStage } from '../../e2e/stage.ts';
 import { password } from '../../secrets.ts';
-import { REPOSITORY, SERVER, startGitea } from './gitea.ts';
+import { REPOSITORY, SERVER, SSH_URL, startGitea } from './gitea.ts';
 import { as, eventually } from './host.ts';
 import { registerRunner, type JobResult } from './runner.ts';
 
@@ -18,10 +18,17 @@ const CLONE = '/etc/proxwarden/inventory';
 /** The owner's working copy. */
 const WORK = '/srv/root/work';
 const REMOTE = `${SERVER}/${REPOSITORY}.git`;
+const [HOLD, HELD] = ['/srv/hold', '/srv/proxwarden/held'];
 const $ = as('root');
 
 function chapter(title: string): void {
   console.log(`${Math.round(process.uptime())} s: ${title}`);
+}
+
+function fromManual(page: string, pattern: RegExp): string {
+  return (
+    pattern.exec(readFileSync(`docs/${page}.md`, 'utf8'))?.[1] ?? assert.fail(`${page}.md lacks ${pattern}`)
+  );
 }
 
 function assertJob({ ok, log }: JobResult, expected: boolean, pattern: RegExp): void {
@@ -60,7 +67,7 @@ const stage = await openStage(
 );
 const runningOn = (node: string): number => stage.lab.running().filter((copy) => copy.node === node).length;
 
-chapter('init, workflows and install --sync');
+chapter('init, and init --git with deploy keys');
 writeFileSync('/srv/root/.gitconfig', '[user]\nname = Owner\nemail = owner@example.invalid\n');
 writeFileSync('/srv/root/password', rootPassword, { mode: 0o600 });
 writeFileSync('/srv/root/credentials', `${SERVER.replace('//', `//owner:${gitea.token}@`)}\n`, {
@@ -70,23 +77,28 @@ await $`git config --system credential.helper 'store --file /srv/root/credential
 const endpoints = [6, 16, 26].map((offset) => `https://127.0.0.1:${stage.portBase + offset}`);
 const pin = new X509Certificate(readFileSync(join(stage.dir, '.lab', 'ca.pem'))).fingerprint256;
 await $`proxwarden init --endpoint ${endpoints} --fingerprint ${pin} --password-file password --yes`;
-await $`chown -R root: ${CLONE}`;
-await $`git -C ${CLONE} init -b main`;
-await $`proxwarden workflows`;
-await $`git -C ${CLONE} add -A`;
-await $`git -C ${CLONE} commit -m 'Add the inventory'`;
-await $`git -C ${CLONE} remote add origin ${REMOTE}`;
-await $`git -C ${CLONE} push -u origin main`;
 await $`cron`;
+const recipe = fromManual('sync', /```sh\napt install git\n([^`]*)```/).replace('REPOSITORY_URL', SSH_URL);
+const { stderr: shown } = await $`sh -ec ${recipe}`.nothrow();
+const keys = [...shown.matchAll(/(read-only|write access):\s+(ssh-.*)/g)];
+assert.equal(keys.length, 2, shown);
+for (const [, title, key] of keys)
+  await gitea.api('POST', '/keys', { title, key, read_only: title === 'read-only' });
 // This waits for the service's first poll.
-const installed = $`proxwarden install --sync`;
+const installed = $`sh -ec ${recipe}`;
+await Promise.race([
+  installed,
+  eventually('sync is scheduled', () => Promise.resolve(existsSync('/etc/cron.d/proxwarden-sync'))),
+]);
+assert.match((await $`git -C ${CLONE} push origin HEAD:other`.nothrow()).stderr, /not authorized to write/);
+assert.ok(!existsSync('/etc/proxwarden/deploy-key-first-push'));
 const review = await registerRunner(gitea, 'review', ['ubuntu-latest']);
-const privileged = await registerRunner(gitea, 'proxwarden', ['self-hosted', 'proxwarden']);
+const privileged = await registerRunner(gitea, 'proxwarden', ['self-hosted', 'proxwarden', 'pve2']);
 await gitea.api('POST', '/actions/variables/PROXWARDEN', { value: 'on' });
 await gitea.api('POST', '/branch_protections', {
   rule_name: 'main',
   enable_status_check: true,
-  status_check_contexts: ['inventory / *'],
+  status_check_contexts: [fromManual('workflows', /require the check `(.*?)` on Gitea/)],
 });
 await $`git clone ${REMOTE} ${WORK}`;
 
@@ -111,11 +123,19 @@ const merge = (pull: number): Promise<Response> =>
   gitea.send('POST', `/pulls/${pull}/merge`, { Do: 'merge' });
 
 chapter('a good pull request is reviewed as a whole, and merged');
+// With these, a job can be held during its first guest, while the second is queued.
+writeFileSync(join(WORK, 'hold.sh'), `#!/bin/sh\nwhile [ -e ${HOLD} ]; do touch ${HELD}; sleep 0.2; done\n`, {
+  mode: 0o755,
+});
+await $`git -C ${WORK} add hold.sh`;
+await commit('guests.web.hooks', { before: [{ path: 'hold.sh', timeout: '5m' }] });
+await commit('limits', { restoresPerNode: 1 });
 await commit('guests.web.priority', 7);
 await commit('guests.db.priority', 8);
 await propose('good');
 assertJob(await review(), true, /Protection changes/);
-await installed;
+const { stdall: installation } = await installed;
+if (process.env['SHOW'] !== undefined) console.log(shown, installation);
 assertJob(await privileged(), true, /ci audit/);
 const [changes = '', audit = ''] = await commentsOn(1);
 for (const priority of [/priority.*7/, /priority.*8/]) assert.match(changes, priority);
@@ -174,7 +194,8 @@ assert.ok(delayMs < 120_000);
 
 chapter('a dispatch recovers a failed node');
 await stage.nodeDies('pve1');
-const confirmed = { ...request, ...inputsOf(await dispatch('failover', request)) };
+const confirmed = { ...request, ...inputsOf(await dispatch('failover', { ...request, runner: 'pve2' })) };
+assert.match(JSON.stringify(await gitea.api('GET', '/actions/jobs')), /"labels":\[[^\]]*"pve2"/);
 assertJob(await dispatch('failover', { ...confirmed, confirm: 'pve1' }), false, /requires the confirmation/);
 assert.deepEqual(stage.running(), []);
 assertJob(await dispatch('failover', confirmed), true, /owner confirmed that pve1 is powered off/);
@@ -208,10 +229,32 @@ assert.equal((await $`git -C ${CLONE} status --porcelain`).stdout, '');
 await stage.nodeReturns('pve1');
 await as('proxwarden')`proxwarden reconcile`.nothrow();
 const back = { guests: 'web, db', reason: 'repaired' };
+const planned = { ...back, ...inputsOf(await dispatch('failback', back)) };
 assertJob(
-  await dispatch('failback', { ...back, ...inputsOf(await dispatch('failback', back)) }),
+  await dispatch('failback', { ...planned, mode: 'keep-original' }),
+  false,
+  /its mode is original-vmid/,
+);
+
+chapter('a second dispatch cancels the failback, which finishes only its first guest');
+writeFileSync(HOLD, '');
+const cancelled = dispatch('failback', planned);
+await eventually('web is being moved', () => Promise.resolve(existsSync(HELD)));
+const next = (): Promise<JobResult> => cancelled.then(privileged);
+assertJob(await dispatch('failback', planned, { runner: next }), false, /web: failback in progress \(owner/);
+assertJob(await cancelled, false, /db: queued/);
+rmSync(HOLD);
+await eventually(
+  'its command has ended',
+  async () => !(await $`pgrep -f ${'proxwarden.* failback'}`.nothrow()).ok,
+);
+assert.equal(runningOn('pve1'), 1);
+const rest = await dispatch('failback', back);
+assertJob(rest, true, /web: failback done, .* CT 101 on pve1/);
+assertJob(
+  await dispatch('failback', { ...back, ...inputsOf(rest) }),
   true,
-  /web is running on pve1 as CT 101/,
+  /db is running on pve1 as CT 102/,
 );
 assert.equal(runningOn('pve1'), 2);
 for (let run = 0; run < 2; run += 1) assertJob(await dispatch('drift', {}), true, /no drift/);

@@ -77,11 +77,18 @@ export function runWorkflows(args: WorkflowsArgs, invocation: Invocation): Promi
   return Promise.resolve(args.dryRun && paths.length > 0 ? EXIT.unhealthy : EXIT.ok);
 }
 
+/** For a new repository with the inventory at its top. Keeps the files that exist, and returns the paths of all. */
+export function writeDefaultWorkflows(root: string): string[] {
+  const files = shippedFiles(root, '.', { names: [], reviewRunner: 'ubuntu-latest' });
+  for (const file of files) if (!existsSync(join(root, file.path))) writeInto(root, file);
+  return files.map(({ path }) => path);
+}
+
 /** Returns the paths of the files that are new or have changed. */
 function writeFiles(root: string, inventory: string, args: WorkflowsArgs): string[] {
   const exists = (path: string): boolean => existsSync(join(root, path));
   try {
-    const files = shippedFiles(FORGE_DIRS.find(exists) ?? USUAL_DIR, inventory, args).filter(
+    const files = shippedFiles(root, inventory, args).filter(
       ({ path, text }) => !exists(path) || readRegularText(join(root, path)) !== text,
     );
     const paths = files.map(({ path }) => path);
@@ -101,7 +108,12 @@ function writeFiles(root: string, inventory: string, args: WorkflowsArgs): strin
   }
 }
 
-function shippedFiles(target: string, inventory: string, args: WorkflowsArgs): RepositoryFile[] {
+function shippedFiles(
+  root: string,
+  inventory: string,
+  args: Pick<WorkflowsArgs, 'names' | 'reviewRunner'>,
+): RepositoryFile[] {
+  const target = FORGE_DIRS.find((dir) => existsSync(join(root, dir))) ?? USUAL_DIR;
   const names = args.names.length === 0 ? BESIDE_SERVICE : [...new Set(args.names)];
   const installation = join(realpathSync(process.argv[1] ?? ''), '..', '..');
   const workflows = names.map((name) => ({

@@ -27,6 +27,11 @@ export function remoteOf(dir: string): { readonly url: string; readonly branch: 
   return url === undefined ? null : { url: withoutCredentials(url), branch };
 }
 
+/** Beside the inventory in `dir`, so that all nodes have it if they share that. */
+export function deployKeyOf(dir: string): string {
+  return join(dirname(dir), 'deploy-key');
+}
+
 /** If the path is in a clone, makes git ignore it there, and its backup. Throws FailedError. */
 export function keepOutOfGit(path: string): void {
   const real = realPath(path);

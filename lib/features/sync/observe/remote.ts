@@ -57,7 +57,7 @@ const CAUSES = [
   {
     id: 'denied',
     pattern:
-      /Permission denied[ ,]+(\(|please)|Authentication failed|could not read (Username|Password)|not authorized|returned (error: )?40[13]/i,
+      /Permission denied[ ,]+(\(|please)|Authentication failed|could not read (Username|Password)|not authorized|marked as read only|permission denied for|returned (error: )?40[13]/i,
     why: "the forge refuses this host's credentials",
     fix: 'register its deploy key or renew its token',
   },
@@ -66,6 +66,12 @@ const CAUSES = [
     pattern: /repository.* not found|find repository|not appear to be a git repository/i,
     why: 'the repository does not exist, or this host may not see it',
     fix: 'restore the access, or correct the URL in .git/config',
+  },
+  {
+    id: 'rejected',
+    pattern: /rejected\]|hook declined/,
+    why: 'the forge has rejected the push',
+    fix: 'lift the protection of the branch for this push',
   },
 ] as const;
 const UNREACHABLE = {

@@ -4,6 +4,7 @@ import type { Io } from '../../../../cli/terminal/io.ts';
 import { printErr, printOut } from '../../../../cli/terminal/print.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 import { EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
+import { runInstall } from '../install.ts';
 import {
   selectCluster,
   initialSetupCommands,
@@ -13,6 +14,7 @@ import {
 import { setUpFrequentBackups } from './backups/frequent-backups.ts';
 import { installBootHold } from './boot-hold.ts';
 import { enableAutoFailover } from './enable-auto.ts';
+import { connectRepository } from './git/repository.ts';
 import { existingInventory } from './inventory-file.ts';
 import { settleObstacles } from './obstacles/settle.ts';
 import { tellOtherNode } from './pair/mutual.ts';
@@ -24,6 +26,7 @@ import { offerWatchdog, setUpWatchdog } from './watchdog.ts';
 type SingleStep = (args: InitArgs, context: InitContext) => Promise<ExitCode | null>;
 
 const STEPS: readonly SingleStep[] = [
+  repository,
   obstacles,
   watchdog,
   frequentBackups,
@@ -50,6 +53,43 @@ export async function runSingleStep(args: InitArgs, context: InitContext): Promi
 /** The other node of a mutual pair needs each change of the inventory too. */
 export async function tellPeer(args: InitArgs, context: InitContext): Promise<void> {
   if (!args.json && !args.dryRun) await tellOtherNode(context);
+}
+
+async function repository(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (args.git === undefined) return null;
+  const { invocation, dir } = context;
+  const { io } = invocation;
+  const others = [
+    args.rights,
+    args.bootHold,
+    args.auto,
+    args.print,
+    args.dryRun,
+    args.watchdog,
+    args.rootShell,
+  ];
+  const inventory = existingInventory(context);
+  if (
+    inventory === null ||
+    [...others, args.frequentBackups, args.pair, args.peer, args.endpoint[0]].some(Boolean)
+  )
+    throw new InputError('--git is a separate step for an existing inventory', {
+      hint: 'after `proxwarden init`, run `proxwarden init --git URL` without other flags',
+    });
+  // The service's user must be able to read what git writes.
+  const umask = process.umask(0o022);
+  const branch = await connectRepository(args.git, inventory, context).finally(() => process.umask(umask));
+  const isRoot = process.geteuid?.() === 0;
+  const defaults = { systemd: false, cron: false, dir: undefined, user: undefined, every: undefined };
+  if (isRoot)
+    await runInstall(
+      { ...args, ...defaults, inventory: dir, sync: true, json: false },
+      { ...invocation, io: { ...io, out: (text) => io.err(text) } },
+    );
+  const next = isRoot ? '' : 'run `proxwarden install --sync` as root, and ';
+  tellDone(io, `next: ${next}protect the branch ${branch} (docs/workflows.md)`);
+  await tellPeer(args, context);
+  return EXIT.ok;
 }
 
 async function obstacles(args: InitArgs, context: InitContext): Promise<ExitCode | null> {

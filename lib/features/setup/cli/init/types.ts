@@ -52,6 +52,7 @@ export interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'p
   readonly output: string | undefined;
   readonly rights: boolean;
   readonly bootHold: boolean;
+  readonly git: string | undefined;
   readonly watchdog: boolean | undefined;
   readonly frequentBackups: boolean | undefined;
   readonly print: boolean;

@@ -1,5 +1,6 @@
 /** Lets two stand-alone nodes protect each other, and tells how the second one gets its ProxWarden. */
 
+import { existsSync } from 'node:fs';
 import { connectCluster } from '../../../../../cli/connect.ts';
 import { SYSTEM_DIRS } from '../../../../../cli/directories.ts';
 import { onThisHost } from '../../../../../cli/session.ts';
@@ -12,7 +13,7 @@ import { SERVICE_DIRS } from '../../../../../system/service-paths.ts';
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed, shellWord } from '../../../../../util/text.ts';
-import { remoteOf } from '../../../install/git.ts';
+import { deployKeyOf, remoteOf } from '../../../install/git.ts';
 import { scheduledInventory } from '../../../install/sync-schedule.ts';
 import { withKeptOnboot, withMutualPair, withOwnAutostart } from '../../../inventory/edit-pair.ts';
 import { findEssentialGuests } from '../../../observe/essential-guests.ts';
@@ -135,7 +136,12 @@ export async function tellOtherNode(context: InitContext): Promise<void> {
 
 function joinCommand(inventory: Inventory, from: string, cloning: string | null): string {
   const { dir } = inventory;
-  const install = `proxwarden install${dir === SYSTEM_DIRS.inventory ? '' : ` --inventory ${shellWord(dir)}`}`;
+  const where = dir === SYSTEM_DIRS.inventory ? '' : ` --inventory ${shellWord(dir)}`;
+  const install = `proxwarden install${where}`;
+  const url = cloning !== null && existsSync(deployKeyOf(dir)) ? remoteOf(dir)?.url : undefined;
+  // A plain `git clone` would lack the deploy key.
+  if (url !== undefined)
+    return [...copyCommands(inventory, from), `proxwarden init --git ${shellWord(url)}${where}`].join(' && ');
   const copies = copyCommands(inventory, from, { secretsOnly: cloning !== null });
   return (cloning === null ? [...copies, install] : [cloning, ...copies, `${install} --sync`]).join(' && ');
 }
