@@ -49,7 +49,10 @@ export class FileFinder {
     if (this.#local !== this.#root && !isAbsolute(written) && !existsSync(join(this.#local, written)))
       found = {
         message: `does not exist in ${this.#local} on this node`,
-        fix: 'put it there on one node, and run `proxwarden install --all-nodes` on that node',
+        fix:
+          this.#snapshot === undefined
+            ? 'put it there on one node, and run `proxwarden install --all-nodes` on that node'
+            : 'commit it, and run `proxwarden sync` on this node',
       };
     // In this order, because `sync` may start at any time, and saves the snapshot before it changes a file.
     return this.#note('program', written, this.#programInSnapshot(written) ?? found);

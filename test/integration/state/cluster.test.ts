@@ -16,10 +16,14 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
+import type { Invocation } from '../../../lib/cli/command.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { isLastNode, leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
 import { assertMovable, copyState } from '../../../lib/features/setup/install/nodes/move.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { appendEvents, readEvents } from '../../../lib/state/events.ts';
+import { registerNode } from '../../../lib/state/installed-nodes.ts';
 import { lockAt } from '../../../lib/state/lock/cluster-lock.ts';
 import { openOperations, type OperationStore } from '../../../lib/state/operations.ts';
 import { openState, type StateStore } from '../../../lib/state/store.ts';
@@ -385,4 +389,32 @@ test('a state that is copied from a disk opens whole on another node', async () 
     assert.deepEqual(cluster.state().read(), state);
     assert.throws(() => assertMovable(old, cluster.clock), /already contains another state/);
   });
+});
+
+test('only the last member to leave cleans up, and a node without quorum never does', async () => {
+  const cluster = new Cluster();
+  const on = <T>(node: string, work: (invocation: Invocation) => T): T => {
+    const runner = cluster.runner(node);
+    const runtime = {
+      ...systemRuntime({}),
+      clock: cluster.clock,
+      runner: { self: { host: node, pid: runner.pid, started: null } },
+    };
+    const io = { out: () => undefined, err: () => undefined, tty: false, columns: 80 };
+    return runners.run(runner, () => work({ runtime, io, cwd: '/', signal: new AbortController().signal }));
+  };
+  for (const node of ['pve1', 'pve2', 'removed'])
+    await on('pve1', () => registerNode(cluster.state(), node, 1));
+  assert.equal(await on('pve1', (invocation) => leaveNodes(DIR, invocation)), false);
+  assert.equal(
+    on('pve2', (invocation) => isLastNode(DIR, false, invocation)),
+    true,
+  );
+  cluster.lose('pve2');
+  assert.throws(() => on('pve2', (invocation) => isLastNode(DIR, false, invocation)), /no quorum/);
+  assert.equal(await on('pve2', (invocation) => leaveNodes(DIR, invocation)), false);
+  assert.equal(
+    on('pve3', (invocation) => isLastNode(DIR, false, invocation)),
+    false,
+  );
 });

@@ -8,10 +8,11 @@ import type { CommonArgs } from '../../../cli/directories.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { printErr, printWarnings } from '../../../cli/terminal/print.ts';
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
+import { hasQuorum } from '../../../state/directory/members.ts';
 import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
 import { installedNodes, unregisterNode } from '../../../state/installed-nodes.ts';
 import { openState } from '../../../state/store.ts';
-import { LOCAL_COPY, SHARED_CONFIG } from '../../../system/shared-files.ts';
+import { isClusterFsRunning, LOCAL_COPY, SHARED_CONFIG } from '../../../system/shared-files.ts';
 import { BlockedError, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { localCluster } from '../install/nodes/local-cluster.ts';
@@ -28,43 +29,45 @@ export function otherInstalledNodes(state: string, { runtime }: Invocation): str
   );
 }
 
-/**
- * Returns the nodes that remain. They are read afterwards, so that one of two nodes that leave together is the last. A
- * later poll registers this node again. Throws BlockedError without quorum, unless forced.
- */
-export async function leaveNodes(state: string, force: boolean, invocation: Invocation): Promise<string[]> {
-  const { io, runtime, signal } = invocation;
-  try {
-    const store = openState(state, runtime);
-    store.assertWritable();
-    await unregisterNode(store, localHostName(runtime));
-  } catch (error) {
-    rethrowUnlessExpected(error, signal);
-    if (!force)
-      throw new BlockedError(`the service was not removed (${error.message})`, {
-        hint: 'try again when this node has quorum, or run `proxwarden uninstall --force`',
-      });
-    printWarnings(io, [
-      'the other nodes report this one as stopped until you repeat the command with quorum',
-    ]);
-  }
-  return otherInstalledNodes(state, invocation);
+/** Without quorum that is unknown, so it throws BlockedError, or returns false if forced. */
+export function isLastNode(state: string, force: boolean, invocation: Invocation): boolean {
+  if (isWritable()) return otherInstalledNodes(state, invocation).length === 0;
+  if (force) return false;
+  throw new BlockedError('the service was not removed, because this node has no quorum', {
+    hint: 'try again with quorum, or run `proxwarden uninstall --force`',
+  });
 }
 
-/** After the service has been removed. */
-export async function finishLeaving(
-  remaining: readonly string[],
-  args: CommonArgs,
-  invocation: Invocation,
-): Promise<void> {
-  const { io } = invocation;
+/**
+ * After the last poll, which would register this node again. Returns whether no node remains. That is read afterwards,
+ * so that one of two nodes that leave together is the last.
+ */
+export async function leaveNodes(state: string, invocation: Invocation): Promise<boolean> {
+  const { io, runtime } = invocation;
   // It contains copies of the secrets.
   rmSync(dirname(LOCAL_COPY), { recursive: true, force: true });
+  if (!isWritable()) {
+    printWarnings(io, [
+      'the cluster still expects polls from this node; run `proxwarden uninstall` again with quorum',
+    ]);
+    return false;
+  }
+  await unregisterNode(openState(state, runtime), localHostName(runtime));
+  const remaining = otherInstalledNodes(state, invocation);
   if (remaining.length > 0)
-    return printErr(
+    printErr(
       io,
       `ProxWarden still protects the cluster from ${listed(remaining)}. This node keeps its boot hold.`,
     );
+  return remaining.length === 0;
+}
+
+function isWritable(): boolean {
+  return isClusterFsRunning() && hasQuorum();
+}
+
+export async function cleanUpAfterLastNode(args: CommonArgs, invocation: Invocation): Promise<void> {
+  const { io } = invocation;
   printErr(io, 'This was the last node with ProxWarden.');
   await orWarn('clean up the cluster', invocation, () =>
     withSession(args, invocation, { despiteBroken: true, quiet: true }, async (session) => {

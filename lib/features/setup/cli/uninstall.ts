@@ -19,7 +19,7 @@ import { installedSyncFiles, removeSync } from '../install/sync-schedule.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { removeWrapper } from '../install/wrapper.ts';
 import { selectCluster } from './init/access/update-privileges.ts';
-import { finishLeaving, leaveNodes, otherInstalledNodes } from './leave-nodes.ts';
+import { cleanUpAfterLastNode, isLastNode, leaveNodes, otherInstalledNodes } from './leave-nodes.ts';
 import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
 import { kindOf } from './service-kind.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
@@ -137,13 +137,12 @@ async function removeService(
     hasTimer && (await uncheckedShell(runtime)`systemctl is-active ${TIMER_UNIT}`).exitCode === 0;
   const state = stateDir(args, invocation);
   const isShared = args.dir === undefined && isOnClusterFs(state);
-  let remaining: string[] = [];
+  const wasLast = !isShared || isLastNode(state, partial, invocation);
   let left: Obstacle[] = [];
   try {
     // A run would turn onboot off again. Operations continue, and the timer stays enabled for the next boot.
     if (units.length > 0) await $`systemctl stop ${units.toReversed()}`;
-    if (isShared) remaining = await leaveNodes(state, partial, invocation);
-    if (remaining.length === 0)
+    if (wasLast)
       left = await restoreOnboot(args, invocation, {
         asker: args.yes ? null : prompterFor(invocation),
         partial,
@@ -160,13 +159,10 @@ async function removeService(
   if (hasTimer) await $`systemctl disable --now ${TIMER_UNIT}`;
   for (const name of files) removeManagedFile(dir, { name });
   if (units.length > 0) await $`systemctl daemon-reload`;
-  if (scheduler === 'cron') {
-    const hasEnded = await awaitLastRun(state, runtime.clock, signal);
-    if (isShared) remaining = await leaveNodes(state, true, invocation);
-    const late =
-      remaining.length > 0
-        ? []
-        : await restoreOnboot(args, invocation, { asker: null, partial: true, onlyKnown: true });
+  const hasEnded = scheduler !== 'cron' || (await awaitLastRun(state, runtime.clock, signal));
+  if (isShared && !(await leaveNodes(state, invocation))) return;
+  if (scheduler === 'cron' || !wasLast) {
+    const late = await restoreOnboot(args, invocation, { asker: null, partial: true, onlyKnown: wasLast });
     if (!hasEnded || late.length > left.length) {
       printObstacles(invocation, late, true);
       throw new FailedError('the service was removed, but its last run may have turned onboot off again', {
@@ -174,7 +170,7 @@ async function removeService(
       });
     }
   }
-  if (left.length + remaining.length === 0) await forgetOnboot(args, invocation);
-  if (remaining.length === 0) await withdrawAllWatchdogs(args, invocation);
-  if (isShared && files.length > 0) await finishLeaving(remaining, args, invocation);
+  if (left.length === 0) await forgetOnboot(args, invocation);
+  await withdrawAllWatchdogs(args, invocation);
+  if (isShared && files.length > 0) await cleanUpAfterLastNode(args, invocation);
 }

@@ -10,7 +10,7 @@ import { lastPollOn } from '../../../../state/installed-nodes.ts';
 import { openState } from '../../../../state/store.ts';
 import { installedDirs } from '../../../../system/service-paths.ts';
 import { ALL_NODES_DIRS, SHARED_CONFIG } from '../../../../system/shared-files.ts';
-import { EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
+import { InputError, type ExitCode } from '../../../../util/errors.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
 import { listed, shellWord } from '../../../../util/text.ts';
 import { MINUTE_MS } from '../../../../util/units.ts';
@@ -101,8 +101,8 @@ export async function extendToAllNodes(
     if (installedDirs()?.inventory === ALL_NODES_DIRS.inventory) retireOldFiles(inventory);
     else
       context.log(`To start the service, fix that and run \`proxwarden ${INSTALL_ON_ALL_NODES.join(' ')}\`.`);
-    // Only now, since an older version on another node would reject the value.
-    if (code === EXIT.ok) useShell(offer);
+    // This edit may fail, which must not leave the service stopped.
+    useShell(offer);
     return code;
   }
   const text = readRegularText(cluster.file);
