@@ -1,5 +1,6 @@
 /** The steps of `init` that a flag runs alone, most of them on an existing inventory. */
 
+import { inventoryDir } from '../../../../cli/directories.ts';
 import type { Io } from '../../../../cli/terminal/io.ts';
 import { printErr, printOut } from '../../../../cli/terminal/print.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
@@ -80,10 +81,12 @@ async function repository(args: InitArgs, context: InitContext): Promise<ExitCod
   const umask = process.umask(0o022);
   const branch = await connectRepository(args.git, inventory, context).finally(() => process.umask(umask));
   const isRoot = process.geteuid?.() === 0;
+  // Naming the inventory would also change the default of the state directory.
+  const isDefault = inventoryDir({}, invocation) === dir;
   const defaults = { systemd: false, cron: false, dir: undefined, user: undefined, every: undefined };
   if (isRoot)
     await runInstall(
-      { ...args, ...defaults, inventory: dir, sync: true, json: false },
+      { ...args, ...defaults, inventory: isDefault ? undefined : dir, sync: true, json: false },
       { ...invocation, io: { ...io, out: (text) => io.err(text) } },
     );
   const next = isRoot ? '' : 'run `proxwarden install --sync` as root, and ';

@@ -36,6 +36,7 @@ export function sshCommand(context: InitContext, access: Access): string {
     'UpdateHostKeys=no',
     'IdentitiesOnly=yes',
     'BatchMode=yes',
+    'LogLevel=ERROR',
   ];
   return ['ssh', '-i', keyFile(context, access), ...options.map((option) => `-o${option}`)]
     .map(shellWord)
