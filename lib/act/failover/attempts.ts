@@ -34,6 +34,7 @@ import {
   causeToError,
   type OperationOutcome,
 } from '../operation/outcome.ts';
+import { hasRejoined } from '../operation/rejoined.ts';
 import { repeating } from '../operation/repeat-reads.ts';
 import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
@@ -67,11 +68,11 @@ function recheckTargetStep(copy: AttemptCopy, action: FailoverAction, attempt: n
   return {
     name: `target #${attempt + 1}`,
     async run(context) {
-      const { op, apis, signal } = context;
-      const { cluster, node } = action.from;
+      const { op, signal } = context;
+      const { node } = action.from;
       // The start gate would refuse the copy too, but only after another restore.
       const mayReturn = !action.sourceAlive && !hasRequestedStart(op);
-      if (mayReturn && (await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 1_000 })) === true)
+      if (mayReturn && (await hasRejoined(context, action.from, { signal, timeoutMs: 1_000 })))
         throw new CancelledError(`${node} is back online, with newer data than the backup`);
       return recheckTarget(context, action, copy);
     },

@@ -9,6 +9,7 @@ import { firstQuorate } from '../../pve/quorate.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { BLOCKED_BY_SHELL, readOnbootConfig, writeOnbootConfig } from '../copy/onboot-by-shell.ts';
 import { setConfig } from '../operation/read-back.ts';
+import { hasRejoined } from '../operation/rejoined.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { startCurrentCopy } from './source.ts';
 
@@ -26,7 +27,7 @@ export async function restoreOnbootByShell(
   const { op, signal } = context;
   const { node } = original;
   if (op.data.guard?.group !== BLOCKED_BY_SHELL) return null;
-  if (await api.nodeAnswers(node, { signal }))
+  if (await hasRejoined(context, original, { signal }))
     return restoreOnbootByApi(context, record, api, original, { operation: op.id, isCurrent: true });
   try {
     const before = await readOnbootConfig(context, api, original);

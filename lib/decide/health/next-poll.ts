@@ -9,6 +9,9 @@ import { isQueued } from '../gate.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { graceLeftMs, graceOverlapMs } from './grace.ts';
 
+/** The clock of the HA manager advances in steps, so a watchdog may expire later than it was due. */
+const WATCHDOG_POLL_MS = 2000;
+
 export interface QuickPollPlan {
   readonly healthy: readonly ProtectedGuest[];
   /** Guests whose failovers are running or queued. Empty unless some are queued. */
@@ -58,16 +61,18 @@ interface NextPollInput {
 }
 
 /**
- * The time (ms) until another poll can raise a count that is below its threshold, or find that a grace period has
- * expired; Infinity: neither applies.
+ * The time (ms) until another poll can raise a count that is below its threshold, or find that a grace period or
+ * a watchdog has expired; Infinity: none of this applies.
  */
 export function nextUsefulPollMs(
   { guests }: Pick<Inventory, 'guests'>,
-  { decisions, state }: Pick<NextPollInput, 'decisions' | 'state'>,
+  { decisions, state, observation }: NextPollInput,
   now: number,
 ): number {
   const failing = decisions.filter(({ kind, verdict }) => kind === 'wait' && verdict.kind === 'unhealthy');
+  const fences = Object.values(observation.clusters).flatMap((view) => view.fences);
   return Math.min(
+    ...fences.map(({ dueAt = Infinity }) => Math.max(dueAt - now, WATCHDOG_POLL_MS)),
     ...failing.map(({ container: name, gates }) => {
       const guest = guests[name];
       if (guest === undefined) return Infinity;

@@ -14,6 +14,8 @@ export const FENCED_AFTER_MS = 180_000;
 export const STAYS_ARMED_MS = 540_000;
 /** Hosts that share a state may record their polls this far out of order. */
 export const POLL_OVERLAP_MS = 30_000;
+/** From the last poll to the boot after a reset. A later boot follows a power cut. */
+const BOOTS_WITHIN_MS = 300_000;
 /** A running LRM writes its status every ten seconds. */
 const SPENT_AFTER_MS = 90_000;
 
@@ -85,7 +87,7 @@ function withReboot(
   if (seconds === null) return record;
   const bootedAt = at - seconds * 1000;
   if (uptime !== undefined && seconds < uptime.seconds && bootedAt > uptime.at - POLL_OVERLAP_MS)
-    return bootedAt - uptime.at <= STAYS_ARMED_MS ? { ...rest, rebootedAt: bootedAt } : rest;
+    return bootedAt - uptime.at <= BOOTS_WITHIN_MS ? { ...rest, rebootedAt: bootedAt } : rest;
   return record.armedAt === 0 ? record : { ...rest, uptime: { at, seconds } };
 }
 

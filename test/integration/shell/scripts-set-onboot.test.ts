@@ -71,6 +71,17 @@ for (const kind of ['dash', 'bash'])
       note,
     });
 
+    test('programs do not inherit the strict umask of the service', () => {
+      const script = ['sh', '-c', ...scriptOf({ kind: 'greet' }, 'pve2', root)].map(quoted).join(' ');
+      program('uname', 'umask >&2; echo pve2');
+      const { stderr } = spawnSync('/bin/sh', ['-c', `umask 077; ${script}`], {
+        env: { PATH: `${bin}:/usr/bin:/bin` },
+        encoding: 'utf8',
+      });
+      program('uname', 'echo pve2');
+      assert.equal(stderr.trim(), '0022');
+    });
+
     test('disables onboot with a note and enables it again, leaving snapshots and other lines unchanged', async () => {
       writeFileSync(file, CONFIG);
       assert.equal(run(order(CONFIG, false, NOTE)), 'proxwarden: ended 0');

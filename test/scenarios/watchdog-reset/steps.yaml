@@ -20,9 +20,11 @@
 - cron 5
 - expect nothing runs of web
 - no faults
+# The responses of pve1 do not cancel the second attempt.
+- pve2 reads archives wrongly
 - cron 3
-- expect running web on pve2
+- expect running web on pve3
 - expect 1 mails of /corosync link is down/
 - link of pve1 mended
 - cron 2
-- expect running web on pve2
+- expect running web on pve3

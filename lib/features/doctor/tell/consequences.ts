@@ -249,6 +249,8 @@ function actionText(actions: readonly FailoverAction[], now: number): string {
  * reach its services.
  */
 function partitionText(consequence: Consequence, all: readonly Consequence[]): string {
+  if (consequence.isArmed === true)
+    return 'its watchdog would reset it with all its guests after about a minute; unless it rejoins, the same as a node failure';
   const nodeFailure = all.find((c) => c.event === 'node-dies' && c.container === consequence.container);
   const first =
     consequence.outcome === 'nothing' && consequence.decision.verdict.kind === 'healthy'

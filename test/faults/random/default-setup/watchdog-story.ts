@@ -63,7 +63,7 @@ const upTo = (max: number): fc.Arbitrary<number> => fc.integer({ min: 0, max });
 
 export function drawWatchdogStory(seed: number): WatchdogStory {
   const stories = fc.record<WatchdogStory>({
-    topology: fc.constantFrom('three-nodes', 'qdevice'),
+    topology: fc.constantFrom('three-nodes', 'qdevice', 'on-three'),
     node: fc.constantFrom('pve1', 'pve2'),
     before: keyOf(BEFORE),
     fault: fc.oneof(

@@ -42,7 +42,11 @@ for (const [what, change] of Object.entries(TROUBLE))
 
 test('polls again after half an interval while counting, at the end of a grace period, and not otherwise', () => {
   const after = (w: World): number =>
-    nextUsefulPollMs(w.inventory, { decisions: w.decisions(), state: w.state }, NOW);
+    nextUsefulPollMs(
+      w.inventory,
+      { decisions: w.decisions(), state: w.state, observation: w.observation },
+      NOW,
+    );
   const failing = (): World =>
     settled().entry('dns', { intervalMs: 10_000, serviceGraceMs: 60_000 }).answers('dns', 'refused');
   assert.equal(after(settled()), Infinity);
@@ -52,4 +56,17 @@ test('polls again after half an interval while counting, at the end of a grace p
     streak: { kind: 'failing', since: NOW - 40_000 },
   });
   assert.equal(after(graced), 15_000);
+});
+
+test('a poll is due when a watchdog expires', () => {
+  const { inventory, observation, state, view } = world();
+  view.fences.push({
+    node: 'pve1',
+    driver: 'ha-watchdog',
+    power: 'unknown',
+    at: NOW,
+    detail: '',
+    dueAt: NOW + 4000,
+  });
+  assert.equal(nextUsefulPollMs(inventory, { decisions: [], state, observation }, NOW), 4000);
 });

@@ -29,6 +29,8 @@ export interface Consequence {
    * service may be responding.
    */
   readonly askedByApi: boolean;
+  /** The node's watchdog resets it without quorum. */
+  readonly isArmed?: boolean;
   /** The guest is first started or restarted on its own node. */
   readonly restarts: boolean;
   readonly decision: Decision;

@@ -6,6 +6,7 @@
 
 import { assess, decide } from '../../../../decide/decide.ts';
 import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
+import { nodesWithArmedWatchdog } from '../../../../decide/nodes/watchdog.ts';
 import { plannedCopyOf } from '../../../../decide/target/restore-slots.ts';
 import type { Gate } from '../../../../model/decision.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
@@ -192,7 +193,7 @@ function simulateDecisions(
     const guest = asked.get(decision.container);
     if (guest === undefined) continue;
     const cluster = decision.current?.cluster ?? guest.cluster;
-    const { standalone = false, nodes = [] } = facts.observation.clusters[cluster] ?? {};
+    const { standalone = false, nodes = [], lrms = null } = facts.observation.clusters[cluster] ?? {};
     const offline = nodes.flatMap((member) => (member.online || member.name === node ? [] : [member.name]));
     const common = {
       cluster,
@@ -204,6 +205,7 @@ function simulateDecisions(
       voteAgain: qdeviceFix(facts.clusters[cluster] ?? { qdevice: null }),
       container: guest.name,
       askedByApi: guest.checks.length > 0 && guest.checks.every((check) => 'container' in check),
+      ...(nodesWithArmedWatchdog({ nodes, lrms }).includes(node) ? { isArmed: true } : {}),
       restarts: false,
       ...(runOn === undefined ? {} : { runOn }),
     };

@@ -28,6 +28,7 @@ export function viewWithoutNode(
       ...viewWithoutQuorum(view, 'no response', isGone),
       problems: [`no endpoint of cluster ${view.cluster} has quorum`],
     };
+  const hasPlug = view.fences.some((f) => f.node === node && f.driver !== 'ha-watchdog' && f.power === 'on');
   return {
     ...view,
     at,
@@ -43,9 +44,9 @@ export function viewWithoutNode(
       n.name === node ? { ...n, online: false, apiAnswers: false, netstat: null, memUsed: null } : n,
     ),
     details: view.details.filter((d) => d.node !== node),
-    // The node has been unreachable for long enough for its watchdog to fire.
+    // The node has been unreachable for long enough for its watchdog to fire. A plug would be used before that.
     fences: view.fences.map((f) =>
-      f.node === node && f.isArmed === true
+      f.node === node && f.isArmed === true && !hasPlug
         ? { ...f, at, power: 'off', detail: 'its armed watchdog has expired' }
         : f,
     ),
