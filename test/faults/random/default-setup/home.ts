@@ -90,7 +90,7 @@ export class Home {
       [/URL of the topic/, `http://${NTFY_HOST}/${NTFY_TOPIC}`],
       [/Recipient address/, 'anna@example.org'],
       [/Mail server/, 'smtp://10.0.0.25:587'],
-      [/fingerprint match|Enable the buttons|Turn onboot off/, 'yes'],
+      [/fingerprint match|Enable the buttons|Turn onboot off|a root shell/, 'yes'],
       [/Install the service|from all nodes/, 'no'],
     ]);
     assert.match(output, /not monitored yet/, 'init has not reached its last step');

@@ -1,5 +1,6 @@
 /** The homes in which `init` is run: fresh installations without plugs, in which Proxmox's scheduler runs. */
 
+import { configOf, equipmentFor, type Trait } from '../../../guest-traits.ts';
 import { WorldFile } from '../../../scenarios/harness/world.ts';
 
 /** `mutual` and the last two run ProxWarden on every node, and all others on a separate machine. */
@@ -20,6 +21,8 @@ export interface Setup {
   readonly job: 'none' | 'all guests' | 'vmids';
   /** Whether web fills more than half of a pool. */
   readonly isLarge: boolean;
+  /** By guest. Only a guest's own node has its devices and files, and enough cores. */
+  readonly traits?: Readonly<Record<string, Trait | undefined>>;
 }
 
 export const GUESTS = [
@@ -51,7 +54,7 @@ export function worldFor(setup: Setup): WorldFile {
   });
 }
 
-function clusterOf({ topology, job, isLarge }: Setup, nodes: readonly string[]): object {
+function clusterOf({ topology, job, isLarge, traits = {} }: Setup, nodes: readonly string[]): object {
   const guests = GUESTS.filter(({ node }) => nodes.includes(node));
   const specOf = ({ vmid, name, node, isVm }: (typeof GUESTS)[number]): object => ({
     vmid,
@@ -61,9 +64,11 @@ function clusterOf({ topology, job, isLarge }: Setup, nodes: readonly string[]):
     serves: [`http 10.0.0.${vmid}:80`],
     ...(isLarge && name === 'web' ? { diskMiB: 64_000, usedMiB: 56_000 } : { diskMiB: 4000 }),
     ...(isVm
-      ? { agent: true }
+      ? { agent: true, config: configOf(traits[name] ?? {}, vmid) }
       : {
+          raw: traits[name]?.raw,
           config: {
+            ...configOf(traits[name] ?? {}, vmid),
             net0: `name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:${vmid - 90},ip=10.0.0.${vmid}/16,type=veth`,
           },
         }),
@@ -74,13 +79,19 @@ function clusterOf({ topology, job, isLarge }: Setup, nodes: readonly string[]):
       : [{ id: 'nas', type: 'nfs', server: '10.0.0.9' }];
   const storage = servers.find(({ id }) => id !== `pbs-${nodes[0]}`)?.id;
   const vmids = guests.map(({ vmid }) => vmid);
+  const traitsOn = (node?: string): Trait[] =>
+    GUESTS.flatMap((guest) => (guest.node === (node ?? guest.node) ? (traits[guest.name] ?? []) : []));
   return {
-    nodes,
+    nodes: nodes.map((name) => ({
+      name,
+      ...equipmentFor(traitsOn(), name !== 'pve1'),
+      paths: equipmentFor(traitsOn(name), false).paths,
+    })),
     rootLogin: true,
     scheduler: 'quiet',
     throughputMiB: 5000,
     storages: [
-      { id: 'local', content: ['backup', 'iso'] },
+      { id: 'local', content: ['backup', 'iso', 'snippets'] },
       { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
       ...servers.map((one) => ({ ...one, export: one.id, content: ['backup'], shared: true, sizeMiB: 4e6 })),
     ],

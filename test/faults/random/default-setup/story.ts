@@ -1,6 +1,8 @@
 /** Draws and plays a story of the default setup. */
 
+import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
+import { settingsOf, TRAITS } from '../../../guest-traits.ts';
 import { Owner } from './advice.ts';
 import { EPISODES, type Scene } from './episodes.ts';
 import { Home } from './home.ts';
@@ -34,7 +36,14 @@ export function drawStory(seed: number, length = 1 + (seed % 2)): Story {
   // The first values of neighboring seeds are similar.
   const story = fc.sample(stories, { seed, numRuns: 3, unbiased: true }).at(-1);
   if (story === undefined) throw new Error('no story was drawn');
-  return story;
+  const traits = fc.record({ web: traitOf(false), db: traitOf(false), hass: traitOf(true) });
+  return { ...story, traits: fc.sample(traits, { seed, numRuns: 7, unbiased: true }).at(-1) ?? {} };
+}
+
+/** Half of the guests have a trait. The owner drops no data, so a blocked guest would never recover. */
+function traitOf(isVm: boolean) {
+  const traits = TRAITS.filter(({ kind, right }) => right !== 'blocked' && (kind === 'vm') === isVm);
+  return fc.option(fc.constantFrom(...traits), { freq: 2, nil: undefined });
 }
 
 /** A year with an episode in each month. */
@@ -43,15 +52,17 @@ export function drawYear(seed: number, topology: Setup['topology']): Story {
   return { ...setup, topology, episodes: episodes.map((one) => ({ ...one, hours: 30 * 24 + one.hours })) };
 }
 
-export function titleOf({ topology, alerts, job, isLarge, episodes }: Story): string {
+export function titleOf({ topology, alerts, job, isLarge, episodes, traits = {} }: Story): string {
+  const names = Object.values(traits).flatMap((trait) => trait?.name ?? []);
   const events = episodes.map(({ name, guest }) => `${name} (${guest.name})`);
-  return `${topology}, ${alerts}, job: ${job}${isLarge ? ', large' : ''}: ${events.join(', ')}`;
+  return `${[topology, alerts, ...names].join(', ')}, job: ${job}${isLarge ? ', large' : ''}: ${events.join(', ')}`;
 }
 
 export async function playStory(story: Story): Promise<{ faults: string[]; log: string }> {
   const home = new Home(story);
   const owner = new Owner(home);
   try {
+    const settings = await allSettings(home);
     await home.init();
     for (const { name, guest, hours, second } of story.episodes) {
       await quietTime(home, hours);
@@ -61,6 +72,7 @@ export async function playStory(story: Story): Promise<{ faults: string[]; log: 
       await EPISODES[name]?.({ home, owner, guest });
       await home.minutes(1);
     }
+    assert.deepEqual(await allSettings(home), settings);
     home.stage.check();
     for (const violation of home.stage.rules.data.violations()) home.expect(false, violation);
   } catch (error) {
@@ -70,6 +82,12 @@ export async function playStory(story: Story): Promise<{ faults: string[]; log: 
   for (const runner of home.stage.machines.alive.values()) runner.die();
   home.stage.close();
   return { faults: [...home.faults], log };
+}
+
+async function allSettings({ stage }: Home): Promise<unknown[]> {
+  const all = [];
+  for (const { name } of GUESTS) all.push(await settingsOf(stage, name));
+  return all;
 }
 
 /** The last episode may still be resolved, and the first week is summarized. After that, nothing is worth a message. */
