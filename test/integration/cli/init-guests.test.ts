@@ -170,7 +170,8 @@ test('--yes accepts neither the root shell nor a loss, and each printed command 
   const plain = text();
   assert.doesNotMatch(plain, /shell:|restoreVia|runWithout|fewerCores|acceptLoss|shares/);
 
-  assert.equal((await init('--root-shell --drop-mount gpu:mp0')).code, 2);
+  for (const bad of ['--drop-mount gpu:mp0', '--watchdog', '--boot-hold'])
+    assert.equal((await init(`--root-shell ${bad}`)).code, 2);
   assert.equal((await init('--root-shell --fewer-cores --dry-run')).code, 0);
   assert.equal(text(), plain);
 

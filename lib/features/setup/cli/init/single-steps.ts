@@ -56,24 +56,25 @@ export async function tellPeer(args: InitArgs, context: InitContext): Promise<vo
   if (!args.json && !args.dryRun) await tellOtherNode(context);
 }
 
+function answersObstacles(args: InitArgs): boolean {
+  return [args.rootShell, args.keepShares, args.withoutDevices, args.fewerCores, args.dropMount].some(
+    Boolean,
+  );
+}
+
+/** `--boot-hold` is not counted, because it is also part of `--watchdog`. */
+function asksForSeveralSteps(args: InitArgs): boolean {
+  const { git, watchdog: sentinels, rights, auto, print, peer, endpoint } = args;
+  const steps = [git, sentinels, rights, auto, print, args.frequentBackups, args.pair, peer ?? endpoint[0]];
+  return [answersObstacles(args), ...steps].filter(Boolean).length > 1;
+}
+
 async function repository(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
   if (args.git === undefined) return null;
   const { invocation, dir } = context;
   const { io } = invocation;
-  const others = [
-    args.rights,
-    args.bootHold,
-    args.auto,
-    args.print,
-    args.dryRun,
-    args.watchdog,
-    args.rootShell,
-  ];
   const inventory = existingInventory(context);
-  if (
-    inventory === null ||
-    [...others, args.frequentBackups, args.pair, args.peer, args.endpoint[0]].some(Boolean)
-  )
+  if (inventory === null || args.dryRun || args.bootHold || asksForSeveralSteps(args))
     throw new InputError('--git is a separate step for an existing inventory', {
       hint: 'after `proxwarden init`, run `proxwarden init --git URL` without other flags',
     });
@@ -96,16 +97,13 @@ async function repository(args: InitArgs, context: InitContext): Promise<ExitCod
 }
 
 async function obstacles(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
-  const answers = [args.rootShell, args.keepShares, args.withoutDevices, args.fewerCores, args.dropMount];
   const existing =
-    answers.some(Boolean) && (args.endpoint[0] ?? args.peer) === undefined
+    answersObstacles(args) && (args.endpoint[0] ?? args.peer) === undefined
       ? existingInventory(context)
       : null;
   if (existing === null) return null;
-  if ([args.rights, args.bootHold, args.auto, args.print, args.frequentBackups, args.pair].some(Boolean))
-    throw new InputError(
-      '--rights, --boot-hold, --auto, --print, --frequent-backups and --pair are separate steps: run one at a time',
-    );
+  if (args.bootHold || asksForSeveralSteps(args))
+    throw new InputError('these flags ask for separate steps: run one at a time');
   const clusters =
     args.cluster === undefined
       ? Object.keys(existing.clusters)
@@ -129,12 +127,7 @@ async function watchdog(args: InitArgs, context: InitContext): Promise<ExitCode 
     throw new InputError('there is no inventory yet', {
       hint: 'run `proxwarden init`, then `proxwarden init --watchdog`',
     });
-  if (
-    args.rights ||
-    args.print ||
-    args.auto ||
-    (args.frequentBackups ?? args.pair ?? args.peer ?? args.endpoint[0]) !== undefined
-  )
+  if (asksForSeveralSteps(args))
     throw new InputError('--watchdog is a separate step; run `proxwarden init --watchdog`');
   tellDone(
     context.invocation.io,
