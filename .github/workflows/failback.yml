@@ -47,7 +47,7 @@ env:
 
 jobs:
   failback:
-    runs-on: [self-hosted, proxwarden, "${{ github.event.inputs.runner || 'proxwarden' }}"]
+    runs-on: [self-hosted, "${{ inputs.runner || 'proxwarden' }}"]
     timeout-minutes: 360
     steps:
       - run: proxwarden ci failback

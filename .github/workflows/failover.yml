@@ -53,7 +53,7 @@ env:
 
 jobs:
   failover:
-    runs-on: [self-hosted, proxwarden, "${{ github.event.inputs.runner || 'proxwarden' }}"]
+    runs-on: [self-hosted, "${{ inputs.runner || 'proxwarden' }}"]
     timeout-minutes: 360
     steps:
       - run: proxwarden ci failover

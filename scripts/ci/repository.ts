@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { whyCommitIsTooLarge } from '../../lib/inventory/read/commit-limits.ts';
+import { whyCommitIsTooLarge } from '../../lib/system/commit-limits.ts';
 import { sh, type CommandResult, type Sh } from '../../lib/system/sh.ts';
 import { FailedError, InputError } from '../../lib/util/errors.ts';
 import type { Job, PullRequest } from './job.ts';

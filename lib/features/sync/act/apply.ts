@@ -37,6 +37,8 @@ export async function moveWorkTree(
 ): Promise<void> {
   // git accepts an edit that equals the commit only if it is staged.
   await git.forPaths(merged, 'update-index', '--add', '--remove');
+  // A snapshot's hard links change the files' times, which `reset` would take for edits.
+  if (isRewritten) await git.run('update-index', '-q', '--refresh');
   const merge = ['merge', '--ff-only', '--no-squash', '--no-autostash', '--no-overwrite-ignore'];
   await git.run(...(isRewritten ? ['reset', '--keep'] : merge), '--quiet', commit);
   flush(git.clone, paths);

@@ -2,7 +2,7 @@
 
 import { rmSync, statSync } from 'node:fs';
 import { readSyncRecord } from '../../../inventory/read/clone.ts';
-import { MAX_COMMIT_MIB } from '../../../inventory/read/commit-limits.ts';
+import { MAX_COMMIT_MIB } from '../../../system/commit-limits.ts';
 import type { CommandResult } from '../../../system/sh.ts';
 import { EXIT, FailedError } from '../../../util/errors.ts';
 import { shellWord } from '../../../util/text.ts';

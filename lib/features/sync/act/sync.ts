@@ -187,7 +187,7 @@ async function applyCommit(
   const isRewritten = !(await isAncestor(git, base, commit));
   // What the operator has accepted on one node applies to all.
   if (context.shared?.commit !== commit) {
-    const accept = `to accept it, run ${git.advice(keepCommand(base), `reset --keep ${shortCommit(commit)}`)}`;
+    const accept = `to accept it, run ${git.advice(keepCommand(base), 'update-index -q --refresh', `reset --keep ${shortCommit(commit)}`)}`;
     if (isRewritten)
       throw new SyncError(
         'rewritten',

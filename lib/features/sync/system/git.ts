@@ -1,7 +1,7 @@
 /** Runs git in a clone with its owner's credentials. It never prompts, and runs no git hook. */
 
-import { MAX_COMMIT_MIB } from '../../../inventory/read/commit-limits.ts';
 import type { Runtime } from '../../../model/runtime.ts';
+import { MAX_COMMIT_MIB } from '../../../system/commit-limits.ts';
 import { sh, type CommandResult, type Sh } from '../../../system/sh.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { plainText, shellWord } from '../../../util/text.ts';

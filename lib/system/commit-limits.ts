@@ -1,6 +1,6 @@
 /** Limits what a commit may write to this host. A few kilobytes in git can unpack to any size. */
 
-import type { Sh } from '../../system/sh.ts';
+import type { Sh } from './sh.ts';
 
 /** For a download, and for the files that a commit adds or changes. */
 export const MAX_COMMIT_MIB = 100;
