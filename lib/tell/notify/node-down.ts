@@ -7,7 +7,7 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted } from '../../util/text.ts';
-import { formatMoment, formatSpan } from '../../util/units.ts';
+import { MINUTE_MS, formatMoment, formatSpan } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
@@ -15,7 +15,7 @@ export function nodeDownAlert(
   { inventory, state, now }: Situation,
   { cluster, node, requested }: NodeDown,
   { from, backupAt, fence }: FailoverAction,
-): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown' | 'action'> {
+): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown' | 'action' | 'delayMs'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
   );
@@ -25,6 +25,8 @@ export function nodeDownAlert(
     text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
     next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}`,
     replacesDown: true,
+    // The remaining node of two has sent this while it had no quorum, and the confirmed failover is about to begin.
+    ...(state.needs['sight']?.parts?.includes(nodeKey({ cluster, node })) === true ? { delayMs: 2 * MINUTE_MS } : {}),
     action: { kind: 'failover', place: nodeKey({ cluster, node }) },
   };
 }

@@ -26,6 +26,12 @@ test('one alert and one answer recover the guests, also after a day, and they re
   await play('as pve1', 'run failback web --yes', 'expect running web on pve1', 'expect no data destroyed');
 });
 
+test('a poll between the lowering of the votes and the failover does not repeat the alert', async (t) => {
+  const play = await clusterOf(t, 2);
+  await play('kill pve1', 5, 'after /SHELL lower-votes/: runners on pve2 sleep 70s', `${WITHOUT_PVE1} &`, 4);
+  await play(...ON_PVE2, 'expect subjects pve1 is down | failover done');
+});
+
 test('the phone confirms', async (t) => {
   const play = await clusterOf(t, 2, { to: PHONE });
   await play('kill pve1', 4, 'press /Review/', 1, NOT_LOWERED, 'press /cord is pulled/', 2, ...ON_PVE2);
