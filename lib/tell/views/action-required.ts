@@ -21,7 +21,7 @@ export type RequiredAction = GuestMessage & { readonly since: number };
  * guests.
  */
 export function requiredActions(
-  { containers, needs, lastRunAt, ahead, returned }: State,
+  { containers, needs, lastRunAt, ahead, returned, ownNode }: State,
   busy: ReadonlySet<string>,
   only?: ReadonlySet<string>,
 ): RequiredAction[] {
@@ -47,6 +47,8 @@ export function requiredActions(
   );
   const hasEnded = (key: string, container: string | null): boolean => {
     if (container !== null) return moved.includes(container);
+    // An isolated node does not see the polls of the others.
+    if (key.startsWith('service ')) return ownNode !== undefined;
     // A node has returned since the daily check found it missing.
     if (key === 'ahead quorum' || key === 'ahead inconclusive')
       return recheckTime({ ahead, returned }, Infinity) !== null;
