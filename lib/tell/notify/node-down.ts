@@ -26,7 +26,9 @@ export function nodeDownAlert(
     next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}`,
     replacesDown: true,
     // The remaining node of two has sent this while it had no quorum, and the confirmed failover is about to begin.
-    ...(state.needs['sight']?.parts?.includes(nodeKey({ cluster, node })) === true ? { delayMs: 2 * MINUTE_MS } : {}),
+    ...(state.needs['sight']?.parts?.includes(nodeKey({ cluster, node })) === true
+      ? { delayMs: 2 * MINUTE_MS }
+      : {}),
     action: { kind: 'failover', place: nodeKey({ cluster, node }) },
   };
 }
