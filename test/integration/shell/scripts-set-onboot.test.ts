@@ -76,6 +76,7 @@ for (const kind of ['dash', 'bash'])
       program('uname', 'umask >&2; echo pve2');
       const { stderr } = spawnSync('/bin/sh', ['-c', `umask 077; ${script}`], {
         env: { PATH: `${bin}:/usr/bin:/bin` },
+        stdio: ['ignore', 'pipe', 'pipe'],
         encoding: 'utf8',
       });
       program('uname', 'echo pve2');

@@ -63,7 +63,11 @@ const upTo = (max: number): fc.Arbitrary<number> => fc.integer({ min: 0, max });
 
 export function drawWatchdogStory(seed: number): WatchdogStory {
   const stories = fc.record<WatchdogStory>({
-    topology: fc.constantFrom('three-nodes', 'qdevice', 'on-three'),
+    // With ProxWarden on all nodes, a story takes ten times as long.
+    topology: fc.oneof(
+      { arbitrary: fc.constantFrom('three-nodes', 'qdevice'), weight: 14 },
+      fc.constant('on-three'),
+    ),
     node: fc.constantFrom('pve1', 'pve2'),
     before: keyOf(BEFORE),
     fault: fc.oneof(
