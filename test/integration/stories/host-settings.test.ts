@@ -289,10 +289,9 @@ for (const [title, move] of Object.entries({
       runsWith('pve1/2000101'),
     ]));
 
-/** Changes the config inside web's backups. */
-function alterBackups(line: string): (stage: Stage) => void {
+function alterNewestBackup(line: string): (stage: Stage) => void {
   return ({ lab }) => {
-    for (const archive of lab.storages.archives)
+    for (const archive of lab.storages.archives.slice(-1))
       Object.assign(archive, { config: `${archive.config}${line}\n` });
   };
 }
@@ -305,13 +304,26 @@ test('a backup with a root-only setting that the guest never had is not restored
     'features: mknod=1',
   ])
     await playHome(homeOf({}), [
-      alterBackups(line),
+      alterNewestBackup(line),
       'expect finding restore-blocked',
       ...DOWN,
       FAIL_OVER,
       `expect said /never seen with ."${line}"/`,
       'expect copies web 1',
     ]);
+});
+
+test('an older backup recovers a guest whose newest one has an unknown setting', () => {
+  const home = homeOf({ config: TUNNEL });
+  const backups = ['4h', '1h'].map((age) => ({ vmid: 101, age }));
+  return playHome({ ...home, world: { ...home.world, backups } }, [
+    alterNewestBackup('dev0: /dev/fuse'),
+    ...DOWN,
+    FAIL_OVER,
+    'expect said /never seen with/',
+    `${FAIL_OVER} --backup BACKUP(101,2)`,
+    runsWith('pve2/1000101', { ...TUNNEL, dev0: '' }),
+  ]);
 });
 
 test('a copy with a root-only setting that its backup did not show is not started', () =>
