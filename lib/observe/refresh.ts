@@ -85,7 +85,8 @@ async function refresh(
         return { ...before, fences: read };
       const fences = [
         ...read.filter(({ driver }) => driver !== 'ha-watchdog'),
-        ...watchdogReads(view, unresponsive, state, d),
+        // A node that responded a moment ago may count as isolated by now.
+        ...watchdogReads(view, unresponsiveNodesOf(view, troubled), state, d),
       ];
       return withFacts(withReadings(view, { fences }, bootTimes), first.clusters[view.cluster]);
     }),

@@ -36,7 +36,10 @@ export function watchdogAlerts({ state, observation }: RunResult, { clusters }: 
   });
 }
 
-function nodeAlert(input: WatchdogInput, { name: node, online, isIsolated }: NodeView): Alert | null {
+function nodeAlert(
+  input: WatchdogInput & Pick<RunResult, 'state'>,
+  { name: node, online, isIsolated }: NodeView,
+): Alert | null {
   const { view } = input;
   const place = nodeKey({ cluster: view.cluster, node });
   const { power, detail, isArmed } = readWatchdog(input, node);
@@ -60,11 +63,12 @@ function nodeAlert(input: WatchdogInput, { name: node, online, isIsolated }: Nod
       text: QDEVICE_RISK,
       next: `power off ${node}. After the repair, power it on only while the other node is online`,
     };
-  return isIsolated === true
+  // One failed read of the node must not end the alert.
+  return isIsolated === true || Object.hasOwn(input.state.needs, reset.key)
     ? {
         ...reset,
         title: `${node} was reset, and has no quorum`,
-        text: 'the node responds, but its corosync link is down',
+        text: 'the node has booted, but its corosync link is down',
         next: `repair that link. Do not lower the expected votes on ${node}, because it would start its old guests`,
       }
     : null;
