@@ -94,10 +94,10 @@ export async function decideFailbacks(
   const failbackRequests = [...displaced.values()].map(
     (route) => [route.guest, failbackRequest(route)] as const,
   );
-  // The guests of one node return together, just as they left together.
+  // Guests return together, just as they left together. The notification's command names all of them.
   const decisions = await decideAll(context, seen, failbackRequests, {
     consentOf,
-    isLimited: node === undefined,
+    isLimited: false,
   });
   return {
     atHome: routes.filter(({ isThere }) => isThere).map(({ guest }) => guest.name),
