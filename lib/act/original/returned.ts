@@ -10,6 +10,7 @@ import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-k
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { OldCopy } from '../../model/events.ts';
@@ -80,6 +81,11 @@ export function returnedCopyFinding(
   const guard = findGuard(view, old);
   const todo = requiredActions(detail, guard);
   if (todo.length === 0) return null;
+  // A node that its watchdog has reset responds, but can change and start nothing until it rejoins.
+  const isReset =
+    sentinelsIn(view.ha).some(({ node }) => node === old.node) &&
+    view.nodes.some(({ name, online }) => name === old.node && !online);
+  if (isReset && detail.status === 'stopped' && !isHaStartRequested(guard?.entry)) return null;
   const what = `${copyName(old, guest.cluster)} is an old copy (superseded by ${copyName(current, guest.cluster)})`;
   const isSaved = view.backupLocks?.some(
     ({ node, vmid, cut }) => node === old.node && vmid === old.vmid && !cut,

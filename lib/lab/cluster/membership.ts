@@ -55,10 +55,15 @@ export class Membership {
 
   quorate(viewer: string): boolean {
     if (this.standalone) return true;
-    // A QDevice votes for only one partition. In the lab, that is never the partition of the disconnected nodes.
+    // A QDevice votes for only one partition. A node without corosync's link gets the vote once all others are down.
+    const { member, linked, network } = this.get(viewer);
+    const isLast =
+      !linked &&
+      network === 'up' &&
+      this.all().every((node) => node.name === viewer || !(node.corosync || node.member));
     return this.votes.enough({
       nodes: [...this.onlineFor(viewer)],
-      withDevice: this.get(viewer).member,
+      withDevice: member || isLast,
     });
   }
 

@@ -90,10 +90,8 @@ export function reconcileAlerts(
       ledger[key] = { ...entry, dormant: true };
       continue;
     }
-    addNotice(`${key} over ${now}`, 'info', {
-      container,
-      ...resolutionOf({ key, title, toldAt }, { up, open, down, movedAt, hasNodeReturned }),
-    });
+    const resolution = resolutionOf({ key, title, toldAt }, { up, open, down, movedAt, hasNodeReturned });
+    if (resolution !== null) addNotice(`${key} over ${now}`, 'info', { container, ...resolution });
   }
   return { ledger, notices };
 }

@@ -23,10 +23,11 @@ export interface Present {
   readonly open: readonly string[];
 }
 
+/** Null: the end of the alert is no news. */
 export function resolutionOf(
   { key, title, toldAt }: { readonly key: string; readonly title: string; readonly toldAt: number },
   { up, open, down, movedAt, hasNodeReturned }: Present,
-): Resolution {
+): Resolution | null {
   const [kind = '', ...rest] = key.split(' ');
   const subject = rest.at(-1) ?? '';
   const node = subject.slice(subject.indexOf('/') + 1);
@@ -69,17 +70,12 @@ export function resolutionOf(
     case 'disarmed':
       return general(`the watchdogs of ${subject} are no longer disarmed`);
     case 'unarmed':
+      // The alert also ends when the node fails, or all watchdogs are disarmed.
+      return up.has(subject) && !open.some((other) => other.startsWith('disarmed '))
+        ? resolved(`the watchdog of ${node} requires no action`)
+        : null;
     case 'reset':
-      // These also end when the node or its cluster goes out of sight, which is no good news.
-      if (!up.has(subject) || open.some((other) => other.startsWith('disarmed ')))
-        return {
-          title: `the state of ${name} has changed`,
-          text: 'run `proxwarden status`',
-          follows: 'needs-person',
-        };
-      return kind === 'reset'
-        ? { ...resolved(nodeIsBackTitle(node)), joins: 'return' }
-        : resolved(`the watchdog of ${node} requires no action`);
+      return up.has(subject) ? { ...resolved(nodeIsBackTitle(node)), joins: 'return' } : null;
     case 'boot':
       return resolved(`no node of cluster ${subject} has to be powered off first`);
     case 'sight': {

@@ -9,7 +9,8 @@ import { after, describe, test } from 'node:test';
 import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
 import { drawWatchdogStory, playWatchdogStory } from './default-setup/watchdog-story.ts';
 
-const { WATCHDOG_SEED = '1,2', WATCHDOG_RUNS, LOG_LINES = '80' } = process.env;
+// The default is an unattended recovery after a pulled cable, and one after the loss of corosync's link.
+const { WATCHDOG_SEED = '1337612691,1509291040', WATCHDOG_RUNS, LOG_LINES = '80' } = process.env;
 const SEEDS =
   WATCHDOG_RUNS === undefined
     ? WATCHDOG_SEED.split(',')

@@ -12,3 +12,7 @@
 - cron 7
 - expect running web on pve2
 - expect 1 mails of /make sure that pve1 is powered off/
+# The owner ignores that.
+- shutdown pve2
+- wait 1m
+- expect running web on pve1

@@ -22,16 +22,16 @@
 - no faults
 # The responses of pve1 do not cancel the second attempt.
 - pve2 reads archives wrongly
-- cron
+- cron 2
 # A slow poll learns only at its end that pve1 runs nothing.
 - 1 times /GET .*nodes.pve1.lxc( |$)/ answers 500 got timeout
-- 1 times /GET .*access.permissions/ waits 4s
+- 1 times /GET .*nodes.pve1.lxc.101.config/ waits 4s
 - cron
-- expect not said /blocked/
-- cron 3
 - expect running web on pve3
 - 1 times /GET .*nodes.pve1.lxc( |$)/ answers 500 got timeout
-- cron 2
+- cron
+- expect exit 0
+- cron
 - expect 1 mails of /corosync link is down/
 - link of pve1 mended
 - cron 2

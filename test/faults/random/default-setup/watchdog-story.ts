@@ -128,6 +128,9 @@ async function outage(home: Home, { node, before, fault, during, waits }: Watchd
     disarming: [10, DISARM],
     'a brief return': isFenced ? [...end, 10, ...begin] : [],
   }[during];
+  // Invariant 17 does not apply during maintenance.
+  if (before === 'maintenance')
+    for (const guest of GUESTS) if (guest.node === node) home.silence.excused.add(guest.name);
   await play(...BEFORE[before].steps, waits[0], ...begin, waits[1], ...meanwhile, waits[2]);
   const moved = GUESTS.filter((guest) =>
     home.stage.rules.inService(guest.name).some((copy) => copy.node !== guest.node),
