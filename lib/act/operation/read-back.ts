@@ -3,7 +3,7 @@
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { isTagRefused } from '../../pve/http/failure.ts';
+import { isTagRefused, isUnstartableConfig } from '../../pve/http/failure.ts';
 import { FailedError, messageOf, PveError, StateError } from '../../util/errors.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
 import type { ActContext } from './context.ts';
@@ -99,6 +99,7 @@ export async function writeAndVerify(
     try {
       return await write();
     } catch (error) {
+      if (isUnstartableConfig(error) && (await isApplied())) return;
       if (!(error instanceof PveError) || error.outcome === 'refused') throw error;
       const poll = async (): Promise<true | null> => ((await isApplied()) ? true : null);
       const found =

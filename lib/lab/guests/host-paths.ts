@@ -37,16 +37,27 @@ function isWithin(path: string, directory: string): boolean {
   return `${path}/`.startsWith(directory.replace(/\/?$/, '/'));
 }
 
+/** The error for the first device of a container that its node lacks; null: it has all. */
+export function missingDeviceError(world: World, node: string, { values }: GuestConfig): string | null {
+  for (const [key, value] of values) {
+    const path = /^dev\d+$/.test(key) ? parseProperties(value, 'path').get('path') : undefined;
+    if (path !== undefined && lookUpPath(world, node, path)[0] === 'missing')
+      return `Device ${path} does not exist`;
+  }
+  return null;
+}
+
 /** Fails the task if the node lacks a hookscript, device or directory of the guest. */
 export function demandHostPaths(world: World, node: string, vmid: number, config: GuestConfig): void {
   const lacks = (path = ''): boolean =>
     path.startsWith('/') && lookUpPath(world, node, path)[0] === 'missing';
+  const device = missingDeviceError(world, node, config);
+  if (device !== null) throw new TaskFailure(device);
   const failed = new TaskFailure(`startup for container '${vmid}' failed`);
   for (const [key, value] of config.values) {
     const path = parseProperties(value, 'path').get('path');
     if (key === 'hookscript' && !world.storages.hasVolume(value, node))
       throw new TaskFailure(`hookscript error for ${vmid} on pre-start: script '${value}' does not exist`);
-    if (/^dev\d+$/.test(key) && lacks(path)) throw new TaskFailure(`Device ${path ?? ''} does not exist`);
     if (/^mp\d+$/.test(key) && lacks(path)) throw failed;
   }
   for (const [key, value] of rawLines(config))

@@ -105,6 +105,15 @@ export function isUidOverrideUnknown(error: unknown): boolean {
   return (error instanceof RequestError ? error.raw : error.message).includes('allow-identity-mismatch');
 }
 
+/** Whether a container could not start on its node. A config change reports that after it has been written. */
+export function isUnstartableConfig(error: unknown): boolean {
+  return (
+    error instanceof RequestError &&
+    error.status === 500 &&
+    /^Device .+ does not exist|is bigger than bridge MTU/.test(error.raw)
+  );
+}
+
 /** Whether the node has no config of that guest. */
 export function isConfigMissing(error: unknown): boolean {
   return error instanceof RequestError && /Configuration file '[^']+' does not exist/.test(error.raw);

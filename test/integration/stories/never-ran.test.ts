@@ -46,6 +46,13 @@ const RECOVERS: Readonly<Record<string, readonly [Home, readonly StoryStep[]]>> 
     ['always /POST .nodes.pve[23].*status.start/ answers 500 no', ...FAILOVER],
   ],
   'whose onboot a root shell has cleared': [{ more: 'shell: { ssh: { user: root } }' }, FAILED],
+  'whose device the targets lack': [
+    {
+      config: { dev0: '/dev/ttyUSB0' },
+      world: { nodes: ['pve1', { name: 'pve2', paths: [] }, { name: 'pve3', paths: [] }] },
+    },
+    FAILOVER,
+  ],
   'after the state was lost': [{}, [...FAILED, 'wipe state']],
   'after the error was acknowledged': [ONE_TARGET, [...FAILED, 'run ack web', 'cron 2']],
   'although a job has backed up its copy': [ONE_TARGET, [...FAILED, 'back up 1000101 on nas']],

@@ -4,6 +4,7 @@ import { CALL } from '../../guests/config-locks.ts';
 import { changedConfig, configForApi } from '../../guests/config.ts';
 import { checkCreate, privilegeOf, storedNet } from '../../guests/container/create.ts';
 import { runCreate, runRestore } from '../../guests/container/restore.ts';
+import { missingDeviceError } from '../../guests/host-paths.ts';
 import { interfaces } from '../../guests/interfaces.ts';
 import { spawnReboot, spawnShutdown } from '../../guests/power.ts';
 import { demandTags } from '../../guests/tags.ts';
@@ -99,6 +100,9 @@ async function changeCt(call: Call): Promise<void> {
   // An interrupted restore leaves such a config, once it is unlocked. The change is written despite the error.
   if (!values.has('rootfs')) throw new ApiError(500, "missing 'arch' - internal error");
   guests.reconfigured(node, vmid);
+  // This error also follows the write (measured on 9.2.11).
+  const device = missingDeviceError(world, node, guests.config(node, vmid, 'lxc').config);
+  if (device !== null) throw new ApiError(500, device);
 }
 
 function start(call: Call): unknown {
