@@ -7,9 +7,8 @@ import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import {
   EXIT,
-  FailedError,
   messageOf,
-  PveError,
+  rethrowUnlessStepFailed,
   type ExitCode,
   type ProxwardenError,
 } from '../../../../../util/errors.ts';
@@ -109,8 +108,7 @@ async function tryRootShell(
     await setUpRootShell(inventory, apis, context);
     return null;
   } catch (error) {
-    if (context.invocation.signal.aborted || !(error instanceof FailedError || error instanceof PveError))
-      throw error;
+    rethrowUnlessStepFailed(error, context.invocation.signal);
     return error;
   }
 }
