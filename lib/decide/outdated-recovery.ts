@@ -98,10 +98,12 @@ function losslessAdvice(
   // A vmid can have only one config in a cluster.
   if (record.savedConfig === undefined || guestsAt(view, copy.vmid).some(({ node }) => node !== copy.node))
     return null;
+  // A node does not know its own host key.
+  if (installedNodes(state).includes(copy.node))
+    return `restore the saved config with \`cp ${shellQuote(record.savedConfig)} /etc/pve/${configPath(copy.node, copy)}\` on ${copy.node}`;
   const host = view.nodes.find(({ name }) => name === copy.node)?.ip ?? copy.node;
   const write = shellQuote(`cat > /etc/pve/${configPath(copy.node, copy)}`);
-  const where = installedNodes(state).includes(copy.node) ? ` on ${copy.node}` : '';
-  return `restore the saved config with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\`${where}`;
+  return `restore the saved config with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\``;
 }
 
 function restoreAdvice({ guest: { name }, now }: GuestCase, { action, gates }: Decision): string {

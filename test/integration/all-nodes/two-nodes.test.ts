@@ -188,6 +188,6 @@ test('a shared state that has gone back in time is reported, with the copy that 
     'as pve1',
     'run status',
     'expect said /config of the current copy/',
-    'expect said /saved config/',
+    'expect said /`cp .*1000101.conf` on pve2/',
   );
 });
