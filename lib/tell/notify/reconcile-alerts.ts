@@ -37,6 +37,7 @@ export function reconcileAlerts(
     down = [],
     movedAt = new Map(),
     hasNodeReturned = false,
+    hasPeer,
   }: FoldInput,
 ): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
   const ledger: State['needs'] = {};
@@ -90,7 +91,10 @@ export function reconcileAlerts(
       ledger[key] = { ...entry, dormant: true };
       continue;
     }
-    const resolution = resolutionOf({ key, title, toldAt }, { up, open, down, movedAt, hasNodeReturned });
+    const resolution = resolutionOf(
+      { key, title, toldAt },
+      { up, open, down, movedAt, hasNodeReturned, hasPeer },
+    );
     if (resolution !== null) addNotice(`${key} over ${now}`, 'info', { container, ...resolution });
   }
   return { ledger, notices };

@@ -19,6 +19,8 @@ export interface Present {
   readonly movedAt: ReadonlyMap<string, number>;
   /** A node has just returned from a failover, which was reported. */
   readonly hasNodeReturned: boolean;
+  /** The other instance of a mutual pair may have warnings that this one does not know. */
+  readonly hasPeer?: boolean | undefined;
   /** The keys of the alerts that remain. */
   readonly open: readonly string[];
 }
@@ -26,7 +28,7 @@ export interface Present {
 /** Null: the end of the alert is no news. */
 export function resolutionOf(
   { key, title, toldAt }: { readonly key: string; readonly title: string; readonly toldAt: number },
-  { up, open, down, movedAt, hasNodeReturned }: Present,
+  { up, open, down, movedAt, hasNodeReturned, hasPeer = false }: Present,
 ): Resolution | null {
   const [kind = '', ...rest] = key.split(' ');
   const subject = rest.at(-1) ?? '';
@@ -44,7 +46,7 @@ export function resolutionOf(
   // A title that names no guest or node would also seem to end the warnings of the daily check.
   const general = (now: string, text = ''): Resolution => ({
     ...resolved(now, text),
-    ...(isUnprotected ? { title: now } : {}),
+    ...(isUnprotected || hasPeer ? { title: now } : {}),
   });
   switch (kind) {
     case 'container':

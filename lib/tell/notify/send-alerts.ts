@@ -62,7 +62,12 @@ export async function sendAlerts(
   // While a node of a mutual pair was off, the other one has monitored the guests, and it reports the return.
   const hasBooted = ownUptimeMs(inventory, result.observation) < RETURN_MS;
   if (!hasBooted) notifier.add(noticeOfGap(result.state.recentRuns));
-  const present = { now, repeatMs: inventory.notify.repeatMs, ...presentOf(result, running, now) };
+  const present = {
+    now,
+    repeatMs: inventory.notify.repeatMs,
+    hasPeer: inventory.mutual !== undefined,
+    ...presentOf(result, running, now),
+  };
   return sendChanges({ state, notifier }, result.state, (stored) => {
     const { needs, known, others } = mergeAcrossHosts(stored, found.map(withoutSecrets), { host, now });
     const { ledger, notices } = reconcileAlerts(known, needs, present);
