@@ -102,6 +102,24 @@ for (const kind of KINDS) {
     ]));
 }
 
+/** This scenario expects an unlocked VM, so the next test takes its place. */
+const UNLOCKED_REMAINS = 'vm-failback-home-fails';
+
+test('a VM whose overwrite is interrupted stays locked, and fails back after the advised unlock', () =>
+  playHome({ kind: 'qemu', world: { ...NEW, throughputMiB: 10 } }, [
+    ...AWAY,
+    'after /POST .nodes.pve1.qemu vmid=101/: in 5s: kill pve1',
+    'run failback web',
+    'expect running web on pve2',
+    'revive pve1',
+    'wait 60s',
+    'cron',
+    'expect mail /qm unlock 101/',
+    'unlock 101 by hand',
+    'cron 2',
+    ...BACK,
+  ]));
+
 const ROOT = join('test', 'scenarios');
 
 function overwritingScenarios(): string[] {
@@ -110,7 +128,8 @@ function overwritingScenarios(): string[] {
     .filter((path) =>
       /tar-killed|backup-restored-replacing/.test(path + readFileSync(join(ROOT, path), 'utf8')),
     )
-    .map((path) => dirname(path));
+    .map((path) => dirname(path))
+    .filter((name) => name !== UNLOCKED_REMAINS);
 }
 
 function upgraded(world: WorldFile, isNew: (node: string) => boolean): WorldFile {
