@@ -153,7 +153,7 @@ test('one question for each kind protects every guest on a smaller target, excep
   assert.match(output, /whoever can merge into the inventory gets root/);
   assert.deepEqual(await outage(), {
     gpu: 'dev0',
-    serial: 'lxc.mount.entry',
+    // The line of `serial` is optional, so it stays in the config.
     hooked: 'hookscript',
     installer: 'ide2',
     zigbee: 'usb0',
