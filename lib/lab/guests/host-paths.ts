@@ -53,10 +53,11 @@ export function demandHostPaths(world: World, node: string, vmid: number, config
     path.startsWith('/') && lookUpPath(world, node, path)[0] === 'missing';
   const device = missingDeviceError(world, node, config);
   if (device !== null) throw new TaskFailure(device);
+  const listsPaths = world.spec.nodes.some(({ name, paths }) => name === node && paths !== undefined);
   const failed = new TaskFailure(`startup for container '${vmid}' failed`);
   for (const [key, value] of config.values) {
     const path = parseProperties(value, 'path').get('path');
-    if (key === 'hookscript' && !world.storages.hasVolume(value, node))
+    if (key === 'hookscript' && listsPaths && !world.storages.hasVolume(value, node))
       throw new TaskFailure(`hookscript error for ${vmid} on pre-start: script '${value}' does not exist`);
     if (/^mp\d+$/.test(key) && lacks(path)) throw failed;
   }

@@ -169,6 +169,15 @@ for (const [title, { away, lacks, isRoot, ...given }] of Object.entries(ROUND_TR
     ]);
   });
 
+for (const title of ['a device under acceptLoss', 'a hookscript', 'the hardware and files of a VM'])
+  test(`a test copy runs without ${title}`, () =>
+    playHome(homeOf(ROUND_TRIPS[title] ?? {}), [
+      'cron',
+      'run drill web',
+      'expect exit 0',
+      'expect said /tested without .*(dev0|hookscript|cicustom.*vCPUs)/',
+    ]));
+
 const REFUSALS: Record<string, Case> = {
   'the node lacks .dev.dri.card0': { config: GPU },
   'the node lacks local:snippets': { config: { hookscript: 'local:snippets/hook.sh' } },

@@ -35,8 +35,7 @@ export async function fitCopy(
   const { failover } = guest;
   const settings = op.data.hostSettings ?? action.hostSettings ?? [];
   if (settings.length === 0 && failover.restoreVia === 'api') return recordLeftOut(context, copy, action, []);
-  const read = (): Promise<GuestDetail> => api.guestDetail(copy.node, copy.vmid, { signal });
-  let detail = await read();
+  const detail = await api.guestDetail(copy.node, copy.vmid, { signal });
   if (!isCopyOfOperation(context, detail, copy))
     throw new BlockedError(
       `${op.container}: ${guestLabel(copy)} on ${copy.node} no longer belongs to this operation`,
@@ -46,15 +45,7 @@ export async function fitCopy(
   const fits = fitSettings(settings, failover, place);
   const obstacle = fits.find(({ issue }) => issue?.severity === 'blocks')?.issue;
   if (obstacle !== undefined) throw notReady(context, detail, obstacle.what, obstacle.fix ?? undefined);
-  const isRoot = hasShell(failover, place);
-  const edit = configEdit(detail.config, isRoot ? fits : ofKind(fits, 'cores', 'image'));
-  if (edit !== null) {
-    await (isRoot ? editByShell(context, api, detail, edit) : editByToken(context, api, detail, fits));
-    detail = await read();
-    if (configEdit(detail.config, isRoot ? fits : ofKind(fits, 'cores')) !== null)
-      throw notReady(context, detail, 'the change of its config has not taken effect');
-  }
-  const { config } = detail;
+  const { config } = await applyFits(context, api, detail, { fits, isRoot: hasShell(failover, place) });
   const lacking = fits.filter(({ setting, isKept }) => !isKept || !hasSetting(config, setting));
   return recordLeftOut(
     context,
@@ -62,6 +53,22 @@ export async function fitCopy(
     action,
     lacking.map(({ setting }) => ({ leftOn: place.from, ...setting })),
   );
+}
+
+/** Edits a stopped copy, and returns it as read back. Throws MissingEvidenceError if the edit has not taken effect. */
+export async function applyFits(
+  context: OperationContext,
+  api: PveApi,
+  copy: GuestDetail,
+  { fits, isRoot }: { readonly fits: readonly Fit[]; readonly isRoot: boolean },
+): Promise<GuestDetail> {
+  const edit = configEdit(copy.config, isRoot ? fits : ofKind(fits, 'cores', 'image'));
+  if (edit === null) return copy;
+  await (isRoot ? editByShell(context, api, copy, edit) : editByToken(context, api, copy, fits));
+  const after = await api.guestDetail(copy.node, copy.vmid, { signal: context.signal });
+  if (configEdit(after.config, isRoot ? fits : ofKind(fits, 'cores')) !== null)
+    throw notReady(context, after, 'the change of its config has not taken effect');
+  return after;
 }
 
 function ofKind(fits: readonly Fit[], ...kinds: readonly HostSetting['kind'][]): Fit[] {

@@ -4,7 +4,9 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import { knownMacs } from '../../../decide/backups/identity.ts';
 import { parseTarget, volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { usableStandbys } from '../../../decide/standby/choose.ts';
+import type { Fit } from '../../../decide/target/fit.ts';
 import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
+import { fitInView, lossLabels } from '../../../decide/target/left-out.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { withLinksDown } from '../../../model/cluster/nets.ts';
 import { isHostUsbDevice, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
@@ -13,6 +15,7 @@ import { drillVmid } from '../../../model/copies/drill.ts';
 import type { ObservedStandby } from '../../../model/copies/standby.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { capacityProblem, testCopyOf } from '../decide/test-copy.ts';
+import { trimForTest } from '../decide/trim.ts';
 import {
   observeSideCopySource,
   placeSideCopy,
@@ -37,6 +40,8 @@ export interface DrillPlan extends SideCopyPlacement {
   readonly guest: ProtectedGuest;
   readonly backup: BackupView;
   readonly without: readonly string[];
+  /** The changes between the restore and the start; absent: none. */
+  readonly edits?: { readonly fits: readonly Fit[]; readonly isRoot: boolean };
   /** The existing standby that is tested; undefined: a copy is restored. */
   readonly standby: ObservedStandby | undefined;
 }
@@ -50,7 +55,12 @@ export async function planDrill(
   const { name, vmid } = wanted;
   const only = options.on === undefined ? undefined : parseTarget(wanted, options.on);
   const original = await observeSideCopySource(context, wanted, options.backup);
-  const { observation, current, backup, config } = original;
+  const { observation, current, backup } = original;
+  const { config, removed, cores } = trimForTest(
+    wanted,
+    original.config,
+    observation.clusters[current.cluster]?.mayChangeCores,
+  );
   const { guest, bars, without } = testCopyOf(
     wanted,
     config,
@@ -68,16 +78,33 @@ export async function planDrill(
     };
     return { copy, volid: source, nets, guest, backup, without, standby };
   }
-  const place = await placeSideCopy(context, original, {
-    refusal: `${name} cannot be tested`,
+  const place = await placeSideCopy(
+    context,
+    { ...original, config },
+    {
+      refusal: `${name} cannot be tested`,
+      guest,
+      bars,
+      vmidOf: (taken) => drillVmid(vmid, taken),
+      roomProblem: capacityProblem,
+      only,
+      not: options.not,
+    },
+  );
+  const move = { from: current, to: place.copy, view: observation.clusters[place.copy.cluster] };
+  const fits = [
+    ...removed.map((setting) => ({ setting, isKept: false })),
+    ...fitInView(cores, wanted.failover, move).filter(({ isKept }) => !isKept),
+  ];
+  return {
+    ...place,
     guest,
-    bars,
-    vmidOf: (taken) => drillVmid(vmid, taken),
-    roomProblem: capacityProblem,
-    only,
-    not: options.not,
-  });
-  return { ...place, guest, backup, nets: withLinksDown(place.nets), without, standby };
+    backup,
+    nets: withLinksDown(place.nets),
+    without: [...without, ...lossLabels(fits.map(({ setting }) => setting))],
+    edits: { fits, isRoot: wanted.failover.restoreVia !== 'api' },
+    standby,
+  };
 }
 
 /**

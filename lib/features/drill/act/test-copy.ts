@@ -3,6 +3,7 @@
 import { detachFromSource } from '../../../act/copy/restore/detach.ts';
 import { usbOverrides, buildRestoreCall } from '../../../act/copy/restore/restore-call.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
+import { applyFits } from '../../../act/copy/start/fit-copy.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import type { OperationContext } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
@@ -21,7 +22,7 @@ import { rootHookSetting } from '../decide/hazards.ts';
 import type { DrillPlan } from './plan.ts';
 import { recordTestStart } from './standby.ts';
 
-type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby'>;
+type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby' | 'edits'>;
 
 /** `what`: the copy's description, for its notes. */
 export async function restoreTestCopy(
@@ -74,7 +75,7 @@ export async function startTestCopy(
 async function assertIsolated(
   context: OperationContext,
   api: PveApi,
-  { copy, nets }: Startable,
+  { copy, nets, edits }: Startable,
 ): Promise<void> {
   const { op, runtime, signal } = context;
   const readAt = runtime.clock.now();
@@ -89,8 +90,9 @@ async function assertIsolated(
   const added = Object.keys(now).find((key) => !Object.hasOwn(nets, key));
   if (open !== null || added !== undefined)
     throw new BlockedError(`${what}: its ${open ?? added ?? ''} is not isolated from the network`);
-  const path = there.config.mounts.find(({ kind }) => kind !== 'volume');
-  const ofNode = path?.key ?? rootHookSetting(there.config);
+  const { config } = edits === undefined ? there : await applyFits(context, api, there, edits);
+  const path = config.mounts.find(({ kind }) => kind !== 'volume');
+  const ofNode = path?.key ?? rootHookSetting(config);
   if (ofNode !== null) throw new BlockedError(`${what}: its ${ofNode} gives it access to the node`);
   // The protection flag came from the archive. From now on it means that an operator wants to keep the copy.
   if (there.protection) await setConfig(context, api, there, { protection: false });
