@@ -136,18 +136,13 @@ export function nodeMethods(
       return [...new Set(reply.map((entry) => entry.vmid))].toSorted((a, b) => a - b);
     },
     async runsNoGuest(node, endpoint, options) {
-      const list = <T>(name: string, reply: z.ZodType<T>): Promise<T> =>
-        rotation.sendTo(
-          endpoint,
-          getCall(`reading the guests of ${node}`, node, path('nodes', node, name)),
-          reply,
-          options,
-        );
+      const list = <T>(where: string, reply: z.ZodType<T>): Promise<T> =>
+        rotation.sendTo(endpoint, getCall(`reading the guests of ${node}`, node, where), reply, options);
       // Only its network interface shows a guest that runs without a config.
       const [interfaces, ...guests] = await Promise.all([
-        list('netstat', NetstatReply),
-        list('lxc', NodeGuestsReply),
-        list('qemu', NodeGuestsReply),
+        list(path('nodes', node, 'netstat'), NetstatReply),
+        list(path('nodes', node, 'lxc'), NodeGuestsReply),
+        list(path('nodes', node, 'qemu'), NodeGuestsReply),
       ]);
       return interfaces.length === 0 && guests.flat().every(({ status }) => status === 'stopped');
     },

@@ -114,6 +114,7 @@ const READERS: readonly (readonly [RegExp, (data: unknown) => void])[] = [
       ),
   ],
   [/^\/nodes\/[^/]+\/tasks\/[^/]+\/status$/, (data) => schemas.TaskStatusReply.parse(data)],
+  [/^\/nodes\/[^/]+\/(?:lxc|qemu)$/, (data) => schemas.NodeGuestsReply.parse(data)],
   [/^\/storage$/, (data) => inspect.StorageDefinitionsReply.parse(data)],
   [/^\/cluster\/config\/nodes$/, (data) => inspect.ConfigNodesReply.parse(data)],
   [/^\/nodes\/[^/]+\/tasks\/[^/]+\/log$/, (data) => schemas.TaskLogReply.parse(data)],
@@ -122,7 +123,6 @@ const READERS: readonly (readonly [RegExp, (data: unknown) => void])[] = [
 
 /** Paths that the client only writes to. */
 const WRITTEN_ONLY = [
-  /^\/nodes\/[^/]+\/(?:lxc|qemu)$/,
   /^\/nodes\/[^/]+\/storage\/[^/]+\/content\/[^/]+$/,
   /^\/cluster\/ha\/(?:resources|rules)\/[^/]+$/,
   /^\/cluster\/backup\/[^/]+$/,
