@@ -112,6 +112,7 @@ describe('init', { concurrency: 3 }, () => {
         [/Add smart plugs now\? \[no\] /, ''],
         [/Fix this now\? \[yes\]/, 'no'],
         [/Show the command that installs the boot hold\? \[yes\] /, ''],
+        [/reset these nodes and their guests\? \[no\] /, ''],
       ],
       { cwd: stage.folder },
     );

@@ -15,7 +15,7 @@ import { DRIVES } from '../contract/drives.ts';
 const WAITING: readonly RegExp[] = [
   /^import \{[^}]*\b(connect|Socket|createSocket|createServer|request)\b[^}]*\} from 'node:(net|tls|dgram|http|https)'/m,
   /^import \{[^}]*\b(lookup|Resolver)\b[^}]*\} from 'node:dns/m,
-  /^import \{[^}]*\b(request|Client|Pool|Agent)\b[^}]*\} from 'undici'/m,
+  /^import \{[^}]*\b(request|Client|Pool|Agent|WebSocket)\b[^}]*\} from 'undici'/m,
   /from 'node:child_process'|import\('zx/,
   /import\('nodemailer'\)/,
   /from 'node:readline/,
@@ -62,6 +62,11 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
+  'lib/act/fence/wait-for-ha.ts': poll('three minutes', 'faults/random/watchdog.test.ts'),
+  'lib/act/run/continue-alone.ts': poll(
+    'three minutes for the API, ten seconds for quorum',
+    'integration/all-nodes/two-nodes.test.ts',
+  ),
   'lib/act/operation/own-backup.ts': poll('three hours', SCENARIOS),
   'lib/act/operation/guest-lock.ts': poll('half an hour in a failover, otherwise three minutes', SCENARIOS),
   'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
@@ -160,6 +165,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/cli/run/handover.ts': poll('15 seconds', 'e2e/story.test.ts'),
   'lib/cli/run/run-once.ts': poll('two seconds', SCENARIOS),
   'lib/features/setup/cli/init/pair/standalone-nodes.ts': regular,
+  'lib/features/setup/cli/init/obstacles/root-shell.ts': regular,
+  'lib/features/setup/cli/init/set-values.ts': regular,
+  'lib/features/setup/cli/watchdog.ts': regular,
+  'lib/features/setup/install/ssh-key.ts': regular,
+  'lib/shell/console.ts': deadline('30 s', 'programs/root-key.test.ts'),
   'lib/features/setup/cli/init/inventory-file.ts': regular,
   'lib/features/setup/cli/init/pair/pair.ts': regular,
   'lib/features/setup/cli/init/backups/list-storages.ts': regular,
