@@ -37,11 +37,11 @@ async function play(point: string): Promise<string> {
   assert.ok(topology !== undefined);
   const home = new Home({ topology, alerts: 'email', job: 'all guests', isLarge: false });
   const { stage } = home;
-  const hostOn = (at: string): string => (topology === 'mutual' ? at : 'a');
+  const hostOn = (at: string): string => (home.hosts.includes('a') ? 'a' : at);
   try {
     await home.init();
     await home.step('kill pve1', 'wait 20s');
-    if (topology === 'two-nodes') await home.step('pvecm expected 1 on pve2', 'wait 10s');
+    if (topology.includes('two')) await home.step('pvecm expected 1 on pve2', 'wait 10s');
     stage.who = hostOn('pve2');
     await home.step(
       `run failover ${name} --to pve2 --confirm-off pve1 --yes`,
@@ -94,13 +94,16 @@ async function cleanUp(home: Home, command: string): Promise<void> {
 /** The guests run again while the node is still off, and the guest stays on the same copy when it returns. */
 async function recover(home: Home, owner: Owner, name: string, node: string): Promise<void> {
   const { stage, setup, silence } = home;
-  const journals = join(stage.stateOf(setup.topology === 'mutual' ? 'pve2' : 'a'), 'operations');
+  const journals = join(
+    stage.stateOf(setup.topology === 'mutual' ? 'pve2' : (home.hosts[0] ?? '')),
+    'operations',
+  );
   const failback = readdirSync(journals)
     .map((file) => readOperation(join(journals, file)))
     .find((op) => op?.kind === 'failover' && op.data.failback === true);
   assert.ok(failback != null);
   // The last of two nodes has no quorum.
-  if (node === 'pve1' && !hasRequestedStart(failback) && setup.topology !== 'two-nodes') {
+  if (node === 'pve1' && !hasRequestedStart(failback) && !setup.topology.includes('two')) {
     await home.minutes(3, () => !home.down.includes(name));
     assert.equal(silence.serving(name)?.node, 'pve2', 'the source does not run again without an operator');
   }
