@@ -6,7 +6,7 @@ import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
 import { blockingGate, stopAt, nodesAwaitingConfirmation } from '../../decide/gate.ts';
 import { outageOf, confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
@@ -109,6 +109,8 @@ function withRestoreObstacle(decision: Decision): Decision {
   const proof = blockingGate(decision.gates);
   const other = decision.gates.find(({ gate, ok }) => !ok && (gate === 'restore' || gate === 'target'));
   if (proof?.confirms === undefined || other === undefined) return decision;
+  // The proof for the node of an older copy also lets the guest start where it is.
+  if (decision.current !== null && proof.confirms !== nodeKey(decision.current)) return decision;
   return stopAt(decision, 'blocked', other, [...decision.gates.filter((gate) => gate !== proof), proof]);
 }
 
