@@ -1,5 +1,6 @@
 /** Traits of the guests that people run, and the result that each must have after `init`. */
 
+import * as z from 'zod';
 import { guestPath } from '../lib/pve/calls.ts';
 import type { Stage } from './scenarios/harness/stage.ts';
 
@@ -86,6 +87,8 @@ export function equipmentFor(traits: readonly Trait[], isSmall: boolean) {
   };
 }
 
+const ConfigReply = z.object({ data: z.looseObject({ lxc: z.array(z.array(z.string())).optional() }) });
+
 /** The lines of a running guest that a restore should not change; undefined: it does not run. */
 export async function settingsOf(stage: Stage, name: string): Promise<string[] | undefined> {
   const running = stage.labs.running().find(({ hostname }) => hostname === name);
@@ -96,7 +99,7 @@ export async function settingsOf(stage: Stage, name: string): Promise<string[] |
   const reply = await stage.run(
     stage.labs.of(copy.node).admin('GET', `${guestPath(copy.node, copy)}/config`, []),
   );
-  const { lxc = [], ...config } = (JSON.parse(reply) as { data: { lxc?: string[][] } }).data;
+  const { lxc = [], ...config } = ConfigReply.parse(JSON.parse(reply)).data;
   return [...Object.entries(config), ...lxc]
     .map(
       ([key, value]) =>

@@ -8,6 +8,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { parse } from 'yaml';
+import * as z from 'zod';
 import { macOf } from '../../../lib/lab/build.ts';
 import { groupBy } from '../../../lib/util/lists.ts';
 import { atTerminal } from '../../faults/random/default-setup/terminal.ts';
@@ -27,6 +28,10 @@ type Guest = Trait & {
   notes?: string;
 };
 type Replies = Parameters<typeof atTerminal>[2];
+
+const Prediction = z.object({ container: z.string(), outcome: z.string() });
+const Audit = z.object({ nodes: z.array(z.object({ containers: z.array(Prediction) })) });
+const GuestLists = z.record(z.string(), z.array(z.custom<Guest>()).catch([]));
 
 function specOf(guest: Guest, vmid: number) {
   const { name, kind, raw, bridge = 'vmbr0', net, dhcp = false, agent = true, ports = [80], notes } = guest;
@@ -51,7 +56,8 @@ function specOf(guest: Guest, vmid: number) {
 
 function home(t: TestContext, guests: readonly Guest[], isSmall: boolean) {
   // As root, `init --yes` would install the service on the machine that runs the tests.
-  t.mock.method(process as { geteuid: () => number }, 'geteuid', () => 1000);
+  const { geteuid } = process;
+  process.geteuid = () => 1000;
   const umask = process.umask(0o077);
   const specs = guests.map((guest, n) => specOf(guest, 101 + n));
   const world = WorldFile.parse({
@@ -83,6 +89,7 @@ function home(t: TestContext, guests: readonly Guest[], isSmall: boolean) {
     if (process.env['SHOW'] === '1') console.log(readFileSync(file, 'utf8'), stage.finish());
     stage.close();
     process.umask(umask);
+    Object.assign(process, { geteuid });
   });
   const steps = async (...all: string[]) => {
     for (const step of all) await carryOut(stage, step);
@@ -107,9 +114,7 @@ function home(t: TestContext, guests: readonly Guest[], isSmall: boolean) {
     outage: async () => {
       const before = await settings();
       await steps('cron 2');
-      const audit = (await stage.json(['audit'])) as {
-        nodes: { containers: { container: string; outcome: string }[] }[];
-      };
+      const audit = Audit.parse(await stage.json(['audit']));
       await steps('kill pve1', 'cron 4', 'run failover --node pve1 --confirm-off pve1', 'cron 1');
       const during = await settings();
       for (const { container, outcome } of audit.nodes.flatMap(({ containers }) => containers))
@@ -195,9 +200,9 @@ test('a token is enough for fewer cores and a CD-ROM', async (t) => {
 
 const { GUESTS } = process.env;
 const lists =
-  GUESTS === undefined ? [] : Object.values(parse(readFileSync(GUESTS, 'utf8')) as Record<string, Guest[]>);
+  GUESTS === undefined ? [] : Object.values(GuestLists.parse(parse(readFileSync(GUESTS, 'utf8'))));
 const homes = groupBy<string, Guest>(
-  [...traits('gpu', 'hooked', 'installer'), ...lists.filter((list) => Array.isArray(list)).flat()],
+  [...traits('gpu', 'hooked', 'installer'), ...lists.flat()],
   ({ source }) => source ?? 'devices and files',
 );
 for (const [source, guests] of homes)

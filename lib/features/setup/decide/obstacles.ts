@@ -123,7 +123,7 @@ export function droppableMounts(config: ArchivedConfig): string[] {
 
 /** Adds an answer to a guest's changed keys. A key in its entry replaces the default, so inherited values are kept too. */
 export function withAnswer(changed: Answer, { guest, answer }: Obstacle): Answer {
-  const { shares, runWithout = [], acceptLoss = [] } = { ...guest.failover, ...changed };
+  const { shares, runWithout = [], acceptLoss } = { ...guest.failover, ...changed };
   return {
     ...changed,
     ...answer,
