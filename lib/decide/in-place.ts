@@ -92,8 +92,17 @@ export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[]):
   if (others.some((gate) => !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true))
     return [...others, auto];
   const detail = detailOf(view, current);
-  if (detail?.standstill !== undefined || !couldStart(guestCase, current)) return gates;
+  if (detail?.standstill !== undefined) return gates;
   const mayStart = detail?.status === 'stopped';
+  const obstacle = startObstacle(guestCase, current);
+  if (obstacle !== undefined) {
+    // A failover would need the same proof, and a target as well.
+    const { text, next } = obstacle;
+    if (!mayStart || next === undefined) return gates;
+    return gates.map((gate) =>
+      gate === auto ? { ...gate, evidence: `${gate.evidence}; ${text}`, flip: next } : gate,
+    );
+  }
   const command = guestCommand(current, mayStart ? 'start' : 'reboot');
   const flip = `run \`${command}\` on ${current.node}; if that does not help, run \`proxwarden failover ${guest.name}\``;
   return gates.map((gate) =>
