@@ -37,6 +37,7 @@ export function reconcileAlerts(
     down = [],
     movedAt = new Map(),
     hasNodeReturned = false,
+    hasOfflineNode,
     hasPeer,
   }: FoldInput,
 ): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
@@ -93,7 +94,7 @@ export function reconcileAlerts(
     }
     const resolution = resolutionOf(
       { key, title, toldAt },
-      { up, open, down, movedAt, hasNodeReturned, hasPeer },
+      { up, open, down, movedAt, hasNodeReturned, hasOfflineNode, hasPeer },
     );
     if (resolution !== null) addNotice(`${key} over ${now}`, 'info', { container, ...resolution });
   }

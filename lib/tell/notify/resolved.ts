@@ -19,6 +19,7 @@ export interface Present {
   readonly movedAt: ReadonlyMap<string, number>;
   /** A node has just returned from a failover, which was reported. */
   readonly hasNodeReturned: boolean;
+  readonly hasOfflineNode?: boolean | undefined;
   /** The other instance of a mutual pair may have warnings that this one does not know. */
   readonly hasPeer?: boolean | undefined;
   /** The keys of the alerts that remain. */
@@ -28,7 +29,7 @@ export interface Present {
 /** Null: the end of the alert is no news. */
 export function resolutionOf(
   { key, title, toldAt }: { readonly key: string; readonly title: string; readonly toldAt: number },
-  { up, open, down, movedAt, hasNodeReturned, hasPeer = false }: Present,
+  { up, open, down, movedAt, hasNodeReturned, hasOfflineNode = false, hasPeer = false }: Present,
 ): Resolution | null {
   const [kind = '', ...rest] = key.split(' ');
   const subject = rest.at(-1) ?? '';
@@ -86,7 +87,7 @@ export function resolutionOf(
         text: 'to see whether all guests are protected, run `proxwarden audit`',
       };
       // The last of two nodes has regained quorum for a failover, and the other one is still down.
-      if (!hasNodeReturned && [...movedAt.values()].some((at) => at > toldAt))
+      if ((hasOfflineNode || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
         return { ...monitoring, follows: 'failover' };
       return {
         ...(isUnprotected ? monitoring : resolved('ProxWarden is working normally')),

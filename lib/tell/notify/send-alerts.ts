@@ -208,6 +208,9 @@ function presentOf(
           : (lastFailoverAt ?? 0),
       ]),
     ),
+    hasOfflineNode: Object.values(observation.clusters).some(({ nodes }) =>
+      nodes.some(({ online }) => !online),
+    ),
     hasNodeReturned:
       records.some(([, { lastFailoverAt }]) => lastFailoverAt !== null) &&
       Object.values(state.returned ?? {}).some(({ at }) => Math.abs(now - at) < RETURN_MS),

@@ -4,6 +4,7 @@ import type { State } from '../../../../lib/model/state/state.ts';
 import { composeMessage } from '../../../../lib/tell/notify/message.ts';
 import { noticeOf, type Notice } from '../../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
+import { resolutionOf } from '../../../../lib/tell/notify/resolved.ts';
 import { NOW } from './about.ts';
 
 /** The notices when these alerts have ended. `up`: the healthy guests and online nodes. */
@@ -77,4 +78,14 @@ test('guests that recover together share a title, and each has its downtime', ()
   const { title, text } = composeMessage([...up('dns', 631_000), ...up('web', 65_000)]);
   assert.equal(title, 'Resolved: dns and web are up');
   assert.equal(text, 'dns: Downtime: 10 min 31 s (from 11:00).\nweb: Downtime: 1 min 5 s (from 11:00).');
+});
+
+test('regained quorum is no all-clear while a node is offline, even if another has just returned', () => {
+  const present = { up: new Set<string>(), open: [], down: [], movedAt: new Map([['web', 2]]) };
+  const titleWith = (hasNodeReturned: boolean, hasOfflineNode: boolean) =>
+    resolutionOf({ key: 'sight', title: '', toldAt: 1 }, { ...present, hasNodeReturned, hasOfflineNode })
+      ?.title;
+  assert.equal(titleWith(true, true), 'ProxWarden is monitoring again');
+  assert.equal(titleWith(false, true), 'ProxWarden is monitoring again');
+  assert.equal(titleWith(true, false), 'Resolved: ProxWarden is working normally');
 });
