@@ -12,6 +12,8 @@ export type Params = Readonly<Record<string, string | number>>;
 type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
 const REQUEST_MS = 40_000;
+/** How long a report to the observer may be under way. */
+const LAST_REPORT_MS = 500;
 /** A ticket is valid for two hours. */
 const TICKET_MS = 3_600_000;
 
@@ -95,6 +97,13 @@ export class Cluster {
   disconnect(node: string): Promise<void> {
     this.#driver.observer.setDisconnected(node, true);
     return this.#driver.network(node, 'disconnect');
+  }
+
+  /** The same for a node that then resets itself. Only its own record tells the observer when its guests stopped. */
+  async disconnectArmed(node: string): Promise<void> {
+    await this.disconnect(node);
+    await this.#driver.clock.sleep(LAST_REPORT_MS);
+    this.#driver.observer.forget(node);
   }
 
   async connect(node: string): Promise<void> {
