@@ -1,8 +1,9 @@
 /** Decides what to do for one guest: nothing, wait, start, restart or fail over, or which gate prevents that. Pure. */
 
+import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { outdatedAt } from '../model/cluster/outdated-view.ts';
 import { plannedSource } from '../model/copies/copy-source.ts';
-import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
+import type { Decision, FailoverAction, FailoverRequest, Gate } from '../model/decision.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 import { storageInCluster } from '../model/inventory/backup-storages.ts';
 import { failureCount } from '../util/text.ts';
@@ -85,20 +86,30 @@ function decideOutdated(guestCase: GuestCase): Decision | null {
   return blocked(guestCase, [gate], gate);
 }
 
+function decideOnRequest(guestCase: GuestCase, { mode, despitePause }: FailoverRequest): Decision {
+  const { pause, inventory } = suspensionGates(guestCase);
+  // A planned move may be a failback, which has no such flag.
+  const flip = `run \`proxwarden unpause\`${mode === 'planned' ? '' : ', or add --despite-pause to override the pause'}`;
+  const gates = [
+    modeGate(guestCase.guest),
+    ...(pause === null || despitePause === true ? [] : [{ ...pause, flip }]),
+    ...(inventory === null ? [] : [inventory]),
+    ...safetyGates(guestCase),
+    ...hiddenClusterGates(guestCase),
+  ];
+  const failed = gates.filter(({ ok, confirms }) => !ok && confirms === undefined);
+  // The gates of the move would only repeat that a VM is hibernated.
+  const { current } = guestCase.copies;
+  const isHibernated = current !== null && detailOfCopy(guestCase.observation, current)?.lock === 'suspended';
+  const showsRest =
+    !isHibernated && failed.length > 0 && failed.every((gate) => ruleOf(gate).isIndependent === true);
+  return actionDecision(guestCase, showsRest ? [...gates, ...failedMoveGates(guestCase)] : gates);
+}
+
 function decideCurrent(guestCase: GuestCase): Decision {
   const { guest, verdict, record, request } = guestCase;
   const suspensions = suspensionGates(guestCase);
-  if (request !== undefined) {
-    const flip = 'run `proxwarden unpause`, or add --despite-pause to override the pause';
-    const holdGate =
-      suspensions.pause === null || request.despitePause === true ? [] : [{ ...suspensions.pause, flip }];
-    return actionDecision(guestCase, [
-      modeGate(guest),
-      ...holdGate,
-      ...safetyGates(guestCase),
-      ...hiddenClusterGates(guestCase),
-    ]);
-  }
+  if (request !== undefined) return decideOnRequest(guestCase, request);
   switch (verdict.kind) {
     case 'healthy':
       // If the current copy is stopped, the checks have reached an older one, which this run stops.
@@ -198,11 +209,15 @@ function withOldBackupAdvice(guestCase: GuestCase, gates: readonly Gate[]): read
   return gates.map((gate) => (gate === auto ? both : gate));
 }
 
-/** The gates that would still fail without the limits on automatic actions. Nothing is reserved for that move. */
+/** The gates that would still fail without the limits on automatic actions. */
 function laterObstacles(guestCase: GuestCase): Gate[] {
   if (decideInPlace(guestCase) !== null) return [];
   const responding = respondingGuestGate(guestCase);
-  if (responding !== null) return [responding];
+  return responding === null ? failedMoveGates(guestCase) : [responding];
+}
+
+/** Nothing is reserved for that move. */
+function failedMoveGates(guestCase: GuestCase): Gate[] {
   const { gates } = decideWithReusableCopy({ ...guestCase, reserved: new Map(guestCase.reserved) });
   return gates.filter(({ ok }) => !ok);
 }

@@ -13,7 +13,6 @@ import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
 import {
-  acceptLossCommand,
   acceptedBackup,
   backupAgeText,
   chooseBackup,
@@ -40,6 +39,7 @@ import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog
 import { decideRetirement } from './proof/autostart-block.ts';
 import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
 import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
+import { failoverCommand } from './refusal.ts';
 import { sourceStoppedBy } from './source-gate.ts';
 import type { Blocker, RestoreIssue } from './target/issue.ts';
 import type { Placement } from './target/placement.ts';
@@ -216,7 +216,7 @@ export function backupGate(
     record.identity?.vmid === current.vmid || detailOfCopy(observation, current) !== undefined;
   const unseen = newerBackupDoubt(guest, current, observation);
   if (chosen === null) {
-    const gate = noBackupGate(choice, rules, observation.backups, isConfigRead);
+    const gate = noBackupGate(choice, rules, input, isConfigRead);
     return { choice, gate: unseen === null ? gate : { ...gate, evidence: `${gate.evidence}; ${unseen}` } };
   }
   const doubt =
@@ -234,23 +234,22 @@ export function backupGate(
 
 /** Whether a backup exists is unknown, so every run retries. */
 function unreadableListGate(why: string): Gate {
-  return fail(
-    'backup',
-    `cannot list the backups (${why})`,
-    'check the backup storage; the next run tries again',
-  );
+  return fail('backup', `cannot list the backups (${why})`, 'make the backup storage available again');
 }
 
 /** Explains why no backup is usable, and what an operator can do. */
 function noBackupGate(
   { tooOld, rejected, isClockWrong, unclaimed }: BackupChoice,
   rules: BackupRules,
-  backups: readonly BackupView[],
+  { observation: { backups }, request, state, isPrediction }: GuestCase,
   isConfigRead: boolean,
 ): Gate {
   const { guest, current } = rules;
   const { name, backup } = guest;
   const storages = backupStoragesText(guest, guest.cluster);
+  const despitePause = request?.despitePause === true && state.paused !== null;
+  const accepting = (usable: BackupView): string =>
+    `\`${failoverCommand(guest, { ...request, despitePause, backup: acceptedBackup(usable, rules) })}\``;
   const unlessAccepted = (usable: BackupView, evidence: string, flip: string): Gate => ({
     ...fail('backup', evidence, flip),
     [INTERNAL]: { acceptable: acceptedBackup(usable, rules), isTooOld: usable === tooOld },
@@ -261,7 +260,7 @@ function noBackupGate(
       dataLossMs(tooOld, rules) > backup.maxAgeMs
         ? `the newest usable backup is ${backupAgeText(tooOld, rules)}, but backup.maxAge is ${formatDuration(backup.maxAgeMs)}`
         : `the newest usable backup belongs to an earlier copy, and is ${backupAgeText(tooOld, rules)}`,
-      `to accept the data loss, run ${acceptLossCommand(guest, tooOld, rules)}`,
+      `to accept the data loss, run ${accepting(tooOld)}`,
     );
   const named = rules.named?.volid;
   if (named !== undefined && !backups.some((b) => archiveOf(b.volid) === archiveOf(named)))
@@ -276,18 +275,22 @@ function noBackupGate(
     return unlessAccepted(
       newest,
       `the age of the newest backup of ${name} is unknown because ${undated.what} was ${undated.why}`,
-      `correct the clocks (\`timedatectl\`) and wait for the next run, or run ${acceptLossCommand(guest, newest, rules)}`,
+      `correct the clocks (\`timedatectl\`) and wait for the next run, or run ${accepting(newest)}`,
     );
   if (unclaimed !== undefined)
     return unlessAccepted(
       unclaimed,
       `${guestLabel(current)} has backups on ${storages}, but they cannot be matched to ${name} because ${isConfigRead ? 'its config has no MAC address or SMBIOS UUID' : `${current.node} stopped responding before the guest's MAC addresses were read`}`,
-      `if no other cluster writes backups to that storage, run ${acceptLossCommand(guest, unclaimed, rules)}`,
+      `if no other cluster writes backups to that storage, run ${accepting(unclaimed)}`,
     );
   const reasons = rejected.slice(0, 3).map((r) => `${r.what}: ${r.why}`);
   return fail(
     'backup',
     `no usable backup of ${guestLabel(current)} on ${storages}${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}`,
-    'create a backup, or correct backup.storage',
+    isPrediction === true
+      ? 'create a backup, or correct backup.storage'
+      : named === undefined
+        ? `make a usable backup available in backup.storage, or bring ${current.node} back online`
+        : `choose another one from \`proxwarden backup list ${name}\``,
   );
 }

@@ -8,8 +8,7 @@ import { isNodeOnline } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import type { Target } from '../model/inventory/inventory.ts';
-import { listed, shellWord } from '../util/text.ts';
-import { HOUR_MS } from '../util/units.ts';
+import { listed } from '../util/text.ts';
 import { summarizeRejections } from './backups/choose.ts';
 import { createdAtByHostClock } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
@@ -23,12 +22,14 @@ import type { GuestCase } from './decision-input.ts';
 import { unobservedClusterGate, returnGate, restoreGates, targetGate, proofGate } from './failover-gates.ts';
 import { fail } from './gate.ts';
 import { abandonedCopies } from './gates.ts';
+import { failoverCommand } from './refusal.ts';
 import { sourceGate, sourceStoppedBy } from './source-gate.ts';
 import { standbyName, usableStandbys, type StandbyChoice } from './standby/choose.ts';
 import { nodesOccupiedByGroup } from './target/anti-affinity.ts';
 import { formerDisks } from './target/disk-layout.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './target/guest-issues.ts';
 import { homeTarget } from './target/home-target.ts';
+import { duringOutage } from './target/issue.ts';
 import { leftOutOf, wantedSettings, lossLabels } from './target/left-out.ts';
 import type { PlacementInput } from './target/placement-input.ts';
 import { choosePlacement, fitOn } from './target/placement.ts';
@@ -147,7 +148,12 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
     config === null
       ? []
       : [
-          ...rootSettingIssues(guest, config, trust, failoverCommand(input)),
+          ...rootSettingIssues(
+            guest,
+            config,
+            trust,
+            input.isPrediction === true ? undefined : failoverCommand(guest, input.request),
+          ),
           ...guestIssues({ ...guest, vmid: current.vmid }, config, here ? view : UNKNOWN_PRIVILEGES),
         ];
   const known = [current, ...copies.superseded, ...left];
@@ -166,7 +172,9 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? [], outside(cluster));
   const home = homeOf(guest, copies, observation);
   const former = formerDisks(home, copies.superseded, observation);
+  const failedNode = source.alive || input.isPrediction === true ? undefined : current.node;
   const where: PlacementInput = {
+    failedNode,
     former,
     guest,
     current,
@@ -197,7 +205,10 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
   const alternatives = (there === where ? placement : choosePlacement(where)).targets.filter(
     (other) => other.cluster !== target?.cluster || other.node !== target.node,
   );
-  gates.push(...restoreGates([...issues, ...placement.losses]), targetGate(guest, placement));
+  gates.push(
+    ...restoreGates([...duringOutage(issues, failedNode), ...placement.losses]),
+    targetGate(guest, placement),
+  );
   const rejected = [
     ...placement.rejected.map(({ what, why }) => ({ what, why })),
     ...summarizeRejections(backup.choice?.rejected ?? []),
@@ -247,17 +258,6 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
     },
     why: [steps.join(', then '), ...(backup.unseen == null ? [] : [backup.unseen])].join('; '),
   };
-}
-
-/** The command that repeats this request. */
-function failoverCommand({ guest, request }: GuestCase): string {
-  const { to, backup } = request ?? {};
-  return [
-    `proxwarden failover ${guest.name}`,
-    ...(to === undefined ? [] : [`--to ${targetLabel(to, guest.cluster)}`]),
-    ...(backup === undefined ? [] : [`--backup ${shellWord(backup.volid)}`]),
-    ...(backup?.acceptAgeMs ? [`--accept-data-loss ${Math.ceil(backup.acceptAgeMs / HOUR_MS)}h`] : []),
-  ].join(' ');
 }
 
 function settingsOfAction(

@@ -87,7 +87,7 @@ function unreachableSourceGate(
     return fail(
       'source',
       `a planned move requires an online source node, but ${node} does not respond`,
-      `run \`proxwarden failover ${guest.name}\` without --planned`,
+      `if ${node} has failed, run \`proxwarden failover ${guest.name}\``,
     );
   if (!view.standalone && view.nodes.find((n) => n.name === node)?.online === true)
     return fail(

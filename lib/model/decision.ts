@@ -98,6 +98,8 @@ export interface Gate extends z.infer<typeof StoredGate> {
     readonly runOn?: string;
     /** For a failed `outdated`: the current copy has lost its config, which changes the advice. */
     readonly isConfigLost?: boolean;
+    /** For a passed `vmid`: why `--original-vmid` alone would be refused afterwards, and what helps. */
+    readonly vmidObstacle?: string;
     /** For a failed `auto`: the guest is stopped, and nothing forbids its start. */
     readonly mayStart?: boolean;
   };

@@ -9,6 +9,8 @@ export interface GateRule {
   readonly allowsStartInPlace?: true;
   /** It is not checked for the start of a guest whose lost config is back. */
   readonly allowsStartAtOnce?: true;
+  /** The gates of the move can be checked although it has failed, so a refusal names those too. */
+  readonly isIndependent?: true;
   /** An operator has set it, so `doctor` also predicts the outcome without it. */
   readonly isBrake?: true;
   /** The guest is in the error state until `proxwarden ack`. */
@@ -29,9 +31,9 @@ const RATE_LIMIT = {
 const RULES = {
   // Brakes and the inventory. A manual failover ignores maintenance, but is never the advice for it.
   mode: {},
-  pause: { isBrake: true, hasOwnAlert: true },
+  pause: { isBrake: true, hasOwnAlert: true, isIndependent: true },
   maintenance: { isBrake: true },
-  inventory: { hasOwnAlert: true },
+  inventory: { hasOwnAlert: true, isIndependent: true },
 
   // Automatic actions only.
   auto: { allowsManualFailover: true, allowsStartAtOnce: true },
@@ -55,11 +57,11 @@ const RULES = {
   instance: {},
   quorum: {},
   lineage: {},
-  pending: {},
+  pending: { isIndependent: true },
   outdated: {},
-  orphan: {},
-  ha: {},
-  lock: {},
+  orphan: { isIndependent: true },
+  ha: { isIndependent: true },
+  lock: { isIndependent: true },
   clusters: {},
 
   // The failover itself. A manual one may go to the guest's home node sooner.

@@ -177,6 +177,8 @@ export const Operation = z.object({
     turn: z.boolean().default(true),
     /** The failover was requested as a failback. Used only for display. */
     failback: z.literal(true).optional(),
+    /** What keeps a failback from the original vmid, with the remedy. Used only for display. */
+    vmidObstacle: z.string().optional(),
     /** The copy exists (its restore has succeeded). */
     restored: z.boolean(),
     /** The latest time at which a standby became the copy; absent: none has. */
@@ -263,7 +265,7 @@ export type OperationKind = Stored['kind'];
  * require them in every journal.
  */
 interface OwnFields {
-  failover: 'failback' | 'archive';
+  failover: 'failback' | 'vmidObstacle' | 'archive';
   start: 'autostart';
   drill: 'drill' | 'standbyOf' | 'apart';
   standby: 'old';

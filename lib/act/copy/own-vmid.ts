@@ -24,6 +24,7 @@ import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
 import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { dataOf } from '../../model/operation.ts';
 import { BlockedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -39,9 +40,13 @@ export interface OverwriteConsent {
   readonly acceptedLosses: readonly string[];
 }
 
-type Finding =
-  | { readonly own: OwnVmid; readonly how: string }
-  | { readonly why: string; readonly fix: string | null };
+interface Remedy {
+  readonly fix: string | null;
+  /** The fix is a failback itself. `consent`: it needs nothing but `--original-vmid`. */
+  readonly by?: 'consent' | 'accepted-loss';
+}
+
+type Finding = { readonly own: OwnVmid; readonly how: string } | ({ readonly why: string } & Remedy);
 type Known = Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>;
 
 /**
@@ -73,7 +78,14 @@ export async function decideOwnVmid(
   const isAtHome = current?.cluster === to.cluster && current.node === to.node;
   const ok = consent === null || (!isAtHome && consent.acceptedLosses.length === 0);
   const evidence = `${ok ? 'a new vmid instead of' : 'cannot return to'} ${what}, because ${found.why}`;
-  return { own: null, gate: { gate: 'vmid', ok, evidence, flip: found.fix } };
+  const gate: Gate = { gate: 'vmid', ok, evidence, flip: found.fix };
+  if (found.by === 'consent') return { own: null, gate };
+  const retry =
+    found.by === 'accepted-loss'
+      ? []
+      : `once that is fixed, run \`proxwarden failback ${name} --original-vmid\``;
+  const vmidObstacle = [found.why, found.fix ?? [], retry].flat().join('; ');
+  return { own: null, gate: { ...gate, [INTERNAL]: { vmidObstacle } } };
 }
 
 async function findWayBack(
@@ -114,17 +126,21 @@ async function findWayBack(
       own: await overwriteOf(context, replacement),
       how: ' and replaces the older copy, which has no unique data; permissions, pool and jobs are kept',
     };
-  if (consent === null) return kept(unique, await replaceAdvice(context, replacement, observation));
+  if (consent === null)
+    return { ...kept(unique, null), ...(await replaceAdvice(context, replacement, observation)) };
   const plan = await planArchive(context, replacement, observation);
   if ('obstacle' in plan) return kept(plan.obstacle, plan.fix);
   const { losses, ...where } = plan;
   const archive = { ...where, acceptedLosses: [...consent.acceptedLosses] };
   const refused = unacceptedLosses(losses, archive);
   if (refused !== null)
-    return kept(
-      refused,
-      `to accept that, run \`proxwarden failback ${name} --accept-loss ${lossNames(losses)}\``,
-    );
+    return {
+      by: 'accepted-loss',
+      ...kept(
+        refused,
+        `to accept that, run \`proxwarden failback ${name} --accept-loss ${lossNames(losses)}\``,
+      ),
+    };
   const lost = losses.length === 0 ? '' : `; accepted losses: ${lossText(losses)}`;
   return {
     own: { ...(await overwriteOf(context, replacement)), archive },
@@ -144,18 +160,22 @@ async function replaceAdvice(
   context: ActContext,
   replacement: Replacement,
   observation: Observation,
-): Promise<string> {
+): Promise<Remedy> {
   const run = (flags: string): string =>
     `run \`proxwarden failback ${replacement.guest.name} ${flags}\` to archive and replace it`;
   try {
     const plan = await planArchive(context, replacement, observation);
-    if ('losses' in plan && plan.losses.length > 0)
-      return `${run(`--accept-loss ${lossNames(plan.losses)}`)}; that forfeits ${lossText(plan.losses)}`;
+    if ('obstacle' in plan) return { fix: [plan.obstacle, plan.fix ?? []].flat().join('; ') };
+    if (plan.losses.length > 0)
+      return {
+        by: 'accepted-loss',
+        fix: `${run(`--accept-loss ${lossNames(plan.losses)}`)}; that forfeits ${lossText(plan.losses)}`,
+      };
   } catch (error) {
     // This move needs no archive. The advised command repeats the reads, and reports their failure.
     rethrowUnlessRequestFailed(error, context.signal);
   }
-  return run('--original-vmid');
+  return { by: 'consent', fix: run('--original-vmid') };
 }
 
 async function overwriteOf(context: ActContext, replacement: Replacement): Promise<OwnVmid> {

@@ -71,7 +71,9 @@ export async function beginOperation(
   const estimate =
     action === null ? null : estimatorFromJournals(context).wayBack(action, null, hasOnlyStatusCheck(guest));
   const autostart = decision[INTERNAL]?.autostart;
+  const vmidObstacle = decision.gates.find(({ gate }) => gate === 'vmid')?.[INTERNAL]?.vmidObstacle;
   const data = {
+    ...(vmidObstacle === undefined ? {} : { vmidObstacle }),
     ...(autostart === undefined ? {} : { autostart }),
     detectedAt: record.firstFailureAt,
     ...(record.downSince === null ? {} : { downSince: record.downSince }),

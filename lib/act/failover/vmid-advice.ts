@@ -22,6 +22,8 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
     return hasOwnVmid(context, action.from)
       ? [`its permissions, pool and job entries stay with ${original} until the failback`]
       : (action.ownVmid?.advice ?? []);
+  const obstacle = dataOf(op, 'failover')?.vmidObstacle;
+  if (obstacle !== undefined) return [there === '' ? obstacle : `${obstacle} (run proxwarden${there})`];
   if (!hasOwnVmid(context, copy))
     return [`to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`];
   const archive = dataOf(op, 'failover')?.archive;

@@ -98,7 +98,7 @@ function wrongPlugAdvice(before: readonly string[], left: readonly string[]): st
         `this confirmation takes effect once you also confirm ${left.join(' and ')}, because the nodes went offline together and the machine that you found powered off may be the other one`,
       ]
     : [
-        'their fence devices are trusted again once `proxwarden rehearse` has verified that each powers off the right node',
+        'their fence devices are trusted again once `proxwarden rehearse NODE` has verified that each powers off the right node',
       ];
 }
 

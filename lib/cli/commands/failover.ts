@@ -20,8 +20,8 @@ import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts
 import { moveSeveral } from '../move/move-several.ts';
 import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
-import { requireGuest, withSession, type Session } from '../session.ts';
-import { printOut } from '../terminal/print.ts';
+import { brokenInventoryText, requireGuest, withSession, type Session } from '../session.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
 
 interface FailoverArgs extends CommonArgs, RequesterArgs {
@@ -58,11 +58,12 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
   const options = {
     steps: true,
     requestedBy: requesterOf(args, invocation.runtime.env),
-    // An interrupted operation must not wait until the inventory is fixed.
-    despiteBroken: args.resume !== undefined,
+    // A guest that is down must not wait until the inventory is fixed.
+    despiteBroken: args.planned !== true,
     despiteIsolation: args.node !== undefined && args.plan === undefined,
   };
   return withSession(args, invocation, options, async (session) => {
+    if (session.broken !== null) printWarnings(invocation.io, [brokenInventoryText(session.broken)]);
     const confirmOff =
       args.confirmOff === undefined
         ? null

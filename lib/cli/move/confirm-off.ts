@@ -4,14 +4,17 @@ import { checkConfirmable, confirmNodeOff, confirmationText } from '../../act/fe
 import type { ActContext } from '../../act/operation/context.ts';
 import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
-import { blockingGate, stopAt, nodesAwaitingConfirmation } from '../../decide/gate.ts';
+import { stopAt, nodesAwaitingConfirmation } from '../../decide/gate.ts';
 import { outageOf, confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { nodeKey, fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
-import type { Decision, Plan } from '../../model/decision.ts';
+import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import { obstaclesOf } from '../../decide/refusal.ts';
+import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Decision, Gate, Plan } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { InputError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
+import { commandLineOf } from '../command.ts';
 import type { Session } from '../session.ts';
 import { prompterFor } from '../terminal/prompt.ts';
 import { operatorName } from '../user-name.ts';
@@ -66,7 +69,11 @@ export async function decideWithConfirmation(
   const asker = args.json || args.dryRun ? null : prompterFor(invocation);
   const approved = new Set<Decision>();
   let hasConfirmed = false;
-  for (const place of new Set(decisions.flatMap(nodesAwaitingConfirmation))) {
+  // A given confirmation is recorded despite other obstacles, so that the commands advised for those need none.
+  const given = decisions.flatMap(({ gates }) =>
+    gates.flatMap(({ confirms }) => (confirms === args.confirmOff ? [confirms] : [])),
+  );
+  for (const place of new Set([...given, ...decisions.flatMap(nodesAwaitingConfirmation)])) {
     const { node } = parseNodeKey(place);
     const waiting = decisions.filter((decision) => nodesAwaitingConfirmation(decision).includes(place));
     if (place !== args.confirmOff) {
@@ -89,8 +96,12 @@ export async function decideWithConfirmation(
     );
     hasConfirmed = true;
   }
+  const final = hasConfirmed ? await decideRepeatedly(true) : decisions;
+  const needsFlag = asker === null && !args.dryRun && args.confirmOff === null;
   return {
-    decisions: (hasConfirmed ? await decideRepeatedly(true) : decisions).map(withRestoreObstacle),
+    decisions: final.map((decision) =>
+      withAdvice(decision, (gate) => (needsFlag ? adviceWithFlag(session, gate) : gate.flip)),
+    ),
     isAgreed: approved.size === decisions.length,
   };
 }
@@ -104,22 +115,25 @@ function hasValidConfirmation({ inventory, state, runtime }: Session): boolean {
   });
 }
 
-/** No confirmation is taken for a guest that cannot be restored, so the missing proof is not the reason to show. */
-function withRestoreObstacle(decision: Decision): Decision {
-  const proof = blockingGate(decision.gates);
-  const other = decision.gates.find(({ gate, ok }) => !ok && (gate === 'restore' || gate === 'target'));
-  if (proof?.confirms === undefined || other === undefined) return decision;
-  // The proof for the node of an older copy also lets the guest start where it is.
-  if (decision.current !== null && proof.confirms !== nodeKey(decision.current)) return decision;
-  return stopAt(decision, 'blocked', other, [...decision.gates.filter((gate) => gate !== proof), proof]);
+/** Without a terminal, the advised command could not ask either. */
+function adviceWithFlag({ inventory, invocation }: Session, { flip, confirms }: Gate): string | null {
+  if (flip === null || confirms === undefined) return flip;
+  const asking = failoverNodeCommand(inventory, parseNodeKey(confirms));
+  return flip.replace(asking, () => `${commandLineOf(invocation)} --confirm-off ${confirms}`);
 }
 
 function withRetryAdvice(decision: Decision): Decision {
-  const obstacle = blockingGate(decision.gates);
-  if (obstacle === undefined) return decision;
-  const advised = { ...obstacle, flip: withRetryCommand(obstacle.flip, decision.container) };
-  const gates = decision.gates.map((gate) => (gate === obstacle ? advised : gate));
-  return stopAt(decision, 'blocked', advised, gates);
+  const last = obstaclesOf(decision).at(-1);
+  return withAdvice(decision, (gate) =>
+    gate === last ? withRetryCommand(gate.flip, decision.container) : gate.flip,
+  );
+}
+
+/** The decision with this advice on its gates, and its first obstacle as the reason. */
+function withAdvice(decision: Decision, adviceOn: (gate: Gate) => string | null): Decision {
+  const gates = decision.gates.map((gate) => ({ ...gate, flip: adviceOn(gate) }));
+  const [first] = obstaclesOf({ ...decision, gates });
+  return first === undefined ? decision : stopAt(decision, 'blocked', first, gates);
 }
 
 export function confirmationPrompt(node: string, waiting: readonly Decision[]): string {

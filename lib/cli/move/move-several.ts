@@ -5,7 +5,7 @@ import { executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { executeDecisions } from '../../act/run/batch.ts';
 import { addRecoveries, recoveredNode } from '../../act/run/recoveries.ts';
-import { blockingGate } from '../../decide/gate.ts';
+import { refusalOf } from '../../decide/refusal.ts';
 import type { Decision, FailoverRequest, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { toJson } from '../../tell/formats/json.ts';
@@ -108,9 +108,8 @@ interface SkippedGuest {
   readonly next?: string | undefined;
 }
 
-function skippedGuest({ container, why, gates }: Decision): SkippedGuest {
-  const next = blockingGate(gates)?.flip ?? null;
-  return { container, text: why, ...(next === null ? {} : { next }) };
+function skippedGuest(decision: Decision): SkippedGuest {
+  return { container: decision.container, ...refusalOf(decision) };
 }
 
 /** The message and hint for guests that were not moved, without duplicates. */

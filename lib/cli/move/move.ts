@@ -4,7 +4,8 @@ import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { assertDone, beginOperation, executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
-import { blockingGate, isFailback } from '../../decide/gate.ts';
+import { isFailback } from '../../decide/gate.ts';
+import { refusalOf } from '../../decide/refusal.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -77,13 +78,13 @@ export async function moveGuest(
       if (plan !== null) printOut(invocation.io, planLine(plan, guest.name));
     }
   }
-  if (decision.kind === 'blocked')
+  if (decision.kind === 'blocked') {
+    const refusal = refusalOf(decision);
     throw new BlockedError(
-      `${guest.name} ${dryRun ? 'would not be' : 'was not'} failed ${isFailback(decision) ? 'back' : 'over'}: ${decision.why}`,
-      {
-        hint: blockingGate(decision.gates)?.flip ?? undefined,
-      },
+      `${guest.name} ${dryRun ? 'would not be' : 'was not'} failed ${isFailback(decision) ? 'back' : 'over'}: ${refusal.text}`,
+      { hint: refusal.next },
     );
+  }
   if (dryRun) return EXIT.unhealthy;
   await confirmIfRunning(decision, args, invocation);
   reporter.report({ kind: 'note', level: 'info', container: null, text });

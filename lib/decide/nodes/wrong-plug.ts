@@ -118,7 +118,7 @@ function recordNodeRecovered(kept: WrongPlugState, place: string): string[] {
   markSuspect(kept, place, alarm.at, []);
   const nodes = [place, ...alarm.others].map((key) => parseNodeKey(key).node);
   return [
-    `${nodes[0] ?? ''} is back online; the fences of ${listed(nodes)} are not trusted until \`proxwarden rehearse\` has verified that each one powers off the right node`,
+    `${nodes[0] ?? ''} is back online; the fences of ${listed(nodes)} are not trusted until \`proxwarden rehearse NODE\` has verified that each one powers off the right node`,
   ];
 }
 

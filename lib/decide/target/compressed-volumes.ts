@@ -10,7 +10,7 @@ import { isPbsSnapshot } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatSize } from '../../util/units.ts';
 import { isCompressing, isOnZfs, type RestoreContent } from './disk-space.ts';
-import { blockingIssue, capacityWarning, type RestoreIssue } from './issue.ts';
+import { capacityWarning, issueOfSource, type RestoreIssue } from './issue.ts';
 import { storageForDisk } from './mounts.ts';
 
 const GIB = 1024 ** 3;
@@ -54,8 +54,9 @@ export function compressedVolumeIssues(
   const resize = found.volumes
     .map(({ key }) => guestCommand({ vmid: guest.vmid }, 'resize', `${key} ${growth}`))
     .join(' && ');
-  const fix = `run \`${resize}\` on its node, then create a new backup; or set failover.restoreStorage to a ZFS storage`;
+  const fix = `run \`${resize}\` on its node, then create a new backup`;
   const isProven = found.isAll && (backup.unpackedBytes ?? 0) > found.bytes;
   const what = `its backup contains ${formatSize(dataBytes)}, which ${isProven ? 'does' : 'may'} not fit into its disks of ${formatSize(found.bytes)} without ZFS compression`;
-  return [(isProven ? blockingIssue : capacityWarning)(what, fix)];
+  const issue = issueOfSource(what, fix, 'set failover.restoreStorage to a ZFS storage');
+  return [isProven ? issue : capacityWarning(what, issue.fix)];
 }

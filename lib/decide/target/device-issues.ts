@@ -16,6 +16,7 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import { listed } from '../../util/text.ts';
 import {
   blockingIssue,
+  issueOfSource,
   lossIssue,
   type RestoreIssue,
   type RestorePrivileges,
@@ -73,7 +74,7 @@ function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssu
     'use a resource mapping (Datacenter → Resource Mappings) with a device on each node, then create a new backup';
   return acceptLoss.includes(key)
     ? lossIssue(`${what}, so the copy starts without it`, null)
-    : blockingIssue(what, `${map}; or ${acceptLossHint(key)}`);
+    : issueOfSource(what, map, acceptLossHint(key));
 }
 
 /** The mappings that the copy keeps and the target cannot serve. */
@@ -115,9 +116,10 @@ export function snippetIssues(
       ({ storage, shared, active }) => storage === storageOf(volid) && shared && active,
     );
     if (isShared || snippets.includes(volid)) return [];
-    return blockingIssue(
+    return issueOfSource(
       `the cloud-init snippet ${volid} is not on a shared storage of this node, and the copy does not start without it`,
-      `move the snippet to a shared storage, change cicustom and create a new backup; or copy it to ${node} and set failover.acceptLoss: [cicustom]`,
+      'move the snippet to a shared storage, change cicustom and create a new backup',
+      `copy the snippet to ${node} and set failover.acceptLoss: [cicustom]`,
     );
   });
 }

@@ -13,6 +13,8 @@ import { shellWord } from '../../util/text.ts';
 import { restoresAsRoot } from './host-settings.ts';
 import {
   blockingIssue,
+  GRANT_SYS_MODIFY,
+  issueOfSource,
   lossIssue,
   type ReservedSpace,
   type RestoreIssue,
@@ -115,7 +117,7 @@ export function guestIssues(
       ? [
           blockingIssue(
             'the container is privileged, and the token needs Sys.Modify on / to restore it',
-            `${USE_ROOT_SHELL}, or grant the token's role Sys.Modify on / (\`pveum role modify\`)`,
+            `${USE_ROOT_SHELL}, or ${GRANT_SYS_MODIFY}`,
           ),
         ]
       : []),
@@ -123,7 +125,7 @@ export function guestIssues(
       ? [
           blockingIssue(
             'the restore must specify the disks individually, for which the token needs VM.Config.Disk on /vms',
-            "grant the token's role VM.Config.Disk (`pveum role modify`), or restore all disks to one storage",
+            'run `pveum role modify ProxWarden --append 1 --privs VM.Config.Disk` on a node, or restore all disks to one storage',
           ),
         ]
       : []),
@@ -145,14 +147,14 @@ function namesDisks({ failover }: RestoredGuest, archived: ArchivedConfig): bool
 function mountIssues({ vmid }: RestoredGuest, mount: Mount): RestoreIssue[] {
   if (mount.kind === 'volume' && mount.bytes === null)
     return [
-      blockingIssue(
+      issueOfSource(
         `${mountName(mount)} has no size in the config, so Proxmox VE cannot recreate the disk`,
         `run \`pct rescan --vmid ${vmid}\` on its node, then create a new backup`,
       ),
     ];
   return mount.kind !== 'volume' && mount.key === 'rootfs'
     ? [
-        blockingIssue(
+        issueOfSource(
           `the root disk is ${hostMountText(mount)}, which Proxmox VE does not restore`,
           'move the root disk to a storage',
         ),
@@ -193,6 +195,7 @@ function dataIssue(
         `${key} uses the node's ${source}, which is not backed up`,
         `if it is a network share, add it to failover.shares (\`proxwarden init --keep-shares\`); for a copy without it, set failover.runWithout: [${name}]`,
       ),
+      fixWithoutNode: `if it is a network share, add it to failover.shares; for a copy without it, set failover.runWithout: [${name}]`,
       omits: omission.name,
     };
   const issue = (what: string, fix: string): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
@@ -234,12 +237,14 @@ function dataIssue(
         : USE_ROOT_SHELL,
     );
   if (isShared) return null;
-  return issue(
-    `${what}; ${hostPathText(source)}`,
-    mount.kind === 'bind'
-      ? `${share} and create a new backup`
-      : `provide the same data at ${source} on every target node`,
-  );
+  const provide = `provide the same data at ${source} on every target node`;
+  return {
+    ...issue(
+      `${what}; ${hostPathText(source)}`,
+      mount.kind === 'bind' ? `${share} and create a new backup` : provide,
+    ),
+    fixWithoutNode: `${provide}, and set failover.acceptLoss: [${key}]`,
+  };
 }
 
 /** Issues of raw lines: a restore by token drops them with a warning (`WARNINGS: 1`), one by root keeps them. */

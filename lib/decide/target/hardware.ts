@@ -10,7 +10,7 @@ import { listed } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import { hasShell } from './fit.ts';
 import { hostSettings } from './host-settings.ts';
-import { blockingIssue, type RestoreIssue, type RestoreTarget } from './issue.ts';
+import { blockingIssue, issueOfSource, type RestoreIssue, type RestoreTarget } from './issue.ts';
 
 type Vm = ArchivedConfig['vm'];
 
@@ -86,9 +86,10 @@ export function coreIssues(
   const canLower = hostSettings(config).some(({ kind }) => kind === 'cores');
   if (!canLower || failover.fewerCores !== true)
     return [
-      blockingIssue(
+      issueOfSource(
         `the node has only ${cpus} logical processors, so Proxmox VE cannot start a VM with ${wanted} vCPUs`,
-        `${canLower && failover.fewerCores === undefined ? 'set failover.fewerCores: true; or ' : ''}lower sockets × cores to ${cpus} (Hardware → Processors), and create a new backup`,
+        `lower sockets × cores to ${cpus} (Hardware → Processors), and create a new backup`,
+        canLower && failover.fewerCores === undefined ? 'set failover.fewerCores: true' : null,
       ),
     ];
   return mayChangeCores === false && !hasShell(failover, target)
@@ -108,15 +109,16 @@ export function hardwareIssues(vm: Vm, { node, machines, flags }: RestoreTarget)
     ...(machine === null || machines === null || supportsMachineType(machines, machine)
       ? []
       : [
-          blockingIssue(
+          issueOfSource(
             `the node's QEMU does not support the machine type ${machine}`,
-            `upgrade ${node}; or choose a version that all nodes support (Hardware → Machine), and create a new backup`,
+            'choose a version that all nodes support (Hardware → Machine), and create a new backup',
+            `upgrade ${node}`,
           ),
         ]),
     ...(lacking.length === 0
       ? []
       : [
-          blockingIssue(
+          issueOfSource(
             `the node's processor lacks ${listed(lacking)}, which the CPU type ${vm?.cpu ?? ''} needs`,
             'choose a CPU type that all nodes support (Hardware → Processors; type host works on every node), and create a new backup',
           ),
@@ -147,9 +149,10 @@ export function vmMemoryIssues(
   if (exceeded === undefined) return [];
   const { need, has, of } = exceeded;
   return [
-    blockingIssue(
+    issueOfSource(
       `the node has ${formatSize(Math.max(has, 0))} ${of}, but the VM needs ${formatSize(need)} to start`,
-      'give the VM less memory and create a new backup, or add another node to nodes in the inventory',
+      'give the VM less memory and create a new backup',
+      'add another node to nodes in the inventory',
     ),
   ];
 }

@@ -13,6 +13,8 @@ export interface RestoreIssue {
   readonly what: string;
   /** The operator's fix; null: only another node helps. */
   readonly fix: string | null;
+  /** Set if `fix` changes the guest, which needs its node: the alternative that does not, or null. */
+  readonly fixWithoutNode?: string | null;
   /**
    * `loses`: the restore works, but the copy lacks part of the original, or may lack something on its node. `tight`: it
    * works as long as the guests there don't use their full limits.
@@ -86,9 +88,30 @@ export interface RestoreTarget extends Readonly<NodeHardware> {
 
 export const USE_ROOT_SHELL = 'set failover.restoreVia: auto (`proxwarden init --root-shell`)';
 
+/** `init` grants that role on `/` without propagation. */
+export const GRANT_SYS_MODIFY =
+  'run `pveum role modify ProxWardenGuard --append 1 --privs Sys.Modify` on a node, which also lets the token change datacenter settings';
+
 /** An issue that prevents the restore. */
 export function blockingIssue(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'blocks' };
+}
+
+/** An issue that prevents the restore until the guest is changed on its own node, or the `alternative` is taken. */
+export function issueOfSource(what: string, change: string, alternative: string | null = null): RestoreIssue {
+  return {
+    ...blockingIssue(what, alternative === null ? change : `${change}; or ${alternative}`),
+    fixWithoutNode: alternative,
+  };
+}
+
+/** The issues with only the fixes that are possible while the guest's node is down. Undefined: it is not. */
+export function duringOutage(issues: readonly RestoreIssue[], node: string | undefined): RestoreIssue[] {
+  return issues.map((issue) =>
+    node === undefined || issue.fixWithoutNode === undefined
+      ? issue
+      : { ...issue, fix: issue.fixWithoutNode ?? `bring ${node} back online` },
+  );
 }
 
 /** A capacity warning: the restore works, but less is free than the copy may use. */

@@ -11,6 +11,7 @@ import { hasShell } from './fit.ts';
 import { hardwareIssues, vmMemoryIssues, coreIssues } from './hardware.ts';
 import {
   blockingIssue,
+  issueOfSource,
   lossIssue,
   capacityWarning,
   type ResourceNeeds,
@@ -97,9 +98,10 @@ function storageIssues(
     const unsized = mounts.find(({ bytes }) => bytes === 0);
     if (unsized !== undefined && BLOCK_STORAGES.includes(storage.type ?? ''))
       return [
-        blockingIssue(
+        issueOfSource(
           `${unsized.key} has no size limit, and ${name} (${storage.type ?? ''}) cannot create a disk without a size`,
-          `run \`${guestCommand({ vmid, type }, 'resize', `${unsized.key} 20G`)}\` on its node to set a size, then create a new backup; or set another failover.restoreStorage`,
+          `run \`${guestCommand({ vmid, type }, 'resize', `${unsized.key} 20G`)}\` on its node to set a size, then create a new backup`,
+          'set another failover.restoreStorage',
         ),
       ];
     const size = volumeBytes({ mounts });

@@ -7,7 +7,7 @@ import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { Exclusions } from '../../model/cluster/node-version.ts';
 import { mappingOf } from '../../model/cluster/resource-mappings.ts';
-import { blockingIssue, lossIssue, type RestoreIssue } from './issue.ts';
+import { blockingIssue, issueOfSource, lossIssue, type RestoreIssue } from './issue.ts';
 
 export interface Omission {
   /**
@@ -66,15 +66,18 @@ export function dataNotInBackup(config: ArchivedConfig): string[] {
 
 /** The rule for every omission: a loss if the inventory accepts it by name, otherwise a blocker. `fix` avoids the loss. */
 export function omissionIssue(
-  { name }: Pick<Omission, 'name'>,
+  { name, kind }: Pick<Omission, 'name' | 'kind'>,
   acceptLoss: readonly string[],
   what: string,
   fix: string | null,
 ): RestoreIssue {
   const accept = `set failover.acceptLoss: [${name}] to accept the loss`;
+  const needsNewBackup = kind === 'volume' || kind === 'path';
   const issue = acceptLoss.includes(name)
     ? lossIssue(what, null)
-    : blockingIssue(what, fix === null ? accept : `${fix}; or ${accept}`);
+    : fix !== null && needsNewBackup
+      ? issueOfSource(what, fix, accept)
+      : blockingIssue(what, fix === null ? accept : `${fix}; or ${accept}`);
   return { ...issue, omits: name };
 }
 

@@ -15,6 +15,8 @@ import type { Blocker } from './issue.ts';
 
 export interface PlacementInput {
   readonly guest: ProtectedGuest;
+  /** The guest's node, if it is down. */
+  readonly failedNode?: string | undefined;
   readonly current: Copy;
   readonly observation: Observation;
   readonly backup: BackupView | null;

@@ -13,7 +13,7 @@ import { bridgeIssues, originOf, planBridges } from './bridges.ts';
 import { compressedVolumeIssues } from './compressed-volumes.ts';
 import type { Fit } from './fit.ts';
 import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
-import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
+import { duringOutage, type Blocker, type RestoreIssue, type RestorePrivileges } from './issue.ts';
 import { fitInView, wantedSettings } from './left-out.ts';
 import { targetIssues } from './node-issues.ts';
 import type { PlacementInput } from './placement-input.ts';
@@ -53,7 +53,7 @@ export function choosePlacement(input: PlacementInput): Placement {
   const found: Candidate[] = [];
   const consider = (target: Target): void => {
     const what = nodeKey(target);
-    const issues = issuesOnTarget(target, input);
+    const issues = duringOutage(issuesOnTarget(target, input), input.failedNode);
     const barred: Blocker | null =
       nodeBlocker(target, input) ??
       (isHome(target, input) ? input.home?.bar : null) ??

@@ -8,7 +8,13 @@ import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { deviceIssues } from './device-issues.ts';
-import { blockingIssue, lossIssue, type RestoreIssue, type RestorePrivileges } from './issue.ts';
+import {
+  blockingIssue,
+  issueOfSource,
+  lossIssue,
+  type RestoreIssue,
+  type RestorePrivileges,
+} from './issue.ts';
 import { backupOmissions, omissionIssue, type Omission } from './omissions.ts';
 
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
@@ -56,7 +62,7 @@ export function vmIssues(
       : []),
     ...(vm?.hibernated === true
       ? [
-          blockingIssue(
+          issueOfSource(
             'the VM is hibernated, so it cannot be backed up or stopped',
             `run \`qm resume ${vmid}\` on its node`,
           ),

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
+import { adviceViolations } from './advice-rule.ts';
 import { readInventory } from './inventory.ts';
 import { Stage } from './stage.ts';
 import { carryOut } from './steps.ts';
@@ -38,6 +39,8 @@ export async function play(folder: string, change = (world: WorldFile): WorldFil
     const log = withoutPadding(stage.finish());
     const wrong = calledContainers(log, world);
     assert.deepEqual(wrong, [], 'a virtual machine is called a container');
+    const messages = stage.mails.map(({ text }) => text);
+    assert.deepEqual(await adviceViolations(log, messages), []);
     return { log, written: await writtenBy(stage) };
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);

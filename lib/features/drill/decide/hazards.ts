@@ -2,7 +2,12 @@
  * Finds settings that a second copy of a running guest must not have, because they reach real data or hardware. Pure.
  */
 
-import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
+import {
+  blockingIssue,
+  GRANT_SYS_MODIFY,
+  type RestoreIssue,
+  type RestorePrivileges,
+} from '../../../decide/target/issue.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 
@@ -46,7 +51,12 @@ export function hazardsOf(
         ),
       ),
     ...(privileged && rights.maySysModify === false
-      ? [blockingIssue('restoring a privileged container with a token requires Sys.Modify on /', null)]
+      ? [
+          blockingIssue(
+            'restoring a privileged container with a token requires Sys.Modify on /',
+            GRANT_SYS_MODIFY,
+          ),
+        ]
       : []),
   ];
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { main } from '../../../../lib/cli/main.ts';
 import { guestPath } from '../../../../lib/pve/calls.ts';
 import { COMMANDS } from '../../../../scripts/commands.ts';
+import { wordsOf } from '../../../scenarios/harness/advice-rule.ts';
 import { runners } from '../../../scenarios/harness/runner.ts';
 import type { Stage } from '../../../scenarios/harness/stage.ts';
 
@@ -12,10 +13,6 @@ type Replies = readonly (readonly [RegExp, string])[];
 
 /** The other two would change the machine that runs the tests. */
 const HARMLESS = Object.fromEntries(Object.entries(COMMANDS).filter(([name]) => !name.endsWith('install')));
-
-function wordsOf(line: string): string[] {
-  return [...line.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word);
-}
 
 /** `meanwhile`: lets time pass while the command runs. The code is null if the command was killed. */
 export async function atTerminal(
@@ -75,9 +72,13 @@ export async function onNode(stage: Stage, node: string, line: string): Promise<
     void (await stage.run(lab.admin(method, path, fields)));
   if (line === 'pvecm expected 1') return lab.expectOne(node);
   if (program === 'pvesh') return call(METHODS[verb] ?? verb, subject);
+  if (line.startsWith('ha-manager remove ')) return call('DELETE', `/cluster/ha/resources/${subject}`);
+  if (program === 'lxc-stop')
+    return void (await stage.run(lab.shell(node, { kind: 'stop-orphan', vmid: Number(flags[0]) })));
   const guest = lab.status().containers.find((one) => one.node === node && one.vmid === Number(subject));
   assert.ok(guest?.type === (program === 'qm' ? 'qemu' : 'lxc'), `9: \`${line}\` cannot be run on ${node}`);
   if (verb === 'set') return call('PUT', `${guestPath(node, guest)}/config`);
+  if (verb === 'destroy') return call('DELETE', guestPath(node, guest));
   if (verb === 'unlock') return stage.run(lab.unlockByHand(guest.vmid));
   return call('POST', `${guestPath(node, guest)}/status/${verb}`);
 }

@@ -177,6 +177,7 @@ function simulateDecisions(
     simulated,
   );
   const decisions = decide({
+    isPrediction: true,
     inventory,
     neighbours,
     observation: supposed.observation,

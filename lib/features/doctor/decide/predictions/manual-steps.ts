@@ -65,6 +65,7 @@ export function findManualSteps(
       request = { container: guest.name, mode: 'by-hand', backup: failedGate[INTERNAL].acceptable };
     } else break;
     const [next] = decide({
+      isPrediction: true,
       inventory: alone,
       neighbours,
       observation,

@@ -1,0 +1,43 @@
+/** What the refusal of an operator's request says. Pure. */
+
+import { nodeKey } from '../model/cluster/node-key.ts';
+import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { shellWord } from '../util/text.ts';
+import { HOUR_MS } from '../util/units.ts';
+import { targetLabel } from './copies/clusters-and-vmids.ts';
+
+/**
+ * The failed gates to report. The command itself asks for the confirmation that the guest's node is off, so that is an
+ * obstacle only if it is the last one.
+ */
+export function obstaclesOf({ gates, current }: Decision): Gate[] {
+  const failed = gates.filter(({ ok }) => !ok);
+  const remaining = failed.filter(({ confirms }) => current === null || confirms !== nodeKey(current));
+  return remaining.length > 0 ? remaining : failed;
+}
+
+/** All obstacles, and the steps that remove them, in the same order. */
+export function refusalOf(decision: Decision): { readonly text: string; readonly next?: string } {
+  const obstacles = obstaclesOf(decision);
+  const steps = new Set(obstacles.flatMap(({ flip }) => flip ?? []));
+  return {
+    text: obstacles.map(({ gate, evidence }) => `${gate}: ${evidence}`).join('. Also, ') || decision.why,
+    ...(steps.size === 0 ? {} : { next: [...steps].join('. Also, ') }),
+  };
+}
+
+/** The command for a request. Advice that adds a flag keeps the others, or the previous refusal would return. */
+export function failoverCommand(
+  { name, cluster }: ProtectedGuest,
+  { mode, to, backup, despitePause }: Partial<FailoverRequest> = {},
+): string {
+  return [
+    `proxwarden failover ${name}`,
+    ...(mode === 'planned' ? ['--planned'] : []),
+    ...(to === undefined ? [] : [`--to ${targetLabel(to, cluster)}`]),
+    ...(backup === undefined ? [] : [`--backup ${shellWord(backup.volid)}`]),
+    ...(backup?.acceptAgeMs ? [`--accept-data-loss ${Math.ceil(backup.acceptAgeMs / HOUR_MS)}h`] : []),
+    ...(despitePause === true ? ['--despite-pause'] : []),
+  ].join(' ');
+}
