@@ -14,6 +14,12 @@ export const init = defineCommand({
         requiresArg: true,
         describe: "the cluster's name in the inventory [its name in Proxmox VE, or the node's name]",
       })
+      .option('add', {
+        type: 'string',
+        array: true,
+        requiresArg: true,
+        describe: 'only add these guests to the inventory, by name or vmid',
+      })
       .option('backup-storage', {
         type: 'string',
         requiresArg: true,

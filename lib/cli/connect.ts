@@ -1,17 +1,20 @@
 /** Creates API clients with the credentials that the inventory names. */
 
 import { readSecret } from '../inventory/secrets.ts';
+import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
-import type { SecretRef } from '../model/inventory/references.ts';
 import type { PveApi } from '../pve/api.ts';
 import { createPveClient } from '../pve/client.ts';
 import { identityOf, type PveCredentials } from '../pve/http/login.ts';
 import { InputError } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 
+/** No cluster's token or password can be read. */
+export class CredentialsError extends InputError {}
+
 /**
  * Creates one API client per cluster. Unreadable credentials must not block the other clusters, so that client fails as
- * if the cluster had rejected them. Throws InputError if there is no other cluster, unless `lenient`.
+ * if the cluster had rejected them. Throws CredentialsError if there is no other cluster, unless `lenient`.
  */
 export async function connectClusters(
   inventory: Inventory,
@@ -28,7 +31,9 @@ export async function connectClusters(
       unreadable.push({ cluster, why: error });
     }
   }
-  if (apis.size === 0 && unreadable[0] !== undefined && !lenient) throw unreadable[0].why;
+  const cause = unreadable[0]?.why;
+  if (apis.size === 0 && cause !== undefined && !lenient)
+    throw new CredentialsError(cause.message, { hint: cause.hint, cause });
   for (const { cluster, why } of unreadable) {
     const { name, endpoints, tls, timeoutMs } = cluster;
     const credentials = { kind: 'none', why } as const;
@@ -46,11 +51,11 @@ export async function connectCluster(
   { runtime }: Pick<Invocation, 'runtime'>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
   const { name, endpoints, tls, timeoutMs } = cluster;
-  const read = (ref: SecretRef): string => readSecret(ref, runtime.env);
+  const ifLost = `put the token there with mode 600, or replace it with \`${newTokenCommand(name)}\``;
   const credentials: PveCredentials =
     cluster.credentials.kind === 'token'
-      ? { kind: 'token', token: read(cluster.credentials.token) }
-      : { ...cluster.credentials, password: read(cluster.credentials.password) };
+      ? { kind: 'token', token: readSecret(cluster.credentials.token, runtime.env, ifLost) }
+      : { ...cluster.credentials, password: readSecret(cluster.credentials.password, runtime.env) };
   return {
     tokenId: identityOf(name, credentials),
     api: createPveClient({ cluster: name, endpoints, credentials, tls, timeoutMs, runtime }),

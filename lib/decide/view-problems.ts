@@ -1,6 +1,7 @@
 /** Describes problems with the cluster views for operators. Pure. */
 
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
+import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Decision } from '../model/decision.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 import type { State } from '../model/state/state.ts';
@@ -95,10 +96,17 @@ export function isOutageExpected(
   );
 }
 
-/** The advice for a cluster without quorum in which some nodes have power; null: power is not the problem. */
-function nextStep({ state }: VisibilityInput, view: ClusterView, order: BootOrder | null): string | null {
+/** The advice for a cluster that rejects the token, or that has no quorum although some nodes have power. */
+function nextStep(
+  { state, inventory }: VisibilityInput,
+  view: ClusterView,
+  order: BootOrder | null,
+): string | null {
   const { via, endpoints, bootedAlone, cluster } = view;
   if (via !== null || bootedAlone?.mayGoOn === true) return null;
+  const isRejected = endpoints.some(({ failure }) => failure === 'auth') && !endpoints.some(({ ok }) => ok);
+  if (isRejected && inventory.clusters[cluster]?.credentials.kind === 'token')
+    return `if the token is lost or has expired, run \`${newTokenCommand(cluster)}\``;
   if (!endpoints.some(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true)))
     return null;
   if (order !== null) return order.text;

@@ -145,8 +145,13 @@ function unique(problems: readonly InventoryProblem[]): InventoryProblem[] {
 }
 
 /** The valid parts of the inventory in a directory, for a question that must not fail with it. */
-export function loadValidParts(dir: string, { env = {} }: LoadOptions): Inventory {
-  const folder = readInventoryDirectory(dir);
+export function loadValidParts(
+  dir: string,
+  { env = {} }: LoadOptions,
+  unwritten: InventoryDirectory['sources'] = [],
+): Inventory {
+  const read = readInventoryDirectory(dir);
+  const folder = { ...read, sources: [...read.sources, ...unwritten] };
   return assembleInventory(folder, new FileFinder(folder.root, allowedPrograms(env), folder.snapshot))
     .inventory;
 }

@@ -12,10 +12,15 @@ const MAX_SECRET_BYTES = 4096;
 
 /**
  * Reads the secret that `ref` points to, strips trailing line breaks, and registers it for redaction. Throws InputError
- * naming the variable or file when it is missing, empty, multi-line, too large, or readable by others.
+ * naming the variable or file when it is missing, empty, multi-line, too large, or readable by others. `ifLost`: the
+ * advice for a missing or empty file.
  */
-export function readSecret(ref: SecretRef, env: Readonly<Record<string, string | undefined>>): string {
-  const secret = ref.kind === 'env' ? fromEnvironment(ref.name, env) : fromFile(ref.path);
+export function readSecret(
+  ref: SecretRef,
+  env: Readonly<Record<string, string | undefined>>,
+  ifLost?: string,
+): string {
+  const secret = ref.kind === 'env' ? fromEnvironment(ref.name, env) : fromFile(ref.path, ifLost);
   // Tokens and passwords have one line. Keys and lists of passwords have several, and an inventory could name such a
   // file to have it sent somewhere. For a fence agent a second line would be another option.
   if (/\p{Cc}/u.test(secret))
@@ -44,7 +49,7 @@ function fromEnvironment(name: string, env: Readonly<Record<string, string | und
   return value;
 }
 
-function fromFile(path: string): string {
+function fromFile(path: string, ifLost: string | undefined): string {
   const shown = printable(path);
   const fail = (why: string, hint: string): InputError =>
     new InputError(`the secret file ${shown} ${why}`, { hint });
@@ -56,7 +61,7 @@ function fromFile(path: string): string {
       throw fail('is not a regular file', 'change the file: reference to a regular file');
     const missing = errorCode(error) === 'ENOENT';
     throw missing
-      ? fail('does not exist', 'create the file with mode 600 and the secret on one line')
+      ? fail('does not exist', ifLost ?? 'create the file with mode 600 and the secret on one line')
       : fail(
           `cannot be read (${errorCode(error)})`,
           'make the user that runs proxwarden its owner, with mode 600',
@@ -68,6 +73,6 @@ function fromFile(path: string): string {
   if (bytes.length > MAX_SECRET_BYTES)
     throw fail('is larger than 4 KiB', 'store only the secret in the file');
   const value = withoutLineEnds(bytes.toString('utf8'));
-  if (value === '') throw fail('is empty', 'write the secret to the file, on one line');
+  if (value === '') throw fail('is empty', ifLost ?? 'write the secret to the file, on one line');
   return value;
 }

@@ -25,6 +25,7 @@ import { recordReachability, recordUnreachableStandalone } from '../../decide/no
 import { updateWatchdogs, watchdogNodes } from '../../decide/nodes/watchdog.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
+import { updateKnownVmids } from '../../decide/unlisted-guests.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -209,6 +210,7 @@ function recordClusters(s: State, inventory: Inventory, observation: Observation
       if (node.version !== undefined)
         s.nodeVersions[nodeKey({ cluster: view.cluster, node: node.name })] = node.version;
     updateWatchdogs(s.watchdogs, view, watchdogNodes(inventory.clusters[view.cluster]));
+    updateKnownVmids(s, inventory, view);
     const { standalone } = view;
     if (view.via !== null) {
       const quorum = lastQuorumOf(view, s.clusters[view.cluster]?.quorum, now);

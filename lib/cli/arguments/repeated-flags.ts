@@ -10,6 +10,7 @@ const REPEATABLE_ARGS = new Set([
   'cleanup yes',
   'cleanup accept-loss',
   'cleanup acceptLoss',
+  'init add',
   'init drop-mount',
   'init dropMount',
   'script words',

@@ -18,10 +18,11 @@ import { healthText, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
+import { CredentialsError } from '../connect.ts';
 import type { CommonArgs } from '../directories.ts';
 import { runWorker } from '../run/handover.ts';
 import type { HousekeepingTask } from '../run/housekeeping.ts';
-import { notifyInventoryWithdrawn } from '../run/notify-withdrawn.ts';
+import { notifyNotPolling } from '../run/notify-not-polling.ts';
 import { QuickPoller } from '../run/quick-poll.ts';
 import {
   repeatRuns,
@@ -58,8 +59,8 @@ export async function runCheckAndFailover(
   try {
     return await pollAndReport(args, given, tasks);
   } catch (error) {
-    if (error instanceof InventoryError && !args.dryRun)
-      printWarnings(given.io, await notifyInventoryWithdrawn(error, runDirsOf(args, given), given));
+    if ((error instanceof InventoryError || error instanceof CredentialsError) && !args.dryRun)
+      printWarnings(given.io, await notifyNotPolling(error, runDirsOf(args, given), given));
     throw error;
   }
 }

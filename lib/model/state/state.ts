@@ -328,6 +328,10 @@ export const StoredState = z.object({
   followed: z.record(z.string(), z.unknown()).default({}),
   /** By name: guests for which an operator has run `forget`, with their highest epoch at that time. */
   forgotten: z.record(z.string(), z.object({ at: z.number(), epoch: z.number().int() })).default({}),
+  /** By cluster: the existing guests that have been in the inventory, and those that were announced as unprotected. */
+  knownVmids: z
+    .record(z.string(), z.object({ listed: z.array(z.number()), announced: z.array(z.number()) }))
+    .optional(),
   /** While everything is paused, ProxWarden does nothing automatically. */
   paused: Suspension.nullable().default(null),
   /** Maintenance, by guest name or `cluster/node`. */

@@ -1,6 +1,7 @@
 /** Explains PVE's error responses in one sentence: what happened and what to do. */
 
 import { DRILL_POOL, grantCommand, privilegesOf } from '../../model/cluster/roles.ts';
+import { newTokenCommand } from '../../model/cluster/token-advice.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 import type { Outcome } from '../../util/errors.ts';
@@ -67,7 +68,7 @@ function unauthorised({ cluster, who, raw }: ErrorResponse): { message: string; 
     };
   return {
     message: `the API${clusterSuffix(cluster)} rejects the token (${serverText}); check that ${who} exists, is not expired or disabled, and that the secret is correct`,
-    hint: `run \`pveum user token list ${who.split('!')[0] ?? who}\` on a node`,
+    hint: `to replace the token of a cluster in the inventory, run \`${newTokenCommand(cluster)}\``,
   };
 }
 

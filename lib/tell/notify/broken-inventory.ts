@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import type { InputError } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { DAY_MS, formatAgo, MINUTE_MS } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
@@ -58,6 +59,15 @@ export function withdrawnAlert(host: string, why: string): Alert {
     text: `${why}. No guest is monitored or protected until the inventory is restored`,
     next: 'restore the inventory; if you removed it on purpose, run `proxwarden uninstall` to stop the scheduled runs',
     fingerprint: `${WITHDRAWN}${digestOf(why)}`,
+  });
+}
+
+export function credentialsAlert(host: string, { message, hint }: InputError): Alert {
+  return inventoryAlert(host, {
+    title: "the inventory's API credentials cannot be read",
+    text: `${message}. Until that is fixed, ${host} monitors no guest`,
+    next: hint ?? 'run `proxwarden doctor`',
+    fingerprint: digestOf(message),
   });
 }
 

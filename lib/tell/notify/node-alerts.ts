@@ -10,6 +10,7 @@ import type { Isolation } from '../../model/state/own-node.ts';
 import { lastPollOn } from '../../state/installed-nodes.ts';
 import { counted, listed } from '../../util/text.ts';
 import { DAY_MS, formatMoment, MINUTE_MS } from '../../util/units.ts';
+import { unlistedText } from './node-down.ts';
 import type { Alert } from './notices.ts';
 import { ALERT_DELAY_MS, QUORUM_ALERT_DELAY_MS } from './visibility-alerts.ts';
 
@@ -101,7 +102,7 @@ function describeIsolation(
     text: hasRebooted(state, bootedAt)
       ? `${lacks}. It has booted, and starts no guest without quorum`
       : lacks,
-    next: `check the power and network cable of ${other}. If it has failed, unplug its power first, then run \`${failoverNodeCommand(inventory, peer)}\` on ${node}`,
+    next: `check the power and network cable of ${other}. If it has failed, unplug its power first, then run \`${failoverNodeCommand(inventory, peer)}\` on ${node}${unlistedText({ inventory, state, observation }, peer)}`,
     parts: [nodeKey(peer)],
     ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),
   };

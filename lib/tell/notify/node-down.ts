@@ -3,16 +3,18 @@
 import { stoppingGate, tooOldBackup } from '../../decide/gate.ts';
 import type { NodeDown } from '../../decide/node-down.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
+import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
+import { labelWithName } from '../../model/rehearsal.ts';
 import type { Situation } from '../../model/situation.ts';
-import { counted } from '../../util/text.ts';
+import { counted, listed } from '../../util/text.ts';
 import { MINUTE_MS, formatMoment, formatSpan } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
 export function nodeDownAlert(
-  { inventory, state, now }: Situation,
+  { inventory, state, observation, now }: Situation,
   { cluster, node, requested }: NodeDown,
   { from, backupAt, fence }: FailoverAction,
 ): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown' | 'action' | 'delayMs'> {
@@ -23,7 +25,7 @@ export function nodeDownAlert(
   return {
     title: `${node} is down (${counted(requested.length, 'guest')})`,
     text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
-    next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}`,
+    next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
     replacesDown: true,
     // The remaining node of two has sent this while it had no quorum, and the confirmed failover is about to begin.
     ...(state.needs['sight']?.parts?.includes(nodeKey({ cluster, node })) === true
@@ -33,7 +35,19 @@ export function nodeDownAlert(
   };
 }
 
-/** The same for a guest that waits for the other node of a mutual pair. */
+/** The sentence after the failover command that names the guests that it leaves down; empty: there are none. */
+export function unlistedText(
+  { inventory, state, observation }: Pick<Situation, 'inventory' | 'state' | 'observation'>,
+  { cluster, node }: Pick<NodeDown, 'cluster' | 'node'>,
+): string {
+  const view = observation.clusters[cluster];
+  const names = (view === undefined ? [] : unlistedGuests(inventory, state, view))
+    .filter((guest) => guest.node === node && guest.status !== 'stopped')
+    .map(labelWithName);
+  return names.length === 0 ? '' : `. Also down, and not protected: ${listed(names)}`;
+}
+
+/** Like `nodeDownAlert`, for a guest that waits for the other node of a mutual pair. */
 export function silentPeerAlert(decision: Decision): Pick<Alert, 'title' | 'replacesDown' | 'action'> {
   return {
     title: `guests on ${decision.current?.node ?? 'this node'} wait for your confirmation`,

@@ -1,9 +1,7 @@
 /** Names, for `status`, the guests that no failover would bring back. Pure. */
 
-import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
-import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import { PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import type { State } from '../../model/state/state.ts';
@@ -18,28 +16,16 @@ export function unprotectedLines(
   observation: Observation | null,
 ): string[] {
   const entries = Object.values(guests);
-  const unlisted = Object.values(observation?.clusters ?? {}).flatMap(({ cluster, guests: seen, ha }) => {
-    const current = new Set(
-      Object.values(containers).flatMap((record) =>
-        record.current?.cluster === cluster ? [record.current.vmid] : [],
-      ),
-    );
-    return seen
-      .filter(
-        ({ vmid, status, tags }) =>
-          status === 'running' && !current.has(vmid) && !tags.includes(PROXWARDEN_TAG),
-      )
-      .filter(({ vmid }) => !ha.some(({ sid }) => isHaSidOf(sid, vmid)))
-      .filter(({ vmid }) => !entries.some((guest) => isVmidOfGuest(guest, cluster, vmid)))
-      .toSorted((a, b) => a.vmid - b.vmid)
-      .map(labelWithName);
-  });
+  const unlisted = Object.values(observation?.clusters ?? {})
+    .flatMap((view) => unlistedGuests({ guests }, { containers }, view))
+    .filter(({ status }) => status === 'running')
+    .map(labelWithName);
   const line = (why: string, names: readonly string[], advice = ''): string[] =>
     names.length === 0 ? [] : [`not protected (${why}): ${listed(names, MAX_NAMED)}${advice}`];
   const inMode = (mode: string): string[] =>
     entries.filter((guest) => guest.mode === mode).map(({ name }) => name);
   return [
-    ...line('not in the inventory', unlisted, '; to add new guests, run `proxwarden init`'),
+    ...line('not in the inventory', unlisted, '; to add one, run `proxwarden init --add VMID`'),
     ...line('mode: observe', inMode('observe')),
     ...line('mode: off', inMode('off')),
   ];

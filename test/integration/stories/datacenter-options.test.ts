@@ -52,7 +52,7 @@ const expiresSoon: StoryStep = ({ labs, clock }) => {
 for (const [policy, advice] of [
   [{}, 'token modify .* --expire 0'],
   [{ 'max-lifetime': 2_592_000 }, 'token modify .* --expire 17\\d{8}'],
-  [{ 'require-expiry': 1, 'disallow-expiry-extension': 1 }, 'token add .* --expire 18\\d{8}'],
+  [{ 'require-expiry': 1, 'disallow-expiry-extension': 1 }, 'init --new-token'],
 ] as const)
   test(`the advice for an expiring token follows the policy ${JSON.stringify(policy)}`, () =>
     playHome({ world: { version, policies: { 'token-policy': policy } } }, [

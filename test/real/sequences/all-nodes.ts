@@ -17,6 +17,18 @@ export const allNodes = new Sequence('all-nodes', { ...DEFAULT_SETUP, topologies
     assert.match(output, /1 of 1 guest (is ready|may recover)/);
   });
 
+  await step('init --new-token and init --add, on another node', async () => {
+    const answers = initAnswers(t, '');
+    await paste(t, second, 'rm /etc/pve/priv/proxwarden/*.token');
+    await run(t, second, 'init --new-token', { answers });
+    const wiki = await t.createContainer('wiki', { node: second });
+    await t.until('the cluster lists wiki as running', async () =>
+      (await t.cluster.guests()).some(({ vmid, status }) => vmid === wiki.vmid && status === 'running'),
+    );
+    await run(t, second, 'init --add wiki', { answers });
+    await run(t, last, 'check wiki');
+  });
+
   const received = inbox(t);
   const failback = await failOver(t, web);
   assert.equal(received().match(new RegExp(`^${home} is down`, 'gm'))?.length, 1);

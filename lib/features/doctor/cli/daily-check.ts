@@ -13,6 +13,7 @@ import { earlyWarnings } from '../decide/early-warnings.ts';
 import { withoutSuspensions } from '../decide/predictions/consequences.ts';
 import { hasLateBackups, watchedStorages } from '../observe/late-backups.ts';
 import { runDiagnosis } from './diagnose.ts';
+import { announceNewGuests } from './new-guests.ts';
 import { reportTrialWeek } from './trial-week.ts';
 
 /** The delay before a daily check is repeated if it could not run, or has found a problem. */
@@ -84,6 +85,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
       s.ahead = { at: now, found, ifNodeDies };
       s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
     });
+    await announceNewGuests(session, result);
     await reportTrialWeek(session, after);
   } catch (error) {
     rethrowUnlessExpected(error, invocation.signal);

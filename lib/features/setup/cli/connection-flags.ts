@@ -27,6 +27,10 @@ export function connectionFlags<T>(y: Argv<T>) {
       requiresArg: true,
       describe: 'a new file in which to store the created token [/etc/proxwarden/CLUSTER.token]',
     })
+    .option('new-token', {
+      type: 'boolean',
+      describe: "only replace a lost or expiring token, with root's password",
+    })
     .option('fingerprint', {
       type: 'string',
       requiresArg: true,

@@ -1,12 +1,15 @@
 /** `proxwarden init`: runs a single step, or writes the inventory and continues with the guided setup. */
 
+import { existsSync } from 'node:fs';
 import { resolve, dirname, relative } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
 import { inventoryDir } from '../../../cli/directories.ts';
 import { main, type Commands } from '../../../cli/main.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
+import { rememberGuests } from '../../../decide/unlisted-guests.ts';
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
+import { openState } from '../../../state/store.ts';
 import { shellQuote } from '../../../system/sh.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { counted, shellWord } from '../../../util/text.ts';
@@ -65,7 +68,7 @@ async function runSteps(args: InitArgs, context: InitContext, commands: Commands
   checkAllNodesFlag(args, context);
   // With the flag, a single step follows on the shared inventory.
   const early = args.allNodes === true ? await extendInstallation(args, context, commands) : null;
-  const isBare = args.endpoint.length === 0 && args.peer === undefined && !args.json;
+  const isBare = args.endpoint.length === 0 && (args.peer ?? args.add) === undefined && !args.json;
   return (
     early ??
     (await runSingleStep(args, context)) ??
@@ -109,6 +112,12 @@ async function writeInventory(context: InitContext): Promise<InitResult> {
   const result = await init(context);
   if (flags.dryRun) return result;
   writeSchemaFile(context);
+  // The owner may remove entries before the first poll.
+  if (existsSync(stateDir))
+    await openState(stateDir, invocation.runtime).update((state) => {
+      for (const { draft } of [result, result.peer ?? []].flat())
+        rememberGuests(state, draft.cluster, 'listed', draft.containers);
+    });
   keepOutOfGit(stateDir);
   // `init` has not written this file.
   if (flags.token?.startsWith('file:') === true)

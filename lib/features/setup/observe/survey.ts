@@ -37,8 +37,8 @@ export interface SurveyDeps {
   readonly withoutAgentChecks?: boolean;
   /** Gateways to propose as canaries, besides those of the guests. */
   readonly gateways?: readonly string[];
-  /** vmids of guests to skip. */
-  readonly except?: ReadonlySet<number>;
+  /** Default: all guests. */
+  readonly isWanted?: (vmid: number) => boolean;
   /** Called before each step that takes time. */
   readonly progress: (text: string) => void;
 }
@@ -50,14 +50,17 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
   const { api, signal } = deps;
   const problems: string[] = [];
   const { guests, storages } = await api.resources({ signal });
-  const candidates = guests.filter(({ vmid }) => deps.except?.has(vmid) !== true);
+  // A copy may stand for a wanted original.
+  const candidates = guests.filter(
+    ({ vmid, tags }) => deps.isWanted?.(vmid) !== false || tags.includes(PROXWARDEN_TAG),
+  );
   const managed = await optional(() => managedByHa(deps), problems, signal);
   const isTwoNode = names.cluster !== null && names.nodes.length === 2;
   const device = isTwoNode
     ? await optional(() => api.inspect.qdevice({ signal }), problems, signal)
     : undefined;
   const read = withMovedGuests(await readGuests(candidates, managed ?? new Set(), deps)).filter(
-    ({ vmid }) => deps.except?.has(vmid) !== true,
+    ({ vmid }) => deps.isWanted?.(vmid) !== false,
   );
   const included = read.filter((guest) => exclusionReason(guest) === null);
   const running = included.filter((guest) => guest.running);

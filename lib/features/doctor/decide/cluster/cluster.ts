@@ -4,6 +4,7 @@ import { isGuardTestedOn } from '../../../../decide/copies/ha-guard.ts';
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
 import { powerOnAdvice, poweredOffTime } from '../../../../decide/nodes/switched-off.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
+import { addGuestsCommand } from '../../../../decide/unlisted-guests.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import { roleInView } from '../../../../model/copies/guest-role.ts';
@@ -58,7 +59,7 @@ function checkUnlistedGuests(
       about,
       `not in the inventory, and therefore not protected: ${names}`,
       'add the guests that you want to protect:',
-      ['proxwarden init'],
+      [addGuestsCommand(inventory, name, others)],
     ),
   ];
 }

@@ -12,6 +12,7 @@ import {
   requiredMappingPaths,
 } from '../../../../model/cluster/resource-mappings.ts';
 import { privilegesOf, type Role } from '../../../../model/cluster/roles.ts';
+import { newTokenCommand } from '../../../../model/cluster/token-advice.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
@@ -69,9 +70,7 @@ export function checkPrivileges(context: DoctorContext): DoctorFinding[] {
     if (refused !== undefined && facts.privileges === null)
       return [
         finding('token-refused', about, refused.error ?? 'the API rejects the token', null, [
-          facts.tokenId?.includes('!') === false
-            ? 'pveum user list'
-            : `pveum user token list ${userOf(facts.tokenId)}`,
+          facts.tokenId?.includes('!') === false ? 'pveum user list' : newTokenCommand(cluster.name),
         ]),
       ];
     return [
@@ -86,13 +85,13 @@ function userOf(tokenId: string | null): string {
   return tokenId?.split('!')[0] ?? 'USER';
 }
 
-function checkExpiry({ facts }: ClusterContext, now: number, about: Subject): DoctorFinding[] {
+function checkExpiry({ facts, name: cluster }: ClusterContext, now: number, about: Subject): DoctorFinding[] {
   const left = facts.token?.expires == null ? Infinity : facts.token.expires - now;
   const { tokenPolicy: policy } = facts;
   // A short-lived token would otherwise be reported from its first day.
   if (left > Math.min(EXPIRY_WARNING_MS, (policy?.maxLifetimeMs ?? Infinity) / 3)) return [];
   const [user = '', name = ''] = (facts.tokenId ?? '').split('!');
-  const { expire = 0, separated = false } = policy === undefined ? {} : tokenTerms(policy, now);
+  const { expire = 0 } = policy === undefined ? {} : tokenTerms(policy, now);
   const text = `the token expires in ${formatDuration(left)}`;
   if (policy?.forbidsExtension !== true)
     return [
@@ -104,18 +103,10 @@ function checkExpiry({ facts }: ClusterContext, now: number, about: Subject): Do
         [`pveum user token modify ${user} ${name} --expire ${expire}`],
       ),
     ];
-  const next = name.replace(/(?:-(\d+))?$/, (_, number: string | undefined) => `-${Number(number ?? 1) + 1}`);
   return [
-    finding(
-      'token-expires',
-      about,
-      text,
-      'the token policy forbids an extension, so create another token, and store it as ID=SECRET where api.token points:',
-      [
-        `pveum user token add ${user} ${next} --privsep ${Number(separated)} --expire ${expire}`,
-        ...(separated ? ['proxwarden init --rights'] : []),
-      ],
-    ),
+    finding('token-expires', about, text, 'the token policy forbids an extension, so replace the token:', [
+      newTokenCommand(cluster),
+    ]),
   ];
 }
 

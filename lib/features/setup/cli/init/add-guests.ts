@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { connectCluster } from '../../../../cli/connect.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { loadValidParts } from '../../../../inventory/load.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
-import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import type { State } from '../../../../model/state/state.ts';
 import type { PveApi } from '../../../../pve/api.ts';
@@ -12,11 +12,13 @@ import { openState } from '../../../../state/store.ts';
 import { InputError } from '../../../../util/errors.ts';
 import { lacksPrivileges } from '../../install/privileges/plan.ts';
 import { buildDraft } from '../../inventory/draft/build.ts';
+import { withoutInherited } from '../../inventory/draft/inherited.ts';
 import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
 import { surveyCluster } from '../../observe/survey.ts';
 import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './access/update-privileges.ts';
 import { chooseAddedStorages } from './backups/added-storages.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
+import { chooseGuests } from './chosen-guests.ts';
 import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
 import type { InitContext, InitResult } from './types.ts';
 
@@ -44,6 +46,9 @@ export async function addNewGuests(
   const listed = Object.values(guests).filter((guest) => guest.cluster === cluster.name);
   const { api, tokenId } = await connectCluster(cluster, invocation);
   try {
+    const state = readExistingState(context);
+    const { guests: seen } = await api.resources({ signal });
+    const isWanted = chooseGuests({ cluster: cluster.name, inventory, state, guests: seen }, context);
     const before9 = Number.parseInt(await api.version({ signal }), 10) < 9;
     const granted = await api.inspect.privileges({ signal });
     if (lacksPrivileges(granted, storagesUsedIn(inventory, cluster.name), before9))
@@ -53,7 +58,7 @@ export async function addNewGuests(
       runtime,
       signal,
       ports: flags.skipPorts ? null : flags.ports,
-      except: new Set(listed.map(({ vmid }) => vmid)),
+      isWanted,
       progress: log,
     });
     for (const problem of surveyed.problems) log(`could not read: ${problem}`);
@@ -62,12 +67,7 @@ export async function addNewGuests(
       { cluster, inventory, tokenId },
       context,
     );
-    // A storage of its own would hide the rest of the list from a guest.
-    const lists = Object.values(guests)
-      .filter(hasSeveralStorages)
-      .flatMap((guest) => backupStoragesIn(guest, cluster.name));
-    const unlisted = [...(backupStorage.byGuest ?? [])].filter(([, { storage }]) => !lists.includes(storage));
-    const draft = buildDraft(surveyed, {
+    const explicit = buildDraft(surveyed, {
       cluster: cluster.name,
       date: new Date(runtime.clock.now()).toISOString().slice(0, 10),
       endpoints: cluster.endpoints.map((url) => ({ url, note: '', left: false })),
@@ -75,11 +75,16 @@ export async function addNewGuests(
       tls: cluster.tls,
       pinned: new Map(),
       restoreStorage,
-      backupStorage: { ...backupStorage, byGuest: new Map(unlisted) },
+      backupStorage,
       taken: Object.keys(guests),
       others: surveyed.cluster === null ? partnersOf(cluster.name, inventory) : [],
     });
-    const state = readExistingState(context);
+    const file = nextInventoryFile(cluster.name, dir);
+    const draft = withoutInherited(explicit, (bare) =>
+      loadValidParts(dir, runtime, [{ file, text: additionalFileText(bare) }]),
+    );
+    if (flags.add !== undefined && draft.containers.length > 0)
+      for (const why of draft.leftOut) log(`Left out ${why}.`);
     const { asker } = context;
     const canBeRoot = asker !== null || flags.passwordFile !== undefined;
     const offer = {
@@ -108,7 +113,6 @@ export async function addNewGuests(
       throw nothingNewError(cluster.name, draft.leftOut, state);
     }
     const text = additionalFileText(draft);
-    const file = nextInventoryFile(cluster.name, dir);
     if (!flags.dryRun) writeInventoryFile(file, dir, text);
     return { ...common, text, reviews: countReviewMarks(text), file };
   } finally {

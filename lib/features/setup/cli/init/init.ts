@@ -15,6 +15,7 @@ import { storagesOfChoice } from '../../inventory/draft/storages.ts';
 import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
 import { withRemoteStorages } from '../../inventory/edit-nodes.ts';
 import { planTokens } from './access/privileges.ts';
+import { selectCluster } from './access/update-privileges.ts';
 import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
 import { selectStorage } from './backups/storage.ts';
@@ -72,6 +73,11 @@ async function generate(context: InitContext): Promise<InitResult> {
   for (const storage of [flags.backupStorage, flags.restoreStorage])
     if (storage !== undefined && !isValidName('storage', storage))
       throw new InputError(`${plainText(storage)} is not a valid storage ID`);
+  if (flags.add !== undefined) {
+    if (existing === null)
+      throw new InputError('there is no inventory yet', { hint: 'run `proxwarden init`' });
+    return addNewGuests(selectCluster(existing, flags.cluster), existing, context);
+  }
   if (flags.cluster !== undefined) inventoryFileFor(flags.cluster, dir, existing);
   const givenPeer = flags.peer === undefined ? null : endpointFromFlag(flags.peer, 'the value of --peer');
   const given = await resolveEndpoints(context, existing);

@@ -6,6 +6,7 @@ import { printErr, printOut } from '../../../../cli/terminal/print.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 import { EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
 import { runInstall } from '../install.ts';
+import { replaceToken } from './access/replace-token.ts';
 import {
   selectCluster,
   initialSetupCommands,
@@ -27,6 +28,7 @@ import { offerWatchdog, setUpWatchdog } from './watchdog.ts';
 type SingleStep = (args: InitArgs, context: InitContext) => Promise<ExitCode | null>;
 
 const STEPS: readonly SingleStep[] = [
+  newToken,
   repository,
   obstacles,
   watchdog,
@@ -44,6 +46,13 @@ export async function runSingleStep(args: InitArgs, context: InitContext): Promi
     throw new InputError(
       '--rights, --boot-hold, --print and --pair automatic are later steps: run them without --peer',
     );
+  if (args.add !== undefined) {
+    if (args.bootHold || countSteps(args) > 0)
+      throw new InputError(
+        '--add is a separate step: run it without --endpoint and the flags of other steps',
+      );
+    return null;
+  }
   for (const step of STEPS) {
     const code = await step(args, context);
     if (code !== null) return code;
@@ -62,11 +71,24 @@ function answersObstacles(args: InitArgs): boolean {
   );
 }
 
-/** `--boot-hold` is not counted, because it is also part of `--watchdog`. */
 function asksForSeveralSteps(args: InitArgs): boolean {
+  return Number(answersObstacles(args)) + countSteps(args) > 1;
+}
+
+/** `--boot-hold` is not counted, because it is also part of `--watchdog`. */
+function countSteps(args: InitArgs): number {
   const { git, watchdog: sentinels, rights, auto, print, peer, endpoint } = args;
   const steps = [git, sentinels, rights, auto, print, args.frequentBackups, args.pair, peer ?? endpoint[0]];
-  return [answersObstacles(args), ...steps].filter(Boolean).length > 1;
+  return [args.newToken, ...steps].filter(Boolean).length;
+}
+
+async function newToken(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (args.newToken !== true) return null;
+  if (args.bootHold || asksForSeveralSteps(args))
+    throw new InputError('--new-token is a separate step; run `proxwarden init --new-token`');
+  tellDone(context.invocation.io, await replaceToken(context));
+  await tellPeer(args, context);
+  return EXIT.ok;
 }
 
 async function repository(args: InitArgs, context: InitContext): Promise<ExitCode | null> {

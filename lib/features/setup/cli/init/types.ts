@@ -13,6 +13,8 @@ export interface InitFlags {
   readonly ca: string | undefined;
   readonly systemRoots: boolean;
   readonly cluster: string | undefined;
+  /** The only guests to add to an existing inventory, by name or vmid. */
+  readonly add?: readonly string[] | undefined;
   readonly backupStorage: string | undefined;
   readonly restoreStorage: string | undefined;
   /** Additional ports to try. */
@@ -51,6 +53,7 @@ export interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'p
   readonly ports: string | undefined;
   readonly output: string | undefined;
   readonly rights: boolean;
+  readonly newToken: boolean | undefined;
   readonly bootHold: boolean;
   readonly git: string | undefined;
   readonly watchdog: boolean | undefined;

@@ -61,7 +61,7 @@ export function recordCreatedResources(
     stored.clusters[cluster] = {
       user: plan.user,
       madeUser: plan.createsUser || same?.madeUser === true,
-      tokens: [...(same?.tokens ?? []), ...(plan.token === null ? [] : [plan.token])],
+      tokens: [...new Set([...(same?.tokens ?? []), ...(plan.token === null ? [] : [plan.token])])],
       since: same === undefined ? clock.now() : same.since,
       roles: [
         ...new Set([

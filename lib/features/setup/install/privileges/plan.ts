@@ -52,6 +52,8 @@ export interface PrivilegeRequest {
   readonly user: string;
   /** The token that is in use; null: a new one is needed. */
   readonly token: string | null;
+  /** The name of a new token. Default: an unused one. */
+  readonly newName?: string | undefined;
   /** What the datacenter demands of a new token. Default: nothing. */
   readonly terms?: TokenTerms;
   /** The backup storages and the restore storages. */
@@ -62,7 +64,15 @@ export interface PrivilegeRequest {
 }
 
 export function planPrivileges(
-  { user, token, terms = { expire: 0, separated: false }, storages, zones, optional }: PrivilegeRequest,
+  {
+    user,
+    token,
+    newName,
+    terms = { expire: 0, separated: false },
+    storages,
+    zones,
+    optional,
+  }: PrivilegeRequest,
   existing: AccessConfig,
 ): PrivilegePlan {
   const grants = grantsFor(storages, zones, optional);
@@ -75,7 +85,7 @@ export function planPrivileges(
     return lacks.length === 0 ? [] : [{ role, lacks, isNew: granted === undefined }];
   });
   const tokens = existing.users.get(user) ?? [];
-  const tokenName = token ?? freeTokenName(tokens.map(({ name }) => name));
+  const tokenName = token ?? newName ?? freeTokenName(tokens.map(({ name }) => name));
   const separated =
     token === null ? terms.separated : tokens.some(({ name, separated: own }) => name === token && own);
   const holders = [user, ...(separated ? [`${user}!${tokenName}`] : [])];
@@ -83,7 +93,7 @@ export function planPrivileges(
   return {
     user,
     createsUser: !existing.users.has(user),
-    tokens: tokens.map(({ name }) => name),
+    tokens: tokens.map(({ name }) => name).filter((name) => name !== newName),
     roles,
     createsPool: !existing.pools.includes(DRILL_POOL),
     grants: wanted.filter((grant) => !existing.acl.some((entry) => covers(entry, grant))),

@@ -11,9 +11,7 @@ import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { InputError, InterruptedError } from '../../../../../util/errors.ts';
 import { groupBy } from '../../../../../util/lists.ts';
-import { registerSecret } from '../../../../../util/redact.ts';
 import { listed, plainText } from '../../../../../util/text.ts';
-import { rewriteFile } from '../../../../../util/write-file.ts';
 import { applyPrivilegePlan, readAccessConfig } from '../../../install/privileges/apply.ts';
 import { recordCreatedResources } from '../../../install/privileges/created-resources.ts';
 import {
@@ -33,6 +31,7 @@ import {
   readStoredToken,
   resolveTokenPath,
   reserveTokenFile,
+  storeToken,
 } from './token-file.ts';
 import { chooseTokenStorage, type ObtainedToken } from './token.ts';
 
@@ -121,9 +120,7 @@ async function createToken(
   // The file comes first, since the token is shown only once.
   reserveTokenFile(path);
   try {
-    const secret = (await applyPlan(plan, root, cluster, context)) ?? '';
-    registerSecret(secret);
-    rewriteFile(path, `${plan.user}!${plan.token}=${secret}\n`);
+    storeToken(path, `${plan.user}!${plan.token}`, (await applyPlan(plan, root, cluster, context)) ?? '');
   } catch (error) {
     rmSync(path, { force: true });
     throw error;
@@ -162,7 +159,8 @@ export async function grantMissingPrivileges(
   return true;
 }
 
-async function applyPlan(
+/** Returns the secret of the new token, if the plan has one. */
+export async function applyPlan(
   plan: PrivilegePlan,
   root: PveApi,
   cluster: string,
@@ -180,7 +178,8 @@ async function applyPlan(
   }
 }
 
-async function confirmPlans(
+/** Throws InputError if the operator declines. */
+export async function confirmPlans(
   all: readonly { readonly cluster: string; readonly plan: PrivilegePlan }[],
   { asker, flags, log }: InitContext,
 ): Promise<void> {

@@ -1,16 +1,22 @@
 /** Handles the file with a cluster's API token, which is outside of the inventory. */
 
-import { accessSync, constants, existsSync, rmSync, statSync } from 'node:fs';
+import { accessSync, chownSync, constants, existsSync, rmSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { findLabDir } from '../../../../../cli/lab-directory.ts';
 import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
 import { readSecret } from '../../../../../inventory/secrets.ts';
-import { createDirectory } from '../../../../../util/directory.ts';
+import { createDirectory, syncDirectory } from '../../../../../util/directory.ts';
 import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
-import { createFile } from '../../../../../util/write-file.ts';
+import { registerSecret } from '../../../../../util/redact.ts';
+import { createFile, replaceFile } from '../../../../../util/write-file.ts';
 import { keepOutOfGit } from '../../../install/git.ts';
 import type { InitContext } from '../types.ts';
+
+interface TokenId {
+  readonly user: string;
+  readonly name: string;
+}
 
 export interface TokenFile {
   readonly path: string;
@@ -47,9 +53,12 @@ export function defaultTokenPath(cluster: string, dir: string, n = 1): string {
 }
 
 /** The token that an earlier `init` has left in that file; null: there is no usable one. */
-export function readStoredToken(path: string): { readonly user: string; readonly name: string } | null {
-  const [, user, name] =
-    /^([^!=]+)!([^=]+)=/.exec((existsSync(path) ? readTokenFile(path) : null) ?? '') ?? [];
+export function readStoredToken(path: string): TokenId | null {
+  return parseTokenId((existsSync(path) ? readTokenFile(path) : null) ?? '');
+}
+
+export function parseTokenId(token: string): TokenId | null {
+  const [, user, name] = /^([^!=]+@[^!=]+)!([^=]+)=/.exec(token) ?? [];
   return user === undefined || name === undefined ? null : { user, name };
 }
 
@@ -99,15 +108,30 @@ export function writeTokenFile({ path, value }: TokenFile): () => void {
  * Ensures that the file is writable before the token is created, since its secret is shown only once. Throws
  * FailedError.
  */
-export function reserveTokenFile(path: string): void {
+export function reserveTokenFile(path: string, { replaces = false } = {}): void {
   keepOutOfGit(path);
   try {
     createDirectory(dirname(path));
+    accessSync(dirname(path), constants.W_OK);
+    const size = statSync(path, { throwIfNoEntry: false })?.size;
     // An empty file was left by an interrupted `init`.
-    if (statSync(path, { throwIfNoEntry: false })?.size !== 0) createFile(path, '', 0o600);
+    if (size === undefined || (size > 0 && !replaces)) createFile(path, '', 0o600);
   } catch (error) {
     throw new FailedError(`cannot write the token file ${path}: ${messageOf(error)}; nothing was created`, {
       cause: error,
     });
   }
+}
+
+/** Writes a token to its reserved file, which keeps its owner. */
+export function storeToken(path: string, id: string, secret: string): void {
+  registerSecret(secret);
+  const { uid, gid } = statSync(path);
+  replaceFile(path, `${id}=${secret}\n`, {
+    mode: 0o600,
+    beforeReplace(temp) {
+      if (statSync(temp).uid !== uid) chownSync(temp, uid, gid);
+    },
+  });
+  syncDirectory(dirname(path));
 }

@@ -61,16 +61,22 @@ export async function missingPrivilegeCommands(context: InitContext): Promise<Pr
   };
 }
 
-async function currentToken(context: InitContext): Promise<{
-  readonly cluster: Cluster;
-  readonly tokenId: string;
+interface RequiredAccess {
   readonly storages: readonly string[];
   readonly optional: OptionalRoles;
-}> {
+}
+
+async function currentToken(
+  context: InitContext,
+): Promise<RequiredAccess & { readonly cluster: Cluster; readonly tokenId: string }> {
   const inventory = existingInventory(context);
   const cluster = selectCluster(inventory, context.flags.cluster);
   const { api, tokenId } = await connectCluster(cluster, context.invocation);
   await api.close();
+  return { cluster, tokenId, ...requiredAccess(inventory, cluster) };
+}
+
+export function requiredAccess(inventory: Inventory | null, cluster: Cluster): RequiredAccess {
   const optional = {
     isPaired: cluster.pair !== undefined,
     changesCores: Object.values(inventory?.guests ?? {}).some(
@@ -80,7 +86,7 @@ async function currentToken(context: InitContext): Promise<{
       mayChangeBridges(guest, cluster.name),
     ),
   };
-  return { cluster, tokenId, storages: storagesUsedIn(inventory, cluster.name), optional };
+  return { storages: storagesUsedIn(inventory, cluster.name), optional };
 }
 
 /** Returns the result as a sentence. Throws ProxwardenErrors that explain what to do. */

@@ -1,46 +1,49 @@
 import type { InventoryError } from '../../inventory/problems.ts';
 import { openState } from '../../state/store.ts';
-import { withdrawnAlert } from '../../tell/notify/broken-inventory.ts';
+import { credentialsAlert, withdrawnAlert } from '../../tell/notify/broken-inventory.ts';
 import { createNotifier } from '../../tell/notify/notifier.ts';
 import { openOutbox } from '../../tell/notify/outbox.ts';
 import { hostOf, sendInventoryAlerts } from '../../tell/notify/send-alerts.ts';
 import { messageOf, ProxwardenError } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
+import { CredentialsError } from '../connect.ts';
 import { loadFallbackInventory, type RunDirs } from '../last-valid.ts';
 
 /**
- * Reports that the inventory directory is empty or missing. That counts as withdrawing it, so nothing is protected. The
- * cause may also be an unmounted disk, so the last valid inventory's targets are notified once. Returns any errors.
+ * Tells the last valid inventory's targets that no poll is possible: the token is unreadable, or the inventory directory
+ * is empty or missing. The latter counts as withdrawing it, but may also be an unmounted disk. Returns any errors.
  */
-export async function notifyInventoryWithdrawn(
-  error: InventoryError,
+export async function notifyNotPolling(
+  error: InventoryError | CredentialsError,
   folders: RunDirs,
   invocation: Invocation,
 ): Promise<string[]> {
   try {
     return await sendAlert(error, folders, invocation);
   } catch (why) {
-    // The problem with the inventory is more important.
+    // The original problem is more important.
     if (why instanceof ProxwardenError) return [messageOf(why)];
     throw why;
   }
 }
 
 async function sendAlert(
-  { problems }: InventoryError,
+  error: InventoryError | CredentialsError,
   folders: RunDirs,
   { runtime, signal }: Invocation,
 ): Promise<string[]> {
   const last = await loadFallbackInventory(folders, runtime);
-  if (last?.withdrawn !== true) return [];
+  if (last === null || !(last.withdrawn || error instanceof CredentialsError)) return [];
   const { inventory } = last;
   const state = openState(folders.state, runtime);
   const outbox = openOutbox(state.dir, runtime);
   const notifier = createNotifier({ targets: inventory.notify.to, outbox, runtime });
-  const why = problems.map(({ file, message }) => `${file}: ${message}`).join('; ');
-  const stateProblems = await sendInventoryAlerts({ inventory, state, notifier, runtime }, [
-    withdrawnAlert(hostOf(runtime), why),
-  ]);
+  const host = hostOf(runtime);
+  const alert =
+    error instanceof CredentialsError
+      ? credentialsAlert(host, error)
+      : withdrawnAlert(host, error.problems.map(({ file, message }) => `${file}: ${message}`).join('; '));
+  const stateProblems = await sendInventoryAlerts({ inventory, state, notifier, runtime }, [alert]);
   await notifier.flush(signal);
   return [...stateProblems, ...notifier.failures()];
 }

@@ -1,0 +1,35 @@
+/** Announces once each running guest that has never been in the inventory. */
+
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import type { Session } from '../../../cli/session.ts';
+import { addGuestsCommand, rememberGuests, unlistedGuests } from '../../../decide/unlisted-guests.ts';
+import { ownNode } from '../../../model/inventory/mutual.ts';
+import { labelWithName } from '../../../model/rehearsal.ts';
+import { listed } from '../../../util/text.ts';
+
+/** Throws StateError and LockedError. */
+export async function announceNewGuests(
+  { inventory, state, reporter }: Session,
+  { observation }: RunResult,
+): Promise<void> {
+  const before = state.read();
+  for (const view of Object.values(observation.clusters)) {
+    const { cluster } = view;
+    // In a mutual pair, each instance announces the guests of its own node.
+    if (!view.quorate || cluster !== (ownNode(inventory)?.cluster ?? cluster)) continue;
+    const known = Object.values(before.knownVmids?.[cluster] ?? {}).flat();
+    const guests = unlistedGuests(inventory, before, view).filter(
+      ({ vmid, status }) => status === 'running' && !known.includes(vmid),
+    );
+    if (guests.length === 0) continue;
+    const [verb, them] = guests.length === 1 ? ['is', 'it'] : ['are', 'them'];
+    reporter.report({
+      kind: 'note',
+      level: 'info',
+      container: null,
+      title: `${listed(guests.map(labelWithName))} ${verb} not protected`,
+      text: `The inventory does not list ${them}. To protect ${them}, run \`${addGuestsCommand(inventory, cluster, guests)}\`. This message is not repeated.`,
+    });
+    await state.update((s) => rememberGuests(s, cluster, 'announced', guests));
+  }
+}
