@@ -7,11 +7,17 @@
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsWithOldCopies, staysStopped } from '../../decide/copies/old-copies.ts';
 import { planQuickPolls, type QuickPollPlan } from '../../decide/health/next-poll.ts';
+import { watchdogNodes } from '../../decide/nodes/watchdog.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { areNodesUnchanged, allStayStopped, allChecksPassQuickly } from '../../observe/checks/quick-poll.ts';
+import {
+  areMembersUnchanged,
+  areNodesUnchanged,
+  allStayStopped,
+  allChecksPassQuickly,
+} from '../../observe/checks/quick-poll.ts';
 import { openCheckSchedule } from '../../observe/checks/schedule.ts';
 import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import type { Invocation } from '../command.ts';
@@ -81,14 +87,19 @@ export class QuickPoller {
 
   /** No check reveals that an old copy was started, because either copy passes it. */
   async #areClustersUnchanged({ inventory, observation, oldCopies, recovering }: FullRun): Promise<boolean> {
-    if (oldCopies.length + recovering.length === 0) return true;
+    // A watchdog's wait starts when a poll finds its node offline, and the guests may respond for another minute.
+    const views = Object.values(observation.clusters).filter(
+      ({ cluster }) => recovering.length + watchdogNodes(inventory.clusters[cluster]).length > 0,
+    );
+    const isUnchanged = recovering.length > 0 ? areNodesUnchanged : areMembersUnchanged;
+    if (oldCopies.length + views.length === 0) return true;
     const { runtime, signal } = this.#invocation;
     const apis = await connectClusters(inventory, this.#invocation, { lenient: true });
     try {
-      for (const view of recovering.length === 0 ? [] : Object.values(observation.clusters)) {
+      for (const view of views) {
         const [api, cluster] = [apis.get(view.cluster), inventory.clusters[view.cluster]];
         if (api === undefined || cluster === undefined) return false;
-        if (!(await areNodesUnchanged(view, { api, cluster, runtime, signal }))) return false;
+        if (!(await isUnchanged(view, { api, cluster, runtime, signal }))) return false;
       }
       return await allStayStopped(oldCopies, apis, signal);
     } finally {

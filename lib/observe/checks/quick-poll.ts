@@ -67,6 +67,15 @@ export async function allStayStopped(
   return isUnchanged;
 }
 
+/** Whether the same nodes are online as in `before`. It takes one request. */
+export async function areMembersUnchanged(before: ClusterView, { api, signal }: ViewDeps): Promise<boolean> {
+  if (before.via === null) return false;
+  const { nodes } = await api.endpointView(before.via, { signal, timeoutMs: READ_TIMEOUT_MS });
+  return before.nodes.every(
+    ({ name, online }) => nodes.find((node) => node.name === name)?.online === online,
+  );
+}
+
 /** Whether the same nodes and endpoints respond as in `before`. Like a full poll, it does not wait for failed nodes. */
 export async function areNodesUnchanged(before: ClusterView, deps: ViewDeps): Promise<boolean> {
   const failed = before.nodes.filter(({ online }) => !online);

@@ -53,8 +53,10 @@ function nodeAlert(
       next: armingAdvice(view, node),
       delayMs: UNARMED_MS,
     };
-  if (power !== 'off') return null;
   const reset = { ...common, key: `reset ${place}`, joins: 'move' as const };
+  // Neither a failed read nor another host's slower poll ends the alert.
+  const isOpen = !online && Object.hasOwn(input.state.needs, reset.key);
+  if (power !== 'off' && !isOpen) return null;
   // One of two nodes has quorum only through a QDevice.
   if (view.nodes.length === 2)
     return {
@@ -63,8 +65,7 @@ function nodeAlert(
       text: QDEVICE_RISK,
       next: `power off ${node}. After the repair, power it on only while the other node is online`,
     };
-  // One failed read of the node must not end the alert.
-  return isIsolated === true || Object.hasOwn(input.state.needs, reset.key)
+  return isIsolated === true || isOpen
     ? {
         ...reset,
         title: `${node} was reset, and has no quorum`,
