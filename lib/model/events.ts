@@ -18,8 +18,12 @@ export type Event =
       readonly title?: string;
       /** With a title: the message is an alert that requires action. */
       readonly urgent?: true;
-      /** The note is obsolete once the guest's operation has started. */
-      readonly [INTERNAL]?: { readonly untilStarted: boolean };
+      readonly [INTERNAL]?: {
+        /** The note is obsolete once the guest's operation has started. */
+        readonly untilStarted?: boolean;
+        /** The required action can wait, because no guest is down and no data is at risk. */
+        readonly isHarmless?: true;
+      };
     }
   | {
       readonly kind: 'counted';

@@ -44,6 +44,7 @@ export function staleLockFinding(
         ? `${empty}; the VM is still locked, so ${unlocking}, then ProxWarden stops the process`
         : `${what}, so it cannot be ${copy.type === 'qemu' ? '' : 'started, '}stopped or backed up; ${unlocking}`,
       act: null,
+      isHarmless: !isEmpty,
     };
   const steps: Step[] = [
     ...(isLocked ? [{ name: 'unlock', run: (c) => removeBackupLock(c, copy) } satisfies Step] : []),

@@ -11,6 +11,8 @@ export interface ReconcileFinding {
   readonly act: ((context: ActContext) => Promise<boolean>) | null;
   /** The problem resolves when a node recovers, so it is reported but requires no action. */
   readonly later?: true;
+  /** The problem neither stops the guest nor risks its data, so its alert is only a warning. */
+  readonly isHarmless?: boolean;
   /** The fix prevents a second running copy (rule 1), so it applies even during a pause or maintenance. */
   readonly neverTwo?: boolean | undefined;
 }

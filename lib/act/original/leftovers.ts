@@ -36,6 +36,7 @@ export function unstartedCopyFinding(
     container: guest.name,
     text: `${key} ${text}`,
     act: null,
+    isHarmless: detailOfCopy(observation, pending)?.status === 'stopped',
   });
   const op = context.operations.list().operations.find((o) => o.id === pending.operation);
   const attempt = attemptOf(pending, context.state.read().containers[guest.name]);

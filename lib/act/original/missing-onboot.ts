@@ -78,6 +78,7 @@ export function withheldOnbootFinding(
     container: guest.name,
     text: `${what}. The previous value is unknown. To enable autostart, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}; to keep onboot=0, run \`proxwarden ack ${guest.name}\``,
     act: null,
+    isHarmless: true,
   };
 }
 

@@ -5,6 +5,7 @@ import { copyName } from '../../decide/copies/names.ts';
 import { configPath, guestLabel, guestCommand, isTask } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
@@ -39,7 +40,12 @@ export function partialRestoreFinding(
   const hasShell = (inventory.clusters[remains.cluster]?.shell ?? null) !== null;
   const canDelete = isBareVm(detail) || (hasShell && detail.lock === 'create');
   if (op === undefined || isOwnVmid || !canDelete || remains.unproven === true)
-    return { container: guest.name, text: `${what}; ${deletionAdvice(detail, isOwnVmid)}`, act: null };
+    return {
+      container: guest.name,
+      text: `${what}; ${deletionAdvice(detail, isOwnVmid)}`,
+      act: null,
+      isHarmless: true,
+    };
   return {
     container: guest.name,
     text: `${what}; planned action: delete it`,
@@ -58,6 +64,7 @@ function placeholderFinding(
     container: guest.name,
     text: `${what}; ${advice}`,
     act: null,
+    isHarmless: true,
   });
   if (detail.lock !== null)
     return toFinding(
@@ -95,7 +102,15 @@ async function reportLeftoverDisks(context: OperationContext, remains: Abandoned
       ? `the interrupted restore has left disks of ${guestLabel(remains)} that no config refers to; if you need none of their data, run \`${free}\` on ${node}`
       : `the interrupted restore may have left ${listed(await loggedDisks(context, remains)) || 'disks'} on ${node}; before the next failback, run \`pvesm list ${guest.failover.restoreStorage} --vmid ${vmid}\` there, and delete what you do not need with \`pvesm free VOLID\``;
   const title = `${guest.name}: leftover disks on ${node}`;
-  reporter.report({ kind: 'note', level: 'warn', container: guest.name, title, text, urgent: true });
+  reporter.report({
+    kind: 'note',
+    level: 'warn',
+    container: guest.name,
+    title,
+    text,
+    urgent: true,
+    [INTERNAL]: { isHarmless: true },
+  });
   return 'reported';
 }
 
@@ -155,5 +170,6 @@ export function removedNodeFinding(guest: ProtectedGuest, copy: AbandonedCopy): 
     container: guest.name,
     text: `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster; make sure that ${node} stays powered off, then run \`rm /etc/pve/${configPath(node, copy)}\` on another node`,
     act: null,
+    isHarmless: true,
   };
 }

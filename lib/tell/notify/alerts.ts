@@ -68,7 +68,10 @@ export function isShownInStatus(key: string): boolean {
 }
 
 /** Why a guest is not protected, and the operator's next step. */
-type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown' | 'action' | 'parts'> & {
+type AlertReason = Pick<
+  Alert,
+  'text' | 'next' | 'delayMs' | 'replacesDown' | 'action' | 'parts' | 'isHarmless'
+> & {
   readonly title?: string;
 };
 
@@ -95,7 +98,8 @@ function guestAlerts(
   for (const { id, container, deferred, steps } of running)
     if (deferred?.done === countDoneSteps({ steps }))
       addTo(reasons, container, { text: deferred.text, next: deferred.next, parts: [id] });
-  for (const { container, text, later } of findings) if (later !== true) addTo(reasons, container, { text });
+  for (const { container, text, later, isHarmless } of findings)
+    if (later !== true) addTo(reasons, container, { text, isHarmless });
   const urgent = [...reasons].map(([container, all]) => {
     const next = all.find((why) => why.next !== undefined)?.next;
     return {
@@ -106,6 +110,7 @@ function guestAlerts(
       // The failure of its node is news, even if the guest already has an alert.
       parts: all.flatMap(({ action, parts = [] }) => action?.place ?? parts),
       joins: 'outage' as const,
+      isHarmless: state.containers[container]?.down !== true && all.every((why) => why.isHarmless === true),
       text: all.map(({ text }) => text).join('; '),
       ...(next === undefined ? {} : { next }),
       delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),

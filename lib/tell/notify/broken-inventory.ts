@@ -32,6 +32,8 @@ export function inventoryAlerts(
       text: [standIn.why, ...protectionSummary({ standIn, guests })].join('. '),
       next: 'run `proxwarden validate` to list all errors',
       fingerprint: standIn.fingerprint,
+      // The guests of the last valid inventory are still monitored.
+      isHarmless: Object.keys(guests).length > 0,
     }),
   ];
 }
@@ -89,7 +91,7 @@ export function stoppedSyncAlerts({ checkout }: Inventory, host: string, now: nu
 
 function inventoryAlert(
   host: string,
-  content: Pick<Alert, 'title' | 'text' | 'next' | 'fingerprint'>,
+  content: Pick<Alert, 'title' | 'text' | 'next' | 'fingerprint' | 'isHarmless'>,
 ): Alert {
   return { key: `inventory ${host} ${digestOf(content.text)}`, container: null, ...content };
 }

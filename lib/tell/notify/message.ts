@@ -1,7 +1,7 @@
 /** Composes a message and adapts it to each service. Pure. */
 
 import { getOwn } from '../../util/lists.ts';
-import { formatStamp } from '../../util/units.ts';
+import { formatDuration, formatMoment } from '../../util/units.ts';
 import {
   RESOLVED,
   groupDetails,
@@ -48,25 +48,45 @@ const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
 /**
  * Combines notices into one message, so that one node failure does not cause twenty mails. Requires at least one
- * notice.
+ * notice. `now`: when it is sent.
  */
-export function composeMessage(notices: readonly Notice[]): Message {
-  const inOrder = withCommonTitles(withoutRepeats(notices).toSorted((a, b) => a.at - b.at));
+export function composeMessage(notices: readonly Notice[], now: number): Message {
+  const inOrder = withCommonTitles(withoutRepeats(notices).toSorted((a, b) => timeOf(a) - timeOf(b)));
   const [first] = inOrder.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
   if (first === undefined) throw new Error('bug: a message without notices');
   const groups = groupMessages(inOrder);
   const lines = (group: MessageGroup<Notice>): string[] => [
-    `${formatStamp(group.all[0]?.at ?? first.at).slice(11, 16)} ${groupHeadline(group)}`,
+    `${formatMoment(timeOf(group.all[0] ?? first), now)} ${groupHeadline(group)}`,
     ...groupDetails(group).map((line) => `  ${line}`),
   ];
   return {
     title: titleOf(groups, first),
-    text: (groups.length === 1 ? groups.flatMap(groupDetails) : groups.flatMap(lines)).join('\n'),
+    text: (groups.length === 1
+      ? [...delayLines(inOrder, now), ...groups.flatMap(groupDetails)]
+      : groups.flatMap(lines)
+    ).join('\n'),
     topic: first.topic,
     urgency: first.urgency,
     containers: [...new Set(inOrder.flatMap(({ container }) => (container === null ? [] : [container])))],
     at: Math.max(...inOrder.map((notice) => notice.at)),
   };
+}
+
+/** Notices wait for the rest of their event, or for a target that is down. After this time they may be outdated. */
+const LATE_MS = 90_000;
+
+function timeOf({ at, seenAt = at }: Notice): number {
+  return seenAt;
+}
+
+/** Dates a late message. One about several events has a time on each line instead. */
+function delayLines(notices: readonly Notice[], now: number): string[] {
+  const from = Math.min(...notices.map(timeOf));
+  if (now - from < LATE_MS) return [];
+  const to = Math.max(...notices.map(timeOf));
+  const [start, end] = [formatMoment(from, now), formatMoment(to, now)];
+  const when = start === end ? `${start},` : `${start} to ${end}, up to`;
+  return [`As of ${when} ${formatDuration(now - from)} before this message.`];
 }
 
 /** Names the host for the commands in a message, because its reader may have several machines. */

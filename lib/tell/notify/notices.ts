@@ -17,7 +17,13 @@ export const Notice = z.object({
   /** Identical for all attempts during one outage, so that only the first is reported. */
   outage: z.string().optional(),
   at: z.number(),
+  /** When the reported state was last seen, if that was before `at`. */
+  seenAt: z.number().optional(),
   topic: z.enum(['down', 'up', 'failover', 'restart', 'returned', 'needs-person', 'brake', 'test']),
+  /**
+   * Follows the harm. `urgent`: a guest is or may be down, or data is at risk. `warning`: the guests run, but something
+   * needs attention. `info`: no action is required.
+   */
   urgency: z.enum(['info', 'warning', 'urgent']),
   container: z.string().nullable(),
   /** The title in one line. */
@@ -55,7 +61,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
       const { container, down, reason, since, lastedMs, failedOver } = event;
       if (down)
         return {
-          ...createNotice(at, 'down', 'warning', container, `${container} is down`, reason),
+          ...createNotice(at, 'down', 'urgent', container, `${container} is down`, reason),
           joins: 'outage',
         };
       const from = since === null ? '' : ` (from ${formatMoment(since, at)})`;
@@ -97,9 +103,17 @@ export function noticeOf(event: Event, at: number): Notice | null {
     case 'note': {
       const { title, container, text } = event;
       if (title === undefined) return null;
-      return event.urgent === true
-        ? createNotice(at, 'needs-person', 'urgent', container, title, text)
-        : createNotice(at, 'returned', 'info', container, title, text);
+      if (event.urgent !== true)
+        return createNotice(
+          at,
+          'returned',
+          event.level === 'warn' ? 'warning' : 'info',
+          container,
+          title,
+          text,
+        );
+      const urgency = event[INTERNAL]?.isHarmless === true ? 'warning' : 'urgent';
+      return createNotice(at, 'needs-person', urgency, container, title, text);
     }
     case 'counted':
     case 'verdict':
@@ -192,18 +206,24 @@ function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 
   };
 }
 
-const ENDS: Readonly<Record<Operation['status'], readonly [string, Urgency]>> = {
-  running: ['in progress', 'info'],
-  done: ['done', 'info'],
-  cancelled: ['cancelled', 'warning'],
-  failed: ['FAILED', 'urgent'],
-  error: ['FAILED, action required', 'urgent'],
+const ENDS: Readonly<Record<Operation['status'], string>> = {
+  running: 'in progress',
+  done: 'done',
+  cancelled: 'cancelled',
+  failed: 'FAILED',
+  error: 'FAILED, action required',
 };
+
+function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
+  if (status === 'failed' || status === 'error') return 'urgent';
+  return status === 'cancelled' || ending?.hasWarning === true ? 'warning' : 'info';
+}
 
 function endedNotice(event: Ended, at: number): Notice | null {
   const { operation, of, container, status, text, next } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
-  const [usual, urgency] = ENDS[status];
+  const upForMs = event[INTERNAL]?.upForMs ?? 0;
+  const usual = ENDS[status];
   const word = status === 'cancelled' ? (event[INTERNAL]?.statusLabel ?? usual) : usual;
   const topic = of === 'failover' ? 'failover' : 'restart';
   const name = {
@@ -215,13 +235,15 @@ function endedNotice(event: Ended, at: number): Notice | null {
     ...createNotice(
       at,
       topic,
-      urgency,
+      urgencyOfEnd(event),
       container,
       `${container}: ${name} ${word}`,
       `${text}${costText(event, at)}`,
     ),
     key: `${operation} ended`,
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),
+    // The guest was checked before the backup of its copy, during which its node may have failed.
+    ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
     ...(next === undefined ? {} : { next }),
   };
@@ -285,4 +307,6 @@ export interface Alert extends AlertContent {
    * time. Without it, the alert is urgent.
    */
   readonly reminderMs?: number;
+  /** No guest is down and no data is at risk. The alert is a warning, but is repeated as often as an urgent one. */
+  readonly isHarmless?: boolean | undefined;
 }

@@ -37,7 +37,7 @@ export interface NotifierDeps {
   readonly host?: string | undefined;
   /** Reads what is still under way. Without it, no notice waits for others. */
   readonly progress?: () => Progress;
-  readonly runtime: DeliverRuntime & Pick<Runtime, 'runner'>;
+  readonly runtime: DeliverRuntime & Pick<Runtime, 'clock' | 'runner'>;
 }
 
 export function createNotifier({ targets, outbox, host, progress, runtime }: NotifierDeps): Notifier {
@@ -47,7 +47,10 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
   let buttonsFor: ButtonSource = () => [];
 
   function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
-    const message = withHost(composeMessage(notices), host ?? (runtime.runner?.self ?? thisProcess()).host);
+    const message = withHost(
+      composeMessage(notices, runtime.clock.now()),
+      host ?? (runtime.runner?.self ?? thisProcess()).host,
+    );
     try {
       const buttons = buttonsFor(target, notices);
       return buttons.length === 0 ? message : { ...message, buttons };

@@ -53,7 +53,8 @@ export function reconcileAlerts(
       ...more,
       key,
     });
-  for (const { key, delayMs = 0, reminderMs, replacesDown, action, follows, joins, ...stored } of needs) {
+  for (const { key, delayMs = 0, reminderMs, isHarmless = reminderMs !== undefined, ...alert } of needs) {
+    const { replacesDown, action, follows, joins, ...stored } = alert;
     const { parts, fingerprint: _, ...content } = stored;
     const earlier = getOwn(known, key);
     // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
@@ -70,7 +71,7 @@ export function reconcileAlerts(
         : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
     const lasts = toldAt === null ? '' : ` (for ${formatSince(since, now)})`;
     if (due)
-      addNotice(`${key} ${now}`, reminderMs === undefined ? 'urgent' : 'warning', {
+      addNotice(`${key} ${now}`, isHarmless ? 'warning' : 'urgent', {
         ...content,
         ...(replacesDown === undefined ? {} : { replacesDown }),
         ...(action === undefined ? {} : { action }),

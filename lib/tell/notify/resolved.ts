@@ -55,7 +55,7 @@ export function resolutionOf(
     case 'down':
       if (!up.has(subject)) return otherwise;
       return {
-        ...resolved(`${name} is up`),
+        ...resolved(`${name} is up`, 'The checks pass.'),
         ...((movedAt.get(subject) ?? 0) > toldAt ? { follows: 'failover' } : { joins: 'recovery' }),
       };
     case 'jobs':

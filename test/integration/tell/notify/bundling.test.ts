@@ -49,5 +49,5 @@ test('guests that count as down in different polls share a message, unless that 
     [true, false],
   );
   const second = { ...first, container: 'db', at: NOW + 10_000, title: 'pve1 is down (2 guests)' };
-  assert.equal(composeMessage([first, second]).title, second.title);
+  assert.equal(composeMessage([first, second], NOW).title, second.title);
 });

@@ -188,12 +188,15 @@ test('combines the notifications for several guests of one node, with the advice
       next,
     });
   const gone = { text: 'node pve1 is offline' };
-  const { title, text } = composeMessage([
-    about('web is down', gone),
-    about('dns is down', { ...gone, container: 'dns' }),
-    needs('web'),
-    needs('dns'),
-  ]);
+  const { title, text } = composeMessage(
+    [
+      about('web is down', gone),
+      about('dns is down', { ...gone, container: 'dns' }),
+      needs('web'),
+      needs('dns'),
+    ],
+    NOW,
+  );
   assert.equal(title, 'web and dns are down, require action');
   assert.deepEqual(text.split('\n'), [
     '12:00 web and dns are down',
@@ -208,23 +211,26 @@ test('combines the notifications for several guests of one node, with the advice
 test('the recovery of a guest replaces the resolution of its alert in the title', () => {
   const over = about('Resolved: web requires no action', { topic: 'needs-person', urgency: 'info' });
   assert.equal(
-    composeMessage([about('Resolved: web is up', { topic: 'up' }), over]).title,
+    composeMessage([about('Resolved: web is up', { topic: 'up' }), over], NOW).title,
     'Resolved: web is up',
   );
-  assert.equal(composeMessage([over]).title, over.title);
+  assert.equal(composeMessage([over], NOW).title, over.title);
 });
 
 test('several notices form one message, in order and with the highest urgency', () => {
-  const message = composeMessage([
-    about('web is down', { text: 'no answer' }),
-    about('web: failover FAILED', {
-      at: NOW + 90_000,
-      urgency: 'urgent',
-      topic: 'failover',
-      text: 'disk full',
-    }),
-    about('dns is up again', { at: NOW + 30_000, urgency: 'info', container: 'dns' }),
-  ]);
+  const message = composeMessage(
+    [
+      about('web is down', { text: 'no answer' }),
+      about('web: failover FAILED', {
+        at: NOW + 90_000,
+        urgency: 'urgent',
+        topic: 'failover',
+        text: 'disk full',
+      }),
+      about('dns is up again', { at: NOW + 30_000, urgency: 'info', container: 'dns' }),
+    ],
+    NOW,
+  );
   assert.deepEqual(message, {
     title: 'web is down; dns is up again; web: failover FAILED',
     text: '12:00 web is down\n  no answer\n12:00 dns is up again\n12:01 web: failover FAILED\n  disk full',
@@ -233,14 +239,21 @@ test('several notices form one message, in order and with the highest urgency', 
     containers: ['web', 'dns'],
     at: NOW + 90_000,
   });
-  assert.equal(composeMessage([about('web is down')]).text, '');
-  const title = (...titles: string[]) => composeMessage(titles.map((one) => about(one))).title;
+  assert.equal(composeMessage([about('web is down')], NOW).text, '');
+  const title = (...titles: string[]) =>
+    composeMessage(
+      titles.map((one) => about(one)),
+      NOW,
+    ).title;
   assert.equal(title('web is down', 'web: failover started'), 'web is down, failover started');
   assert.equal(title('web is down', 'x'.repeat(80)), 'web is down (and 1 more)');
 });
 
 test('a template is filled, and no text can break out of its JSON', () => {
-  const message = composeMessage([about('web: a "quoted" title', { text: 'back\\slash\nand {{title}}' })]);
+  const message = composeMessage(
+    [about('web: a "quoted" title', { text: 'back\\slash\nand {{title}}' })],
+    NOW,
+  );
   const filled: unknown = JSON.parse(
     fillTemplate('{"msg": "{{title}}: {{text}}", "x": "{{unknown}}"}', message),
   );
@@ -251,13 +264,13 @@ test('a template is filled, and no text can break out of its JSON', () => {
   );
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
-      const one = composeMessage([about('web is down', { text })]);
+      const one = composeMessage([about('web is down', { text })], NOW);
       assert.deepEqual(JSON.parse(fillTemplate('{"a":"{{text}}"}', one)), { a: text });
     }),
   );
 });
 
 test('a long text is cut at a character', () => {
-  const message = composeMessage([about('😀'.repeat(10))]);
+  const message = composeMessage([about('😀'.repeat(10))], NOW);
   assert.equal(messageText(message, 5), '😀😀😀😀…');
 });

@@ -75,7 +75,7 @@ test('guests that recover together share a title, and each has its downtime', ()
     const notice = noticeOf({ ...event, since: NOW - 3_600_000 }, NOW);
     return notice === null ? [] : [notice];
   };
-  const { title, text } = composeMessage([...up('dns', 631_000), ...up('web', 65_000)]);
+  const { title, text } = composeMessage([...up('dns', 631_000), ...up('web', 65_000)], NOW);
   assert.equal(title, 'Resolved: dns and web are up');
   assert.equal(text, 'dns: Downtime: 10 min 31 s (from 11:00).\nweb: Downtime: 1 min 5 s (from 11:00).');
 });

@@ -1,0 +1,79 @@
+/** Priority follows harm, and a late message shows when it was true. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Event } from '../../../../lib/model/events.ts';
+import { INTERNAL } from '../../../../lib/model/internal.ts';
+import { composeMessage } from '../../../../lib/tell/notify/message.ts';
+import { noticeOf, type Alert, type Notice } from '../../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
+import { DAY_MS, formatMoment, MINUTE_MS } from '../../../../lib/util/units.ts';
+import { about, NOW } from './about.ts';
+
+const WEB = { container: 'web', text: 'web is running on pve1' } as const;
+const NOTE = { ...WEB, kind: 'note', level: 'warn', title: 'a note' } as const;
+const CHANGE = { kind: 'availability', container: 'web', reason: '', since: null, lastedMs: null } as const;
+const ENDED = { ...WEB, kind: 'operation-ended', operation: 'op', of: 'failover' } as const;
+
+const ofEvent = (event: Event): Notice => noticeOf(event, NOW) ?? assert.fail('no notice');
+
+function ofAlert(more: Partial<Alert>): Notice {
+  const alert = { ...WEB, key: 'container web', title: 'web requires action', ...more };
+  const { notices } = reconcileAlerts({}, [alert], { now: NOW, repeatMs: null, unsettled: new Set() });
+  return notices[0] ?? assert.fail('no notice');
+}
+
+const KINDS: Record<Notice['urgency'], Record<string, Notice>> = {
+  urgent: {
+    'a guest that is down': ofEvent({ ...CHANGE, down: true }),
+    'a blocked failover': ofAlert({}),
+    'a failed failover': ofEvent({ ...ENDED, status: 'failed' }),
+    'a failed restart': ofEvent({ ...ENDED, of: 'restart', status: 'error' }),
+    'split-brain': ofEvent({ ...NOTE, urgent: true }),
+  },
+  warning: {
+    'a leftover disk': ofEvent({ ...NOTE, urgent: true, [INTERNAL]: { isHarmless: true } }),
+    'a leftover copy': ofAlert({ isHarmless: true }),
+    'a finding of the daily check': ofAlert({ reminderMs: DAY_MS }),
+    'the reset of a node': ofEvent(NOTE),
+    'a cancelled failover': ofEvent({ ...ENDED, status: 'cancelled' }),
+    'a failover with a warning': ofEvent({
+      ...ENDED,
+      status: 'done',
+      [INTERNAL]: { statusLabel: 'done', hasWarning: true },
+    }),
+  },
+  info: {
+    'a recovery': ofEvent({ ...CHANGE, down: false }),
+    'a successful failover': ofEvent({ ...ENDED, status: 'done' }),
+    'a pause': ofEvent({ ...WEB, kind: 'brake' }),
+    'the summary of the first week': ofEvent({ ...NOTE, level: 'info' }),
+  },
+};
+
+for (const [urgency, kinds] of Object.entries(KINDS))
+  for (const [kind, notice] of Object.entries(kinds))
+    test(`${kind} has the priority ${urgency}, and is dated only if it is late`, () => {
+      assert.equal(notice.urgency, urgency);
+      assert.doesNotMatch(composeMessage([notice], NOW + MINUTE_MS).text, /As of/);
+      assert.match(composeMessage([notice], NOW + 2 * MINUTE_MS).text, /^As of \d\d:\d\d, 2 min before/);
+    });
+
+test('the end of a failover is dated by its last check, not by the backup that followed', () => {
+  const upForMs = 2 * MINUTE_MS;
+  const notice = ofEvent({ ...ENDED, status: 'done', [INTERNAL]: { statusLabel: 'done', upForMs } });
+  const { text, at } = composeMessage([notice], NOW);
+  assert.equal(text, `As of ${formatMoment(NOW - upForMs, NOW)}, 2 min before this message.\n${WEB.text}`);
+  assert.equal(at, NOW);
+});
+
+test('good news is listed before a failure that came after its last check', () => {
+  const done = about('web: failover done', { topic: 'failover', seenAt: NOW - 2 * MINUTE_MS });
+  const down = about('web is down', { at: NOW - MINUTE_MS });
+  assert.equal(composeMessage([down, done], NOW).title, 'web: failover done, is down');
+});
+
+test('events of another day have their date', () => {
+  const { text } = composeMessage([about('web is down'), about('web: failover started')], NOW + DAY_MS);
+  assert.match(text, /^2026-11-2\d \d\d:\d\d web is down\n2026/);
+});
