@@ -7,8 +7,13 @@ export const report = defineCommand({
     guestFilterFlags(commonFlags(y))
       .option('format', {
         choices: FORMATS,
-        default: 'md' as const,
-        describe: 'Markdown, a web page, or metrics',
+        requiresArg: true,
+        describe: 'plain text (default at a terminal), Markdown (default elsewhere), a web page, or metrics',
+      })
+      .option('month', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'report the availability and outages of one month: YYYY-MM, or "last"',
       })
       .option('out', {
         type: 'string',
@@ -25,6 +30,7 @@ export const report = defineCommand({
         default: false,
         describe: 'report only the test restores, with the date, result and duration of each',
       })
+      .example('$0 report --month last', 'show the previous month')
       .example('$0 report --format html --out /var/www/html/proxwarden.html', 'write the status page')
       .example(
         '$0 report --format prometheus --out /var/lib/prometheus/node-exporter/proxwarden.prom',

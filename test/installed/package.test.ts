@@ -32,7 +32,7 @@ describe('the installed package', () => {
     await stage.run('report', '--format', 'html', '--out', page);
     const html = readFileSync(page, 'utf8');
     assert.match(html, /<title>[\w ]+ – ProxWarden<\/title>/);
-    assert.match(html, /Problems come first[\s\S]*–/);
+    assert.match(html, /<main>[^]*[–→·]/);
     assert.doesNotMatch(html, GARBLED);
     // `proxwarden` itself checks the printed text.
     assert.match((await stage.run('report')).stdout, /[–→’]/);

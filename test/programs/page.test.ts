@@ -10,6 +10,7 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import * as z from 'zod';
 import { reportPage } from '../../lib/features/report/tell/page.ts';
+import { pageAfter } from '../integration/docs/lab-page.ts';
 import { CHROMIUM, openBrowser, type Browser } from '../integration/tell/report/browser.ts';
 import { sampleReport } from '../integration/tell/report/sample.ts';
 
@@ -88,6 +89,10 @@ async function pretend(browser: Browser, now: number): Promise<void> {
   await browser.send('Page.addScriptToEvaluateOnNewDocument', { source });
 }
 
+function unfold(browser: Browser, isOpen: boolean): Promise<unknown> {
+  return browser.evaluate(`document.querySelectorAll('details').forEach((each) => (each.open = ${isOpen}))`);
+}
+
 const skip = CHROMIUM === undefined ? 'there is no Chromium here (apt install chromium)' : false;
 
 test('the page fetches nothing, is readable, and is accessible by keyboard', { skip }, async (t) => {
@@ -103,6 +108,7 @@ test('the page fetches nothing, is readable, and is accessible by keyboard', { s
   const loaded = browser.next('Page.loadEventFired');
   await browser.send('Page.navigate', { url: pathToFileURL(file).href });
   await loaded;
+  await unfold(browser, true);
   for (const [scheme, width, height] of LOOKS) {
     const where = `${scheme}, ${width} wide`;
     await browser.send('Emulation.setEmulatedMedia', {
@@ -126,38 +132,21 @@ test('the page fetches nothing, is readable, and is accessible by keyboard', { s
       .parse(await browser.send('Page.captureScreenshot', { captureBeyondViewport: true }));
     writeFileSync(join(SHOTS, `${scheme}-${width}.png`), Buffer.from(shot.data, 'base64'));
   }
-  // With a phone's layout a browser may forget that this is a table.
-  await browser.send('Emulation.setDeviceMetricsOverride', {
-    width: 320,
-    height: 640,
-    deviceScaleFactor: 1,
-    mobile: true,
-  });
-  const heightOfThree = `[...document.querySelectorAll('table.containers > tbody > tr')]
-    .slice(-3).reduce((sum, row) => sum + row.getBoundingClientRect().height, 0)`;
-  assert.ok(Number(await browser.evaluate(heightOfThree)) <= 640, 'a small phone shows three healthy guests');
   const all = await spoken(browser);
   const has = (role: string, name: RegExp): boolean => all.some(([r, n]) => r === role && name.test(n));
-  assert.ok(has('table', /^Problems come first/), JSON.stringify(all.filter(([r]) => r === 'table')));
-  assert.ok(has('rowheader', /^web$/) && has('columnheader', /^Last backup$/) && has('cell', /too old/));
-  assert.ok(has('heading', /^ProxWarden: 6 of 7/) && has('navigation', /./) && has('main', /^$/));
-  assert.ok(
-    has('image', /^web: \d+ of the last 90 days with an outage$/) &&
-      has('image', /^web: 1 of the last 72 hours with a failure$/) &&
-      has('image', /^web: hourly latency, up to \d+ ms$/),
-  );
+  assert.ok(has('heading', /^ProxWarden: 6 of 7/) && has('heading', /^web is down/) && has('main', /^$/));
+  assert.ok(has('DisclosureTriangle', /^web down .* \d+ of 90 monitored days with an outage$/));
+  assert.ok(has('DisclosureTriangle', /^mail up backup too old/));
+  assert.ok(has('image', /^web: 1 of 72 monitored hours with a failure$/));
+  assert.ok(has('image', /^web: hourly latency, up to \d+ ms$/));
+  await unfold(browser, false);
   await press(browser, 'Tab');
   assert.equal(await browser.evaluate('document.activeElement.textContent'), 'Skip to the guests');
   assert.ok(
     await browser.evaluate('document.activeElement.getBoundingClientRect().left >= 0'),
     'visible when focused',
   );
-  const reached = new Set<unknown>();
-  for (let n = 0; n < 40 && !reached.has('SUMMARY'); n += 1) {
-    await press(browser, 'Tab');
-    reached.add(await browser.evaluate('document.activeElement.tagName'));
-  }
-  assert.ok(reached.has('A') && reached.has('SUMMARY'));
+  await press(browser, 'Tab');
   await press(browser, 'Enter', '\r');
   assert.equal(
     await browser.evaluate('document.activeElement.parentElement.open'),
@@ -182,6 +171,38 @@ test('the page fetches nothing, is readable, and is accessible by keyboard', { s
     'LINK,SCRIPT',
   );
 });
+
+test(
+  'on a phone, an outage of five guests and its next step are on the first screen',
+  { skip },
+  async (t) => {
+    const { html, at } = await pageAfter('test/programs/page', ['cron 2', 'kill pve1', 'cron 4']);
+    const browser = await openBrowser(t);
+    await browser.send('Page.enable');
+    await pretend(browser, at);
+    await browser.send('Emulation.setDeviceMetricsOverride', {
+      width: 390,
+      height: 664,
+      deviceScaleFactor: 1,
+      mobile: true,
+    });
+    const loaded = browser.next('Page.loadEventFired');
+    await browser.send('Page.navigate', { url: `data:text/html;charset=utf-8,${encodeURIComponent(html)}` });
+    await loaded;
+    const firstScreen = await browser.evaluate(`[...document.querySelectorAll('h1, h2, p')]
+    .filter((each) => each.checkVisibility() && each.getBoundingClientRect().bottom <= 664)
+    .map((each) => each.innerText).join(' ')`);
+    assert.match(
+      String(firstScreen),
+      /0 of 5 .* are down, since \d\d:\d\d .*proxwarden failover --node pve1/,
+    );
+    assert.match(html, /% of 5 min/);
+    assert.doesNotMatch(html, /[39]0 days/);
+    const height = Number(await browser.evaluate('document.documentElement.scrollHeight'));
+    t.diagnostic(`${height} pixels`);
+    assert.ok(height <= 2000, `${height} pixels`);
+  },
+);
 
 test(
   'the page reloads unless details are open or the server is down, and turns gray when outdated',

@@ -2,30 +2,15 @@
 
 import { writeFileSync } from 'node:fs';
 import * as z from 'zod';
-import { carryOut } from '../../scenarios/harness/steps.ts';
 import { openBrowser } from '../tell/report/browser.ts';
-import { openStage } from './transcripts.ts';
+import { pageAfter } from './lab-page.ts';
 
 const FILE = 'docs/status-page.png';
-const STEPS = ['cron 600', 'kill pve2', 'cron 20', 'revive pve2', 'cron 100', 'run report --format html'];
-const VIEWPORT = { width: 1200, height: 696, deviceScaleFactor: 1, mobile: false };
-
-/** The page, and the lab's time at which it was written. */
-async function statusPage(): Promise<{ readonly html: string; readonly at: number }> {
-  const { stage, shown } = openStage('test/integration/docs/screenshot');
-  try {
-    for (const step of STEPS) {
-      await carryOut(stage, step);
-      await stage.run(stage.settled());
-    }
-    return { html: shown.at(-1)?.lines.join('\n') ?? '', at: stage.clock.now() };
-  } finally {
-    stage.close();
-  }
-}
+const STEPS = ['cron 600', 'kill pve2', 'cron 20', 'revive pve2', 'cron 100'];
+const VIEWPORT = { width: 960, height: 620, deviceScaleFactor: 1, mobile: false };
 
 process.env['TZ'] = 'UTC';
-const { html, at } = await statusPage();
+const { html, at } = await pageAfter('test/integration/docs/screenshot', STEPS);
 const cleanups: (() => Promise<void>)[] = [];
 try {
   const browser = await openBrowser({ after: (cleanup) => void cleanups.push(cleanup) });

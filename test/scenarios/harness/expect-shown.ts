@@ -40,11 +40,9 @@ export const SHOWN_CHECKS: readonly (readonly [RegExp, Check])[] = [
   [
     /^outage of (\S+) on the page$/,
     async (s, node = '') => {
-      const tables = (await pageOf(s))
-        .split('<table')
-        .filter((table) => new RegExp(`${node} (is |\\()down`).test(table));
-      assert.ok(tables.some((table) => table.includes('down now')));
-      assert.ok(!tables.some((table) => table.includes('Hypothetical')));
+      const [facts = '', predictions = ''] = (await pageOf(s)).split('id="audit"');
+      assert.match(facts, new RegExp(`${node} offline[^]*class="incident bad"`));
+      assert.doesNotMatch(predictions, new RegExp(`${node} (fails|is down)`));
     },
   ],
 ];

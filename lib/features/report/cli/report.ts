@@ -23,15 +23,18 @@ import { drillLines, drillsMarkdown } from '../tell/drills.ts';
 import { reportMarkdown } from '../tell/markdown.ts';
 import { buildReport, type Report } from '../tell/model.ts';
 import { reportPage } from '../tell/page.ts';
+import { monthPeriod } from '../tell/period.ts';
 import { reportMetrics } from '../tell/prometheus.ts';
+import { reportText } from '../tell/text.ts';
 
-export const FORMATS = ['md', 'html', 'prometheus'] as const;
+export const FORMATS = ['text', 'md', 'html', 'prometheus'] as const;
 type Format = (typeof FORMATS)[number];
 
 interface ReportArgs extends CommonArgs {
   readonly names: readonly string[];
   readonly cluster: string | undefined;
-  readonly format: (typeof FORMATS)[number];
+  readonly format: Format | undefined;
+  readonly month: string | undefined;
   readonly out: string | undefined;
   readonly offline: boolean;
   readonly drills: boolean;
@@ -39,6 +42,13 @@ interface ReportArgs extends CommonArgs {
 
 export async function runReport(args: ReportArgs, invocation: Invocation): Promise<ExitCode> {
   const { runtime, io, cwd } = invocation;
+  const isShown = args.out === undefined && !args.json;
+  const format = args.format ?? (io.tty && isShown && !args.drills ? 'text' : 'md');
+  if (args.month !== undefined && (args.drills || format === 'prometheus'))
+    throw new InputError(`${args.drills ? '--drills' : '--format prometheus'} shows only the present`, {
+      hint: 'omit --month',
+    });
+  const period = args.month === undefined ? undefined : monthPeriod(args.month, runtime.clock.now());
   const inventory = await openInventory(args, invocation);
   const dir = stateDir(args, invocation);
   const only = selectGuests(inventory, args.names, args.cluster);
@@ -54,8 +64,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     if (io.tty) printOut(io, `wrote ${args.out}`);
   };
   if (args.drills) {
-    if (args.format !== 'md')
-      throw new InputError('--drills supports only Markdown', { hint: 'omit --format' });
+    if (format !== 'md') throw new InputError('--drills supports only Markdown', { hint: 'omit --format' });
     const tests = {
       inventory,
       drilled: readDrillResults(dir),
@@ -90,16 +99,19 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     cut,
     problems: [...problems, ...unread, ...untold],
     only,
+    period,
     now,
   });
-  const text = args.json ? toJson(made) : await formatted(made, args.format);
+  const text = args.json ? toJson(made) : formatted(made, format, io.columns);
   write(text);
-  printWarnings(io, made.notices);
+  if (!(isShown && format === 'text')) printWarnings(io, made.notices);
   return made.blind ? EXIT.inconclusive : EXIT.ok;
 }
 
-async function formatted(made: Report, format: Format): Promise<string> {
+function formatted(made: Report, format: Format, width: number): string {
   switch (format) {
+    case 'text':
+      return reportText(made, width);
     case 'md':
       return reportMarkdown(made);
     case 'html':

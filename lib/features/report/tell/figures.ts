@@ -4,7 +4,7 @@ import { dateOf, type GuestDay, type DaySummary } from '../../../state/availabil
 import { hoursOf } from '../../../state/hours.ts';
 import { percentile, sumOf, type Latencies } from '../../../state/latency.ts';
 import { getOwn } from '../../../util/lists.ts';
-import { DAY_MS, HOUR_MS } from '../../../util/units.ts';
+import { DAY_MS, formatSpan, HOUR_MS } from '../../../util/units.ts';
 
 /** How many hours are shown, the present one included. */
 const HOURS = 72;
@@ -62,14 +62,30 @@ export function daysOf(
 }
 
 /** The guest's availability on each of these days; null if it was not monitored. */
-export function availabilityOf(
-  guest: string,
-  days: readonly DayOf<DaySummary['containers'][string]>[],
-): (number | null)[] {
+export function availabilityOf(guest: string, days: readonly DayOf<Uptime>[]): (number | null)[] {
   return days.map((day) => {
     const { seenMs, downMs } = getOwn(day.containers, guest) ?? { seenMs: 0, downMs: 0 };
     return availability(seenMs, downMs);
   });
+}
+
+/** How long a guest was monitored, and how much of that time it was down. */
+export type Uptime = DaySummary['containers'][string];
+
+export function uptimeOf(guest: string, days: readonly DayOf<Uptime>[]): Uptime {
+  const known = days.flatMap((day) => getOwn(day.containers, guest) ?? []);
+  const total = (key: keyof Uptime): number => known.reduce((sum, day) => sum + day[key], 0);
+  return { seenMs: total('seenMs'), downMs: total('downMs') };
+}
+
+/** `99.95 % of 12 d`: the share always comes with the time that was really monitored. */
+export function uptimeText({ seenMs, downMs }: Uptime): string {
+  return seenMs === 0 ? 'no data' : `${percentText(availability(seenMs, downMs))} of ${formatSpan(seenMs)}`;
+}
+
+export function downtimeText({ seenMs, downMs }: Uptime): string {
+  if (seenMs === 0) return '–';
+  return downMs === 0 ? 'none' : formatSpan(downMs);
 }
 
 /** The last hours of these days up to the one of `now`. */

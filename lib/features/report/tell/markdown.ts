@@ -1,43 +1,36 @@
 /** Writes the report as Markdown: for an issue, a wiki, the summary of a CI job. Pure. */
 
-import { standbyText } from '../../../decide/standby/overview.ts';
-import { drillHistoryText } from '../../../model/copies/drill-text.ts';
-import { revisionText } from '../../../model/inventory/checkout.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import { code, list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
 import { statusCell } from '../../../tell/views/history.ts';
-import { nodeCells } from '../../../tell/views/node-table.ts';
 import { locationCell } from '../../../tell/views/status-table.ts';
 import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
-import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
 import { groupedFindings } from '../../doctor/tell/doctor.ts';
-import { latencyText, percentText } from './figures.ts';
-import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
-import { outageRows } from './outages.ts';
-import { findingTexts, headline, tiles } from './summary.ts';
-
-/** How many outages are shown, the newest first. */
-const OUTAGES = 20;
+import { downtimeText, latencyText, uptimeText } from './figures.ts';
+import { incidentsOf } from './incident.ts';
+import type { Report, ReportGuest } from './model.ts';
+import { listedOutages } from './outages.ts';
+import { titleFor } from './period.ts';
+import { HYPOTHETICAL, predictionsOf } from './predictions.ts';
+import { backupText, findingTexts, headline, healthOf, nodeFacts, originText } from './summary.ts';
 
 export function reportMarkdown(report: Report): string {
-  const { nodes, containers, audit, consequences, findings, operations, notices, looked, at } = report;
-  const outages = outageRows(containers, at).slice(0, OUTAGES);
-  const [down, lost] = [auditCells(audit, { isDown: true }), auditCells(audit, { isDown: false })];
-  const off = offTexts(audit);
+  const { containers, findings, operations, period, looked, at } = report;
+  const outages = listedOutages(report);
+  const notices = [
+    ...incidentsOf(report).map(({ title, reasons, steps }) =>
+      [`${title}: ${reasons.join('; ')}`, ...steps].join(' → '),
+    ),
+    ...report[INTERNAL].remarks,
+  ];
   return [
     `# ProxWarden: ${escapeMarkdown(headline(report))}`,
-    `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the stored state, without polling'}${report.revision === undefined ? '' : `. Inventory: ${revisionText(report.revision)}`}.`,
-    list(
-      tiles(report).map(
-        ({ what, figure, note }) =>
-          `${what}: **${escapeMarkdown(figure)}**${note === null ? '' : `, ${escapeMarkdown(note)}`}`,
-      ),
-    ),
+    escapeMarkdown(originText(report)),
     ...(notices.length === 0 ? [] : [list(notices.map((text) => `⚠ ${escapeMarkdown(text)}`))]),
-    ...(down.length === 0 ? [] : ['## Current outage', auditTable(down)]),
     '## Nodes',
     table(
       ['Node', 'State', 'Power', 'Last seen', 'Detail'],
-      nodeCells(nodes, at).map((cells) => cells.map(escapeMarkdown)),
+      nodeFacts(report).map((cells) => cells.map(escapeMarkdown)),
     ),
     '## Guests',
     table(
@@ -46,14 +39,13 @@ export function reportMarkdown(report: Report): string {
         'State',
         'Location',
         'Latency p50 / p95',
-        'Availability 7 / 30 d',
+        titleFor('Availability', period),
+        'Downtime',
         'Last backup',
-        'If its node failed',
-        'If its service failed',
       ],
       containers.map((guest) => guestRow(guest, at)),
     ),
-    '## Outages',
+    `## ${titleFor('Outages', period)}`,
     outages.length === 0
       ? 'None.'
       : table(
@@ -66,34 +58,16 @@ export function reportMarkdown(report: Report): string {
             escapeMarkdown(done.join('; ') || 'none'),
           ]),
         ),
-    ...(lost.length + off.length === 0 ? [] : ['## What if a node failed (hypothetical)']),
-    ...(lost.length === 0 ? [] : [auditTable(lost)]),
-    ...(off.length === 0 ? [] : [list(off.map(escapeMarkdown))]),
-    ...consequences.flatMap(({ cluster, rows }) => [
-      `## What-if details for ${escapeMarkdown(cluster)} (hypothetical)`,
-      table(
-        ['Scenario', 'Guests', 'Result'],
-        rows.map(({ event, containers: names, text, commands, remedy, back }) => [
-          escapeMarkdown(event),
-          escapeMarkdown(names.join(', ')),
-          [
-            escapeMarkdown(text),
-            ...(back === null ? [] : [back]),
-            ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
-            ...commands.map(code),
-          ].join('<br>'),
-        ]),
-      ),
-    ]),
+    ...predictionsSection(report),
     ...(looked
       ? [
           '## To fix',
           findings.length === 0 ? 'No warnings or failures.' : list(groupedFindings(findings).map(finding)),
         ]
       : []),
-    '## Operations',
+    `## ${titleFor('Operations', period)}`,
     operations.length === 0
-      ? 'No operations yet.'
+      ? 'None.'
       : table(
           [
             `Started (${zoneOf(at)})`,
@@ -119,52 +93,31 @@ export function reportMarkdown(report: Report): string {
   ].join('\n\n');
 }
 
-function auditTable(cells: ReturnType<typeof auditCells>): string {
-  return table(
-    ['Failed node', 'Result', 'Obstacles'],
-    cells.map(({ node, what, troubles }) => [
-      escapeMarkdown(node),
-      escapeMarkdown(what),
-      troubles
-        .flatMap(({ text, remedy, commands }) => [
-          escapeMarkdown(text),
-          ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
-          ...commands.map(code),
-        ])
-        .join('<br>') || '–',
-    ]),
-  );
+function predictionsSection(report: Report): string[] {
+  const rows = predictionsOf(report).map(({ scenario, results }) => [
+    escapeMarkdown(scenario),
+    results
+      .flatMap(({ text, remedy, commands }) => [
+        escapeMarkdown(text),
+        ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
+        ...commands.map(code),
+      ])
+      .join('<br>'),
+  ]);
+  return rows.length === 0 ? [] : ['## Predictions', HYPOTHETICAL, table(['Scenario', 'Result'], rows)];
 }
 
 function guestRow(guest: ReportGuest, at: number): string[] {
-  const { week, month } = guest.averages;
+  const { week } = guest.averages;
   return [
     `**${escapeMarkdown(guest.container)}**${guest.mode === 'protect' ? '' : ` (${guest.mode} only)`}`,
-    `${guest.error === null ? `${guest.runsTwice === true ? 'running twice' : guest.verdict}: ` : ''}${escapeMarkdown(guest.detail)}`,
+    `${guest.error === null ? `${healthOf(guest)[1]}: ` : ''}${escapeMarkdown(guest.detail)}`,
     escapeMarkdown(locationCell(guest)),
     `${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}`,
-    `${percentText(week.availability)} / ${percentText(month.availability)}`,
-    escapeMarkdown(
-      [
-        guest.backup.text,
-        ...(guest.drilled === null ? [] : [drillHistoryText(guest.drilled, at)]),
-        ...(guest.standby === null ? [] : [standbyText(guest.standby, at)]),
-      ].join('; '),
-    ),
-    fate(guest.nodeDies),
-    fate(guest.serviceDies),
+    uptimeText(guest.uptime),
+    downtimeText(guest.uptime),
+    escapeMarkdown(backupText(guest, at)),
   ];
-}
-
-const FATES: Readonly<Record<PredictedOutcome['outcome'], string>> = {
-  automatic: 'would recover',
-  'by-hand': 'would wait for you',
-  nothing: 'no action',
-  blocked: '**blocked**',
-};
-
-function fate(outcome: PredictedOutcome | null): string {
-  return outcome === null ? '–' : FATES[outcome.outcome];
 }
 
 function finding(group: Report['findings']): string {

@@ -10,11 +10,12 @@ import {
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
 import type { Decision, Copy } from '../../../model/decision.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import { revisionOf, type Revision } from '../../../model/inventory/checkout.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import type { EventRecord, Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
-import { RETENTION_DAYS, DETAILED_DAYS, type Day, type DaySummary } from '../../../state/availability.ts';
+import { DETAILED_DAYS, type Day, type DaySummary } from '../../../state/availability.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
 import {
   requiredActions,
@@ -27,7 +28,7 @@ import { historyOf, type HistoryRow } from '../../../tell/views/history.ts';
 import { nodeRows, type NodeRow } from '../../../tell/views/node-table.ts';
 import { leftInventory, statusRows, type StatusRow } from '../../../tell/views/status-table.ts';
 import { groupBy } from '../../../util/lists.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { DAY_MS, formatDuration } from '../../../util/units.ts';
 import type { Diagnosis } from '../../doctor/decide/diagnose.ts';
 import type { DoctorFacts, DoctorFinding } from '../../doctor/decide/facts.ts';
 import type { Consequence } from '../../doctor/decide/predictions/consequence.ts';
@@ -40,13 +41,16 @@ import {
   daysOf,
   lastDays,
   lastHours,
+  uptimeOf,
+  type Uptime,
   type Averages,
   type DayFigures,
   type Hours,
 } from './figures.ts';
 import { outagesOf, type Outage } from './outages.ts';
+import { keptPeriod, type Period } from './period.ts';
 
-/** How many operations are shown, the newest first. */
+/** How many operations are shown, the newest first. The report of a month has all. */
 const OPERATIONS = 20;
 /** After this many intervals without a run, the report warns that ProxWarden is not running. */
 const STALE_INTERVALS = 3;
@@ -70,11 +74,15 @@ export interface ReportInput {
   readonly cut: readonly Operation[];
   readonly problems: readonly string[];
   readonly only?: ReadonlySet<string> | undefined;
+  /** Default: all days that are kept. */
+  readonly period?: Period | undefined;
   readonly now: number;
 }
 
 export interface Report {
   readonly at: number;
+  /** The days of `history`, `uptime` and `outages`. */
+  readonly period: Period;
   readonly lastRunAt: number | null;
   /** There was no run for three intervals, so nothing is checked and nothing would be done. */
   readonly stale: boolean;
@@ -99,6 +107,13 @@ export interface Report {
   readonly findings: readonly DoctorFinding[];
   /** The operations, newest first. */
   readonly operations: readonly HistoryRow[];
+  readonly [INTERNAL]: {
+    /** `notices` in two parts: the conditions with their next steps, and the other sentences. */
+    readonly actions: readonly RequiredAction[];
+    readonly remarks: readonly string[];
+    /** The predictions that `audit` does not contain. */
+    readonly scenarios: readonly PredictionRow[];
+  };
 }
 
 export interface ReportGuest extends Omit<StatusRow, 'cooldownUntil' | 'failoversWithinDay'> {
@@ -106,10 +121,13 @@ export interface ReportGuest extends Omit<StatusRow, 'cooldownUntil' | 'failover
   readonly current: Copy | null;
   /** An old copy runs beside the current one. */
   readonly runsTwice?: true;
+  /** The first failed check of the current outage, epoch ms. */
+  readonly downSince: number | null;
+  readonly uptime: Uptime;
   readonly averages: { readonly day: Averages; readonly week: Averages; readonly month: Averages };
   /** The figures of the last 30 days, oldest first; null if no run polled the guest. */
   readonly days: readonly { readonly date: string; readonly figures: DayFigures | null }[];
-  /** The availability on each of the last 90 days, oldest first, 0 to 1; null if the guest was not monitored. */
+  /** The availability on each day of the period, oldest first, 0 to 1; null if the guest was not monitored. */
   readonly history: readonly (number | null)[];
   /** The figures of the last 72 hours, the present one included. */
   readonly hours: Hours;
@@ -130,14 +148,14 @@ export interface PredictedOutcome {
 }
 
 export function buildReport(input: ReportInput): Report {
-  const { inventory, state, looked, operations, only, now } = input;
+  const { inventory, state, looked, operations, cut, only, now, period = keptPeriod(now) } = input;
   const within = (name: string): boolean => only?.has(name) ?? true;
   const rows = statusOf(input).filter((row) => within(row.container));
   const backups = looked === null ? new Map<string, Backup>() : backupsOf(inventory, looked.facts);
   // Group first, to avoid a quadratic search with thousands of guests.
   const fates = groupBy(looked?.diagnosis.consequences ?? [], ({ container }) => container);
   const done = historyOf(operations.filter((op) => within(op.container)));
-  const past = pastOf(input, done);
+  const past = pastOf(input, period, done);
   const observation = looked === null || looked.diagnosis.blind ? input.last : looked.facts.observation;
   const twice = observation === null ? null : runningTwice({ inventory, state, observation }, operations);
   const guests = rows.flatMap((row): ReportGuest[] => {
@@ -155,17 +173,25 @@ export function buildReport(input: ReportInput): Report {
   const intervals = guests.map((c) => inventory.guests[c.container]?.intervalMs ?? 0);
   const stale =
     state.lastRunAt === null || now - state.lastRunAt > STALE_INTERVALS * Math.max(60_000, ...intervals);
+  const actions = requiredActions(state, new Set(cut.map(({ container }) => container)), only);
+  const splitBrains = guests.flatMap(({ container }) => twice?.get(container) ?? []);
+  const [first, last] = [
+    [...splitBrains, ...pauseLines(state, now), ...syncWarnings(inventory, now)],
+    noticesOf(input, stale),
+  ];
+  const hypothetical = looked?.diagnosis.consequences.filter((c) => !hasHappened(c)) ?? [];
   return {
     at: now,
+    period,
     lastRunAt: state.lastRunAt,
     stale,
     looked: looked !== null,
     blind: looked?.diagnosis.blind ?? false,
     paused: state.paused,
-    notices: [...guests.flatMap(({ container }) => twice?.get(container) ?? []), ...noticesOf(input, stale)],
+    notices: [...first, ...requiredActionTexts(actions), ...last],
     ...revisionOf(inventory),
     nodes: nodesOf(input),
-    needs: needsOf(input),
+    needs: [...actions, ...jobActions(input)],
     containers: guests.toSorted(
       (a, b) => rankOf(a) - rankOf(b) || priorityOf(inventory, a) - priorityOf(inventory, b),
     ),
@@ -178,15 +204,23 @@ export function buildReport(input: ReportInput): Report {
             only,
             now,
           }),
-    consequences:
-      looked === null
-        ? []
-        : Object.keys(inventory.clusters).flatMap((cluster) => {
-            const of = looked.diagnosis.consequences.filter((c) => c.cluster === cluster && !hasHappened(c));
-            return of.length === 0 ? [] : [{ cluster, rows: predictionRows(of, now) }];
-          }),
+    consequences: Object.keys(inventory.clusters).flatMap((cluster) => {
+      const of = hypothetical.filter((c) => c.cluster === cluster);
+      return of.length === 0 ? [] : [{ cluster, rows: predictionRows(of, now) }];
+    }),
     findings: looked?.diagnosis.findings.filter((f) => f.level !== 'note') ?? [],
-    operations: done.slice(0, OPERATIONS),
+    operations:
+      period.month === null
+        ? done.slice(0, OPERATIONS)
+        : done.filter(({ startedAt }) => startedAt >= period.from && startedAt < period.until),
+    [INTERNAL]: {
+      actions,
+      remarks: [...first, ...last],
+      scenarios: predictionRows(
+        hypothetical.filter(({ event }) => event !== 'node-dies'),
+        now,
+      ),
+    },
   };
 }
 
@@ -214,23 +248,24 @@ function decisionsOf(inventory: Inventory, state: State, observation: Observatio
   return decide({ inventory, observation, state, now: observation.at, busy: new Map(), pendingCopies: [] });
 }
 
-type Past = Pick<ReportGuest, 'days' | 'history' | 'hours' | 'outages'>;
+type Past = Pick<ReportGuest, 'days' | 'history' | 'uptime' | 'hours' | 'outages'>;
 
 /** Returns a lookup of a guest's history by name. */
 function pastOf(
   { days, older, events, state, now }: ReportInput,
+  { from, until }: Period,
   done: readonly HistoryRow[],
 ): (name: string) => Past {
   const last = lastDays(days, DETAILED_DAYS, now);
-  const all = lastDays([...older, ...days], RETENTION_DAYS, now);
-  const first = Date.parse(all[0]?.date ?? '');
+  const all = lastDays([...older, ...days], (until - from) / DAY_MS, until - 1);
   const outages = outagesOf(events, done, state.containers);
   return (name) => ({
     days: daysOf(name, last),
     history: availabilityOf(name, all),
+    uptime: uptimeOf(name, all),
     hours: lastHours(name, last, now),
     outages: (outages.get(name) ?? []).filter(
-      (outage) => outage.lasts || (outage.until ?? outage.since) >= first,
+      (outage) => outage.since < until && (outage.lasts || (outage.until ?? outage.since) >= from),
     ),
   });
 }
@@ -249,11 +284,13 @@ function guestOf(
       ? null
       : { outcome: consequence.outcome, text: predictionRows([consequence], now)[0]?.text ?? '' };
   };
+  const record = state.containers[guest.name];
   const figures = past.days.map((day) => day.figures);
   return {
     ...row,
     cluster: guest.cluster,
-    current: state.containers[guest.name]?.current ?? null,
+    current: record?.current ?? null,
+    downSince: row.verdict === 'unhealthy' ? (record?.downSince ?? record?.firstFailureAt ?? null) : null,
     averages: {
       day: averages(figures.slice(-1)),
       week: averages(figures.slice(-7)),
@@ -282,24 +319,16 @@ function guestOf(
 }
 
 /** `status` shows the advice for the jobs among its notes. */
-function needsOf({ state, cut, only }: ReportInput): RequiredAction[] {
-  const jobs = Object.entries(state.needs).flatMap(([key, { since, container, title, text }]) =>
+function jobActions({ state, only }: ReportInput): RequiredAction[] {
+  return Object.entries(state.needs).flatMap(([key, { since, container, title, text }]) =>
     key.startsWith('jobs ') && (only?.has(container ?? '') ?? true)
       ? [{ since, container, title, text }]
       : [],
   );
-  return [...requiredActions(state, new Set(cut.map(({ container }) => container)), only), ...jobs];
 }
 
-function noticesOf(
-  { inventory, state, looked, problems, only, cut, now }: ReportInput,
-  stale: boolean,
-): string[] {
-  const busy = new Set(cut.map(({ container }) => container));
+function noticesOf({ inventory, state, looked, problems, only, now }: ReportInput, stale: boolean): string[] {
   return [
-    ...pauseLines(state, now),
-    ...syncWarnings(inventory, now),
-    ...requiredActionTexts(requiredActions(state, busy, only)),
     ...(stale
       ? [
           state.lastRunAt === null

@@ -4,6 +4,7 @@ import type { EventRecord } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
 import { statusCell, type HistoryRow } from '../../../tell/views/history.ts';
 import { formatDuration } from '../../../util/units.ts';
+import type { Period } from './period.ts';
 
 export interface Outage {
   /** Epoch ms. */
@@ -99,6 +100,18 @@ export function outageRows(
       outages.map((outage) => ({ container, ...outage, lasted: lastedText(outage, now) })),
     )
     .toSorted((a, b) => b.since - a.since);
+}
+
+/** How many outages a text lists, unless it is the report of a month. */
+const LISTED = 20;
+
+export function listedOutages(report: {
+  readonly containers: Parameters<typeof outageRows>[0];
+  readonly period: Period;
+  readonly at: number;
+}): OutageRow[] {
+  const rows = outageRows(report.containers, report.at);
+  return report.period.month === null ? rows.slice(0, LISTED) : rows;
 }
 
 function lastedText({ since, until, lasts }: Outage, now: number): string {

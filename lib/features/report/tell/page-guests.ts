@@ -1,138 +1,88 @@
-/** The page's table of guests. Pure. */
+/** The page's list of guests: one row with an availability bar for each, which unfolds to its details. Pure. */
 
-import { standbyText } from '../../../decide/standby/overview.ts';
-import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { locationCell } from '../../../tell/views/status-table.ts';
-import type { Backup } from './backups.ts';
 import { bars, curve } from './charts.ts';
-import { badge, cards, type Severity } from './components.ts';
-import { latencyText, percentText } from './figures.ts';
+import { badge, prose } from './components.ts';
+import { downtimeText, latencyText, percentText, uptimeText } from './figures.ts';
 import { html, type Html, type Value } from './html.ts';
-import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
+import { isDown, sinceText } from './incident.ts';
+import type { Report, ReportGuest } from './model.ts';
+import { backupText, healthOf, isUnprotected } from './summary.ts';
 
-const VERDICTS: Readonly<Record<string, Severity>> = { healthy: 'ok', unhealthy: 'bad' };
+/** A history of up to this many days fits into the hourly bars. */
+const HOURLY_DAYS = 3;
 
-export function guestsTable({ at, containers, looked }: Report): Html {
-  return cards(
-    {
-      kind: 'containers',
-      caption:
-        'Problems come first. Each bar is an hour or a day. Latency is the 7-day median and 95th percentile.',
-      columns: {
-        Guest: '',
-        State: 'state bare',
-        'Last 3 days': 'chart',
-        Latency: 'chart',
-        'Last 90 days': 'chart',
-        'Last backup': '',
-        'What if it failed': '',
-      },
-    },
-    containers.map((guest) => [
-      html`${guest.container}${guest.mode === 'protect' ? null : html`<span class="sub">${guest.mode} only</span>`}`,
-      stateOf(guest),
-      hoursOf(guest),
-      latencyOf(guest),
-      daysOf(guest),
-      backupOf(guest, at),
-      looked ? fatesOf(guest) : html`<span class="soft">not checked</span>`,
-    ]),
+export function guestList({ at, containers, period: { month } }: Report): Html {
+  const isHourly =
+    month === null &&
+    containers.every(({ history }) => history.slice(0, -HOURLY_DAYS).every((share) => share === null));
+  return html`<ul class="guests">
+      ${containers.map(
+        (guest) =>
+          html`<li>
+            <details>
+              <summary>
+                <span class="name"
+                  ><strong>${guest.container}</strong> ${badge(...healthOf(guest))}
+                  ${isUnprotected(guest) ? badge('warn', guest.backup.kind === 'old' ? 'backup too old' : 'not protected') : null}
+                  <span class="soft small">${guest.current?.node ?? null}</span></span
+                >
+                <span class="soft small uptime">${uptimeText(guest.uptime)}</span>
+                ${isHourly ? hourBars(guest) : dayBars(guest)}
+              </summary>
+              ${facts(guest, at, isHourly)}
+            </details>
+          </li>`,
+      )}
+    </ul>
+    <p class="soft small">
+      One bar per ${isHourly ? 'hour' : 'day'}, the newest on the right. Gray: not monitored.
+    </p>`;
+}
+
+function countFailed(shares: readonly (number | null)[]): string {
+  const known = shares.filter((share) => share !== null);
+  return `${known.filter((share) => share < 1).length} of ${known.length} monitored`;
+}
+
+function hourBars({ container, hours: { availability } }: ReportGuest): Html {
+  return bars(availability, 0.9, `${container}: ${countFailed(availability)} hours with a failure`);
+}
+
+function dayBars({ container, history }: ReportGuest): Html {
+  return bars(history, 0.99, `${container}: ${countFailed(history)} days with an outage`);
+}
+
+function facts(guest: ReportGuest, now: number, isHourly: boolean): Html {
+  const badDays = guest.days.flatMap(({ date, figures }) =>
+    figures === null || figures.downMs === 0 ? [] : [`${date}: ${percentText(figures.availability)}`],
   );
-}
-
-function stateOf(guest: ReportGuest): Value {
-  const { error, verdict, detail, current, cluster } = guest;
-  const place =
-    current === null
-      ? locationCell(guest)
-      : `${current.cluster === cluster ? '' : `${current.cluster}/`}${current.node}, ${guestLabel(current)}`;
-  const fault = guest.runsTwice === true ? 'running twice' : error === null ? null : 'error state';
-  return html`${fault === null ? badge(VERDICTS[verdict] ?? 'warn', verdict) : badge('bad', fault)}
-    ${place}<span class="sub">${detail}</span>`;
-}
-
-const NOTHING = html`<span class="soft">no runs yet</span>`;
-
-function hoursOf({ container, hours: { availability }, averages: { day } }: ReportGuest): Value {
-  if (availability.every((share) => share === null)) return NOTHING;
-  const failed = availability.filter((share) => share !== null && share < 1).length;
-  return html`${bars(availability, 0.9, `${container}: ${failed} of the last ${availability.length} hours with a failure`)}
-    <span class="sub">today ${percentText(day.availability)}</span>`;
+  const all: Readonly<Record<string, Value>> = {
+    State: prose(`${guest.detail}${isDown(guest) ? sinceText([guest], now) : ''}`),
+    Mode: guest.mode === 'protect' ? null : `${guest.mode} only`,
+    Location: locationCell(guest),
+    'Last backup': backupText(guest, now),
+    Downtime: downtimeText(guest.uptime),
+    'Recent outages':
+      badDays.length === 0
+        ? null
+        : badDays.toReversed().map((text) => html`<span class="line">${text}</span>`),
+    'Last 72 hours': isHourly ? null : hourBars(guest),
+    Latency: latencyOf(guest),
+  };
+  return html`<dl>
+    ${Object.entries(all).map(([name, value]) =>
+      value === null
+        ? null
+        : html`<dt>${name}</dt>
+            <dd>${value}</dd>`,
+    )}
+  </dl>`;
 }
 
 function latencyOf({ container, hours: { latencyMs }, averages: { week } }: ReportGuest): Value {
   const most = Math.max(...latencyMs.map((ms) => ms ?? 0));
-  if (most === 0) return '–';
-  return html`${curve(latencyMs, `${container}: hourly latency, up to ${latencyText(most)}`)}
-    <span class="sub">${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}</span>`;
-}
-
-function daysOf({ container, averages: { month }, days, history }: ReportGuest): Value {
-  if (month.runs === 0) return NOTHING;
-  const known = days.flatMap(({ date, figures }) => (figures === null ? [] : [{ date, figures }]));
-  const failed = history.filter((share) => share !== null && share < 1).length;
-  return html`${bars(history, 0.99, `${container}: ${failed} of the last ${history.length} days with an outage`)}
-    <details>
-      <summary>
-        <span class="hidden">${container}: </span>${percentText(month.availability)} in 30 days
-      </summary>
-      <table class="days">
-        <caption class="hidden">
-          Daily statistics of ${container}
-        </caption>
-        <thead>
-          <tr>
-            <th scope="col">Day</th>
-            <th scope="col">Up</th>
-            <th scope="col">Latency</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${known
-            .toReversed()
-            .slice(0, 14)
-            .map(
-              ({ date, figures: f }) =>
-                html`<tr>
-                  <th scope="row">${date.slice(5)}</th>
-                  <td>${percentText(f.availability)}</td>
-                  <td>${latencyText(f.p50Ms)}</td>
-                </tr>`,
-            )}
-        </tbody>
-      </table>
-    </details>`;
-}
-
-const BACKUPS: Readonly<Record<Backup['kind'], readonly [Severity, string]>> = {
-  fresh: ['ok', 'fresh'],
-  late: ['warn', 'near age limit'],
-  old: ['bad', 'too old'],
-  none: ['bad', 'none'],
-  unknown: ['mute', 'unknown'],
-};
-
-function backupOf({ backup: { kind, text }, drilled, standby }: ReportGuest, now: number): Value {
-  return html`${badge(...BACKUPS[kind])}<span class="sub">${text}</span
-    >${drilled === null ? null : html`<span class="sub">${drillHistoryText(drilled, now)}</span>`}${standby === null ? null : html`<span class="sub">${standbyText(standby, now)}</span>`}`;
-}
-
-const FATES: Readonly<Record<PredictedOutcome['outcome'], readonly [Severity, string]>> = {
-  automatic: ['ok', 'would recover'],
-  'by-hand': ['warn', 'would wait for you'],
-  nothing: ['mute', 'no action'],
-  blocked: ['bad', 'would stay down'],
-};
-
-function fatesOf({ mode, nodeDies, serviceDies }: ReportGuest): Value {
-  if (mode !== 'protect') return html`<span class="soft">no action (observe mode)</span>`;
-  const fate = (what: string, outcome: PredictedOutcome | null): Html =>
-    html`<span class="line">${what}: ${outcome === null ? 'unknown' : badge(...FATES[outcome.outcome])}</span
-      >${outcome?.outcome === 'blocked' ? html`<span class="sub">${outcome.text}</span>` : null}`;
-  // The guest is down together with its node.
-  if (nodeDies !== null && serviceDies === null) return fate('node', nodeDies);
-  return nodeDies?.outcome === serviceDies?.outcome && nodeDies?.outcome !== 'blocked'
-    ? fate('node or service', nodeDies)
-    : html`${fate('node', nodeDies)}${fate('service', serviceDies)}`;
+  if (most === 0) return null;
+  return html`median ${latencyText(week.p50Ms)}, 95th percentile ${latencyText(week.p95Ms)}
+  ${curve(latencyMs, `${container}: hourly latency, up to ${latencyText(most)}`)}`;
 }

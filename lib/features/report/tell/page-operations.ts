@@ -16,7 +16,7 @@ const ENDS: Readonly<Record<HistoryRow['status'], Severity>> = {
 
 /** The operations, newest first, with their steps collapsed. */
 export function timeline(operations: readonly HistoryRow[]): Html {
-  if (operations.length === 0) return html`<p class="soft">No operations yet.</p>`;
+  if (operations.length === 0) return html`<p class="soft">No operations recorded.</p>`;
   return html`<ol class="timeline">
     ${operations.map(
       (row) =>

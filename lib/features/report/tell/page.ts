@@ -1,38 +1,23 @@
 /** Writes the report as one HTML page that loads no font, picture or script from elsewhere. Pure. */
 
-import { revisionText } from '../../../model/inventory/checkout.ts';
-import { counted } from '../../../util/text.ts';
-import { zoneOf } from '../../../util/units.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import { groupedFindings, kindText } from '../../doctor/tell/doctor.ts';
 import { liveHead, LIVE_SCRIPT } from './auto-refresh.ts';
-import { badge, cards, prose, time } from './components.ts';
+import { badge, prose, time, type Severity } from './components.ts';
 import { html, Html } from './html.ts';
+import { incidentsOf, type Incident } from './incident.ts';
 import type { Report } from './model.ts';
-import { auditTable, outageTable } from './page-audit.ts';
-import { guestsTable } from './page-guests.ts';
-import { nodesTable } from './page-nodes.ts';
+import { guestList } from './page-guests.ts';
 import { timeline } from './page-operations.ts';
-import { outagesTable } from './page-outages.ts';
+import { outageList } from './page-outages.ts';
+import { titleFor } from './period.ts';
+import { HYPOTHETICAL, predictionsOf } from './predictions.ts';
 import { STYLE } from './style.ts';
-import { findingTexts, headline, stateOf, tiles } from './summary.ts';
+import { findingTexts, headline, nodeFacts, originText, stateOf } from './summary.ts';
 
 export function reportPage(report: Report): string {
-  const { containers, consequences, findings, operations } = report;
-  const outage = outageTable(report);
-  const parts: readonly (readonly [id: string, title: string, body: Html])[] = [
-    ...(outage === null ? [] : [['down', 'Current outage', outage] as const]),
-    ['containers', 'Guests', guestsTable(report)],
-    ['nodes', 'Nodes', nodesTable(report)],
-    ['outages', 'Outages', outagesTable(report)],
-    ...(report.looked
-      ? [
-          ['audit', 'What if a node failed', auditTable(report)] as const,
-          ['what-if', 'What-if details', whatIf(consequences)] as const,
-          ['mend', `To fix (${findings.length})`, findingsList(report)] as const,
-        ]
-      : []),
-    ['operations', 'Operations', timeline(operations)],
-  ];
+  const { containers, findings, operations, period, looked } = report;
+  const outages = containers.reduce((sum, guest) => sum + guest.outages.length, 0);
   return `<!doctype html>\n${
     html`<html lang="en" data-at="${report.at}">
       <head>
@@ -53,49 +38,26 @@ export function reportPage(report: Report): string {
             This page has not been updated since ${time(report.at)}. Check that the ProxWarden host is
             running.
           </p>
-          <div class="top">
-            <h1 class="${stateOf(report)}">ProxWarden: ${headline(report)}</h1>
-            <p class="soft small">
-              As of ${time(report.at)} (all times are
-              ${zoneOf(report.at)})${report.looked ? '' : ', from the stored state, without polling'}${report.revision === undefined ? '' : `. Inventory: ${revisionText(report.revision)}`}
-            </p>
-          </div>
-          <dl class="tiles">
-            ${tiles(report).map(
-              ({ what, figure, note }) =>
-                html`<div class="tile">
-                  <dt>${what}</dt>
-                  <dd>${figure}</dd>
-                  ${note === null ? null : html`<dd class="note">${note}</dd>`}
-                </div>`,
-            )}
-          </dl>
-          ${
-            report.notices.length === 0
-              ? null
-              : html`<ul class="notices" aria-label="Notices">
-                  ${report.notices.map((text) => html`<li>${prose(text)}</li>`)}
-                </ul>`
-          }
-          <nav aria-label="Sections">
-            <ul>
-              ${parts.map(([id, title]) => html`<li><a href="#${id}">${title}</a></li>`)}
-            </ul>
-          </nav>
+          <h1 class="${stateOf(report)}">ProxWarden: ${headline(report)}</h1>
+          <p class="soft small">${originText(report)}</p>
+          ${incidentsOf(report).map(incidentCard)}
+          ${report[INTERNAL].remarks.map((text) => html`<p class="notice">${prose(text)}</p>`)}
         </header>
         <main>
-          ${parts.map(
-            ([id, title, body]) =>
-              html` <section aria-labelledby="${id}">
-                <h2 id="${id}" tabindex="-1">${title}</h2>
-                ${body}
-              </section>`,
-          )}
+          <h2 id="containers" tabindex="-1">
+            Guests${period.month === null ? null : `, with their availability in ${period.month}`}
+          </h2>
+          ${guestList(report)}
+          <h2 id="nodes">Nodes</h2>
+          ${nodeList(report)}
+          ${folded('outages', `${titleFor('Outages', period)} (${outages})`, outageList(report))}
+          ${folded('operations', `${titleFor('Operations', period)} (${operations.length})`, timeline(operations))}
+          ${looked ? folded('mend', `To fix (${findings.length})`, findingsList(report)) : null}
+          ${looked ? folded('audit', 'Predictions', predictionList(report)) : null}
         </main>
         <footer>
-          Generated by <code>proxwarden report --format html</code> for
-          ${counted(containers.length, 'guest')}. Latency is that of the slowest check. Availability excludes
-          maintenance, planned moves, manual stops and unmonitored time. Charts use UTC days and hours.
+          Availability excludes maintenance, planned moves, manual stops and unmonitored time. Latency is that
+          of the slowest check, over up to 7 days. Bars use UTC.
         </footer>
         ${LIVE_SCRIPT}
       </body>
@@ -103,23 +65,59 @@ export function reportPage(report: Report): string {
   }`;
 }
 
-function whatIf(consequences: Report['consequences']): Html {
-  if (consequences.length === 0) return html`<p class="soft">No protected guest is on a reachable node.</p>`;
-  return html`${consequences.map(
-    ({ cluster, rows }) =>
-      html`<h3>Cluster ${cluster}</h3>
-        ${cards(
-          {
-            caption: 'Hypothetical: none of this has happened. Predicted from the latest poll.',
-            columns: { Scenario: '', Result: '', Guests: '' },
-          },
-          rows.map(({ event, containers, text, commands, remedy, back }) => [
-            event,
-            html`${prose(text)}${back === null ? null : html`<span class="sub">${back}</span>`}${remedy === null ? null : html`<span class="sub">→ ${prose(remedy)}</span>`}${commands.map((command) => html`<code>${command}</code>`)}`,
-            containers.join(', '),
-          ]),
-        )}`,
-  )}`;
+/** The next step comes before the reasons, which may be longer than a phone's screen. */
+function incidentCard({ title, isOutage, steps, reasons }: Incident): Html {
+  return html`<section class="incident ${isOutage ? 'bad' : 'warn'}">
+    <h2>${title}</h2>
+    ${steps.map((step) => html`<p class="step">→ ${prose(step)}</p>`)}
+    ${reasons.map((reason) => html`<p class="small">${prose(reason)}</p>`)}
+  </section>`;
+}
+
+function folded(id: string, title: string, body: Html): Html {
+  return html`<details class="section" id="${id}">
+    <summary><h2>${title}</h2></summary>
+    ${body}
+  </details>`;
+}
+
+const NODE_STATES: Readonly<Record<string, Severity>> = { online: 'ok', offline: 'bad' };
+
+function nodeList(report: Report): Html {
+  if (report.nodes.length === 0) return html`<p class="soft">No node has been polled yet.</p>`;
+  return html`<ul class="nodes">
+    ${nodeFacts(report).map(([name = '', state = '', power = '-', seen = '', detail = '']) => {
+      const facts = [
+        detail,
+        state === 'online' ? '' : `last seen ${seen}`,
+        power === '-' ? '' : `power ${power}`,
+      ];
+      return html`<li>
+        <strong>${name}</strong> ${badge(NODE_STATES[state] ?? 'mute', state)}
+        <span class="soft small">${prose(facts.filter(Boolean).join(' · '))}</span>
+      </li>`;
+    })}
+  </ul>`;
+}
+
+function predictionList(report: Report): Html {
+  const predictions = predictionsOf(report);
+  if (predictions.length === 0) return html`<p class="soft">No protected guest is on a reachable node.</p>`;
+  return html`<p class="soft small">${HYPOTHETICAL}</p>
+    <ul class="findings">
+      ${predictions.map(
+        ({ scenario, results }) =>
+          html`<li>
+            <strong>${scenario}</strong>
+            ${results.map(
+              ({ text, remedy, commands }) =>
+                html`<p>${prose(text)}</p>
+                  ${remedy === null ? null : html`<p class="soft">→ ${prose(remedy)}</p>`}
+                  ${commands.map((command) => html`<code>${command}</code>`)}`,
+            )}
+          </li>`,
+      )}
+    </ul>`;
 }
 
 function findingsList({ findings, blind }: Report): Html {

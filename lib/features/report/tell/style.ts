@@ -21,33 +21,28 @@ body {
   margin: 0; background: var(--paper); color: var(--ink);
   font: 1rem/1.5 system-ui, -apple-system, "Segoe UI", Roboto, "Noto Sans", "Liberation Sans", sans-serif;
 }
-header, main, footer { max-width: 120rem; margin: 0 auto; padding: 0 1.25rem; }
+header, main, footer { max-width: 60rem; margin: 0 auto; padding: 0 1.25rem; }
 header { padding-top: 1rem; }
-.top { display: flex; flex-wrap: wrap; align-items: baseline; gap: 0 1.25rem; }
-.top p { margin: 0; }
 h1 { font-size: 1.5rem; line-height: 1.25; margin: 0; }
 h1::before { content: ""; display: inline-block; width: .8em; height: .8em; margin-right: .45em; border-radius: 50%; background: var(--bar-none); }
 h1.ok::before { background: var(--bar-ok); } h1.warn::before { background: var(--bar-some); } h1.bad::before { background: var(--bar-bad); }
 html.old { filter: grayscale(1); }
 html.old main { opacity: .6; }
-h2 { font-size: 1.15rem; margin: 1.5rem 0 .25rem; }
+h2 { font-size: 1.15rem; margin: 1rem 0 .4rem; }
 h3 { font-size: 1rem; margin: 1.25rem 0 .25rem; }
 p { margin: .25rem 0 .75rem; }
-.soft, caption, footer { color: var(--soft); }
+.soft, footer { color: var(--soft); }
 .small { font-size: .875rem; }
 a { color: var(--link); }
 :focus-visible { outline: 3px solid var(--link); outline-offset: 2px; border-radius: 2px; }
 .skip { position: absolute; left: -999rem; }
 .skip:focus { left: 1rem; top: .5rem; background: var(--card); padding: .5rem 1rem; z-index: 1; }
-nav ul { list-style: none; margin: .4rem 0 0; padding: 0; display: flex; flex-wrap: wrap; gap: .25rem 1.25rem; }
-nav a { display: inline-block; padding: .3rem 0; }
-.tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(10rem, 1fr)); gap: .75rem; margin: .75rem 0 0; }
-.tile { background: var(--card); border: 1px solid var(--line); border-radius: .5rem; padding: .4rem .8rem; }
-.tile dt { color: var(--soft); font-size: .875rem; }
-.tile dd { margin: 0; font-size: 1.35rem; font-weight: 600; line-height: 1.3; overflow-wrap: anywhere; }
-.tile dd.note { font-size: .875rem; font-weight: 400; color: var(--soft); }
-.notices { list-style: none; margin: .75rem 0 0; padding: 0; }
-.notices li, .notice {
+.incident { margin-bottom: .6rem; padding: .6rem .9rem; border-radius: .5rem; background: var(--warn-bg); overflow-wrap: anywhere; }
+.incident h2 { margin: 0; font-size: 1.05rem; line-height: 1.35; color: var(--warn); }
+.incident.bad { background: var(--bad-bg); } .incident.bad h2 { color: var(--bad); }
+.incident p { margin: .4rem 0 0; }
+.incident code { background: var(--card); padding: .1rem .25rem; border-radius: .25rem; }
+.notice {
   background: var(--warn-bg); color: var(--warn); border-left: .3rem solid currentColor; border-radius: .25rem;
   padding: .55rem .8rem; margin-bottom: .5rem; overflow-wrap: anywhere;
 }
@@ -59,23 +54,28 @@ nav a { display: inline-block; padding: .3rem 0; }
 .badge.warn { background: var(--warn-bg); color: var(--warn); }
 .badge.bad { background: var(--bad-bg); color: var(--bad); }
 table { border-collapse: collapse; width: 100%; background: var(--card); border: 1px solid var(--line); }
-caption { text-align: left; font-size: .875rem; padding: 0 0 .5rem; }
 th, td { text-align: left; vertical-align: top; padding: .4rem .75rem; border-top: 1px solid var(--line); overflow-wrap: anywhere; text-wrap: pretty; }
 thead th { background: var(--shade); font-size: .8125rem; color: var(--soft); border-top: 0; white-space: nowrap; }
 tbody th { font-weight: 600; overflow-wrap: break-word; }
-@media (min-width: 54.01rem) {
-  table.containers { table-layout: fixed; }
-  table.containers .badge { white-space: normal; }
-  table.containers th:nth-child(1) { width: 14.5%; } table.containers th:nth-child(2) { width: 20%; }
-  table.containers th:nth-child(3), table.containers th:nth-child(5) { width: 14%; }
-  table.containers th:nth-child(4) { width: 9%; } table.containers th:nth-child(6) { width: 12.5%; }
-  table.outages td:nth-child(2), table.outages td:nth-child(3), table.nodes td:nth-child(4) { white-space: nowrap; }
-}
-td .sub, th .sub { display: block; font-weight: 400; color: var(--soft); font-size: .875rem; }
-td .line { display: block; }
+.guests, .nodes { list-style: none; margin: 0; padding: 0; background: var(--card); border: 1px solid var(--line); border-radius: .5rem; overflow-wrap: anywhere; }
+.guests > li + li, .nodes > li + li { border-top: 1px solid var(--line); }
+.nodes { margin-bottom: 1.25rem; }
+.nodes > li { padding: .5rem .75rem; }
+.guests summary { display: grid; grid-template-columns: 1fr auto; align-items: baseline; gap: .1rem .5rem; padding: .5rem .75rem .7rem; color: inherit; font-size: 1rem; }
+.guests summary::-webkit-details-marker { display: none; }
+.guests summary svg { grid-column: 1 / -1; }
+.name::before { content: ""; display: inline-block; margin-right: .25rem; border: .3rem solid transparent; border-left: .4rem solid var(--soft); }
+[open] .name::before { transform: translate(-.15rem, .15rem) rotate(90deg); }
+.name .soft { display: inline-block; }
+dl { display: grid; grid-template-columns: auto 1fr; gap: .25rem .75rem; margin: 0; padding: 0 .75rem .75rem; font-size: .875rem; }
+dt { color: var(--soft); } dd { margin: 0; }
+.line { display: block; }
+.section { border-top: 1px solid var(--line); }
+.section > summary { padding: .6rem 0; color: inherit; }
+.section > summary h2 { display: inline; font-size: 1rem; }
 code { font: .875em/1.5 ui-monospace, "SFMono-Regular", Menlo, Consolas, "Liberation Mono", monospace; overflow-wrap: anywhere; }
 code.whole { white-space: nowrap; }
-td > code, li > code, p > code.command { display: block; background: var(--shade); border-radius: .25rem; padding: .25rem .5rem; margin-top: .35rem; }
+li > code { display: block; background: var(--shade); border-radius: .25rem; padding: .25rem .5rem; margin-top: .35rem; }
 svg { display: block; width: 100%; height: 1.5rem; }
 svg path { fill: none; stroke: var(--link); }
 svg.bars path { stroke-width: 3; }
@@ -84,8 +84,7 @@ svg .ok { stroke: var(--bar-ok); } svg .some { stroke: var(--bar-some); } svg .b
 summary { cursor: pointer; color: var(--link); font-size: .875rem; }
 details table { margin-top: .4rem; font-size: .875rem; }
 details th, details td { padding: .15rem .3rem; }
-table.days th, table.days td { white-space: nowrap; font-size: .8125rem; }
-.timeline { list-style: none; margin: 0; padding: 0 0 0 1.1rem; border-left: 2px solid var(--line); }
+.timeline { list-style: none; margin: 0 0 0 .4rem; padding: 0 0 0 1.1rem; border-left: 2px solid var(--line); }
 .timeline > li { position: relative; padding: 0 0 1.1rem; overflow-wrap: anywhere; }
 .timeline > li::before {
   content: ""; position: absolute; left: -1.55rem; top: .5rem; width: .75rem; height: .75rem; border-radius: 50%;
@@ -98,37 +97,11 @@ table.days th, table.days td { white-space: nowrap; font-size: .8125rem; }
 .timeline time { color: var(--soft); font-size: .875rem; }
 .findings { list-style: none; padding: 0; margin: 0; }
 .findings > li { background: var(--card); border: 1px solid var(--line); border-radius: .5rem; padding: .7rem .9rem; margin-bottom: .6rem; overflow-wrap: anywhere; }
-footer { padding-top: 2rem; padding-bottom: 2.5rem; font-size: .875rem; }
+footer { padding-top: 1rem; padding-bottom: 1.5rem; font-size: .875rem; }
 .hidden { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
-@media (max-width: 54rem) {
-  header, main, footer { padding-left: 1rem; padding-right: 1rem; }
-  table.cards, table.cards > tbody { display: block; border: 0; background: none; }
-  table.cards > caption { display: block; }
-  table.cards > thead { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); }
-  table.cards > tbody > tr {
-    display: block; background: var(--card); border: 1px solid var(--line); border-radius: .5rem;
-    margin-bottom: .75rem; padding: .3rem 0;
-  }
-  table.cards > tbody > tr > * { display: block; border: 0; padding: .35rem .9rem; }
-  table.cards > tbody > tr > th { font-size: 1.05rem; }
+@media (max-width: 40rem) {
+  header, main, footer { padding-left: .75rem; padding-right: .75rem; }
   h1 { font-size: 1.2rem; }
-  nav ul { gap: 0 .9rem; font-size: .875rem; }
-  .tiles { grid-template-columns: repeat(auto-fit, minmax(6.5rem, 1fr)); gap: .4rem; }
-  .tile { padding: .25rem .5rem; }
-  .tile dd { font-size: 1.05rem; }
-  .tile dt, .tile dd.note { font-size: .75rem; line-height: 1.3; }
-  table.containers > tbody > tr { display: grid; grid-template-columns: repeat(6, minmax(0, 1fr)); margin-bottom: .5rem; padding: .3rem .3rem; line-height: 1.3; }
-  table.containers > tbody > tr > * { grid-column: span 3; padding: .1rem .35rem; font-size: .8125rem; }
-  table.containers > tbody > tr > th, table.containers td.chart { grid-column: span 2; }
-  table.containers td.state { grid-column: span 4; }
-  table.containers td.chart:has(details[open]) { grid-column: 1 / -1; }
-  table.containers .sub, table.containers summary, table.containers .badge, table.containers > tbody > tr > td[data-label]::before { font-size: .75rem; }
-  table.containers svg { height: .9rem; }
-  table.containers .badge { white-space: normal; }
-  table.nodes > tbody > tr, table.outages > tbody > tr { display: grid; grid-template-columns: 1fr 1fr; }
-  table.outages > tbody > tr > th, table.nodes td:last-child, table.outages td:nth-child(n+4) { grid-column: 1 / -1; }
-  table.cards > tbody > tr > td.bare::before { display: none; }
-  table.cards > tbody > tr > td::before { content: attr(data-label); display: block; color: var(--soft); font-size: .8125rem; }
 }
-@media print { .skip, nav { display: none; } body { background: none; } }
+@media print { .skip { display: none; } body { background: none; } }
 `;

@@ -1,9 +1,13 @@
-/** Summarizes the report for the top of every format. Pure. */
+/** The summaries that all formats of the report share. Pure. */
 
+import { standbyText } from '../../../decide/standby/overview.ts';
+import { drillHistoryText } from '../../../model/copies/drill-text.ts';
+import { revisionText } from '../../../model/inventory/checkout.ts';
+import { nodeCells } from '../../../tell/views/node-table.ts';
 import { counted, listed } from '../../../util/text.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { formatAge, formatStamp, zoneOf } from '../../../util/units.ts';
 import type { Severity } from './components.ts';
-import type { Report } from './model.ts';
+import type { Report, ReportGuest } from './model.ts';
 
 /** The overall state as one color. `mute`: the current state is unknown. */
 export function stateOf({ containers, nodes, needs, looked, blind, stale, paused }: Report): Severity {
@@ -20,7 +24,7 @@ export function stateOf({ containers, nodes, needs, looked, blind, stale, paused
 }
 
 /** The report's own poll may find this before the daily check does. */
-function isUnprotected({ mode, verdict, nodeDies, backup }: Report['containers'][number]): boolean {
+export function isUnprotected({ mode, verdict, nodeDies, backup }: ReportGuest): boolean {
   return (
     mode === 'protect' && verdict === 'healthy' && (nodeDies?.outcome === 'blocked' || backup.kind === 'old')
   );
@@ -54,56 +58,47 @@ export function headline({ containers, nodes, needs, lastRunAt, looked }: Report
   ].join(', ');
 }
 
-export interface Tile {
-  readonly what: string;
-  readonly figure: string;
-  readonly note: string | null;
+/** When the report was made, and from what. */
+export function originText({ at, lastRunAt, looked, revision }: Report): string {
+  return [
+    `As of ${formatStamp(at).slice(0, -3)} ${zoneOf(at)}${looked ? '' : ', from the stored state, without polling'}.`,
+    `Last run: ${lastRunAt === null ? 'never' : formatAge(lastRunAt, at)}.`,
+    ...(revision === undefined ? [] : [`Inventory: ${revisionText(revision)}.`]),
+  ].join(' ');
 }
 
-export function tiles(report: Report): Tile[] {
-  const { containers, lastRunAt, at, looked, findings, operations } = report;
-  const guarded = containers.filter((c) => c.mode === 'protect');
-  const alone = guarded.filter((c) => c.nodeDies?.outcome === 'automatic').length;
-  const oldest = containers
-    .filter((c) => c.backup.at !== null)
-    .toSorted((a, b) => (a.backup.at ?? 0) - (b.backup.at ?? 0))[0];
-  const without = containers.filter((c) => c.backup.kind === 'none' || c.backup.kind === 'old').length;
-  const failover = operations.find((op) => op.label === 'failover');
+const HEALTH: Readonly<Record<string, readonly [Severity, string]>> = {
+  healthy: ['ok', 'up'],
+  unhealthy: ['bad', 'down'],
+  'stopped-by-hand': ['mute', 'stopped'],
+};
+
+export function healthOf({
+  runsTwice,
+  error,
+  maintenance,
+  verdict,
+}: ReportGuest): readonly [Severity, string] {
+  if (runsTwice === true) return ['bad', 'running twice'];
+  if (error !== null) return ['bad', 'error state'];
+  return maintenance === null ? (HEALTH[verdict] ?? ['warn', verdict]) : ['mute', 'maintenance'];
+}
+
+export function backupText({ backup, drilled, standby }: ReportGuest, now: number): string {
   return [
-    {
-      what: 'Last run',
-      figure: lastRunAt === null ? 'never' : `${formatDuration(Math.max(at - lastRunAt, 0))} ago`,
-      note: report.stale ? 'no guest is monitored' : null,
-    },
-    ...(looked
-      ? [
-          {
-            what: 'If a node failed',
-            figure: `${alone} of ${guarded.length}`,
-            note: 'would recover automatically',
-          },
-          {
-            what: 'Oldest backup',
-            figure:
-              oldest === undefined ? 'none' : formatDuration(Math.max(at - (oldest.backup.at ?? at), 0)),
-            note:
-              without > 0
-                ? `${counted(without, 'guest')} without a usable backup`
-                : (oldest?.container ?? null),
-          },
-          {
-            what: 'To fix',
-            figure: String(findings.length),
-            note: findings.length === 0 ? 'no findings' : 'doctor findings',
-          },
-        ]
-      : []),
-    {
-      what: 'Last failover',
-      figure: failover === undefined ? 'none' : `${formatDuration(Math.max(at - failover.startedAt, 0))} ago`,
-      note: failover === undefined ? null : `${failover.container}: ${failover.status}`,
-    },
-  ];
+    backup.text,
+    ...(drilled === null ? [] : [drillHistoryText(drilled, now)]),
+    ...(standby === null ? [] : [standbyText(standby, now)]),
+  ].join('; ');
+}
+
+/** The cells of `status`. An online node lists its guests instead of a prediction, which has its own section. */
+export function nodeFacts({ nodes, at }: Report): string[][] {
+  const rows = nodes.map((node) => {
+    const guests = listed(node.containers.map(({ container }) => container)) || 'no monitored guests';
+    return node.state === 'online' ? { ...node, detail: node.maintenance ?? guests } : node;
+  });
+  return nodeCells(rows, at);
 }
 
 /** The texts of a group of findings, with names if it is about several subjects. */

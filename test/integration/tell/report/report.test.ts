@@ -9,8 +9,10 @@ import { html } from '../../../../lib/features/report/tell/html.ts';
 import { reportMarkdown } from '../../../../lib/features/report/tell/markdown.ts';
 import { buildReport, type Report } from '../../../../lib/features/report/tell/model.ts';
 import { reportPage } from '../../../../lib/features/report/tell/page.ts';
+import { monthPeriod } from '../../../../lib/features/report/tell/period.ts';
 import { reportMetrics } from '../../../../lib/features/report/tell/prometheus.ts';
 import { headline, stateOf } from '../../../../lib/features/report/tell/summary.ts';
+import { reportText } from '../../../../lib/features/report/tell/text.ts';
 import { emptyState } from '../../../../lib/model/state/empty-state.ts';
 import { sampleInput, sampleReport } from './sample.ts';
 
@@ -20,6 +22,7 @@ first(async () => {
   const dir = process.env['REPORT_DIR'];
   if (dir === undefined) return;
   writeFileSync(join(dir, 'report.html'), reportPage(report));
+  writeFileSync(join(dir, 'report.txt'), reportText(report, 80));
   writeFileSync(join(dir, 'report.md'), reportMarkdown(report));
   writeFileSync(join(dir, 'report.prom'), reportMetrics(report));
   writeFileSync(join(dir, 'report.json'), JSON.stringify(report, null, 2));
@@ -60,6 +63,48 @@ test('lists guests with problems first, with health, location, latency, availabi
     new Set(['fence-missing', 'check-fails', 'backup-old', 'notify-none']),
   );
   assert.equal(report.operations[0]?.status, 'running');
+});
+
+test('the text for a terminal fits its width, and has no markup', () => {
+  const text = reportText(report, 80);
+  assert.deepEqual(
+    text.split('\n').filter((line) => line.length > 80),
+    [],
+  );
+  assert.match(text, /^web is down$/m);
+  assert.match(text, /^vpn +up +[\d.]+ % of 9 d /m);
+  assert.doesNotMatch(text, /^[#|]|<br>/m);
+});
+
+test('predictions appear only in their folded section', () => {
+  const [facts = '', predictions = ''] = reportPage({ ...report, findings: [] }).split(
+    '<details class="section" id="audit">',
+  );
+  assert.doesNotMatch(facts, /would|if it fails/i);
+  assert.equal(predictions.match(/pve1 fails/g)?.length, 1);
+});
+
+test('the report of a month has only its days, outages and operations', async () => {
+  const input = await sampleInput();
+  const of = (month: string): Report => buildReport({ ...input, period: monthPeriod(month, input.now) });
+  for (const [month, days, monitored, outages, operations] of [
+    ['2026-08', 31, 7, [], 0],
+    ['2026-09', 30, 30, [], 0],
+    ['last', 31, 31, ['mail'], 0],
+    ['2026-11', 30, 22, ['git', 'database'], 4],
+  ] as const) {
+    const made = of(month);
+    const { history, uptime } = made.containers[0] ?? assert.fail(month);
+    const failed = made.containers.flatMap((guest) => guest.outages.map(() => guest.container));
+    assert.deepEqual(
+      [history.length, uptime.seenMs / 86_400_000, failed, made.operations.length],
+      [days, monitored, outages, operations],
+    );
+  }
+  assert.match(reportText(of('last'), 80), /Availability in 2026-10:[^]*vpn +up +no data/);
+  assert.equal(monthPeriod('last', Date.UTC(2027, 0, 1)).month, '2026-12');
+  for (const month of ['', '11', '2026-13', '2026-11-01']) assert.throws(() => of(month), /not a month/);
+  for (const month of ['2026-07', '2026-12']) assert.throws(() => of(month), /no statistics/);
 });
 
 test('the headline names an offline node', () => {
@@ -147,7 +192,7 @@ test('each node shows its power state, and what happens to its guests if it fail
     [pve1?.state, pve1?.power?.power, pve1?.detail],
     ['online', 'on', 'if it fails: dns fails over automatically'],
   );
-  assert.match(reportPage(report), /<th role="rowheader" scope="row">pve1<\/th>/);
+  assert.match(reportPage(report), /<strong>pve1<\/strong>/);
   assert.match(reportMarkdown(report), /\| pve1 \| online \| on \|/);
   assert.match(reportMetrics(report), /^proxwarden_node_online\{cluster="home",node="pve1"\} 1$/m);
 });
@@ -172,7 +217,7 @@ test('untrusted text never becomes markup in HTML or Markdown', () => {
   assert.doesNotMatch(markdown, MARKUP);
   assert.doesNotMatch(markdown, /(?<![\w&#;])@all/);
   const tables = markdown.split('\n\n').filter((block) => block.startsWith('|'));
-  assert.equal(tables.length, 6);
+  assert.equal(tables.length, 5);
   for (const table of tables) {
     const cells = table.split('\n').map((row) => row.split(/(?<!\\)\|/).length);
     assert.deepEqual(new Set(cells).size, 1, table);
