@@ -19,7 +19,7 @@ test('notifies of transitions, and never of single checks or steps', () => {
       : [`${event.kind}: ${notice.topic} ${notice.urgency}: ${notice.title} | ${notice.text}`];
   });
   assert.deepEqual(told, [
-    'availability: down warning: dns is down | no answer',
+    'availability: down urgent: dns is down | no answer',
     'operation-started: failover warning: dns: failover started | move it',
     'operation-ended: failover urgent: dns: failover FAILED | disk full',
     'answers: failover info: Resolved: dns is up | it runs on pve2 as CT 1000101. Downtime: 28 s.',
