@@ -60,7 +60,11 @@ export function updateCounts(
   // A count outlasts the polls that skip an infrequent check.
   const skippedMs = Math.max(0, ...guest.checks.map(({ intervalMs = 0 }) => intervalMs));
   const isConsecutive = follows(previous.countedAt, lastsMs + (follows(runs.at(-1) ?? null) ? skippedMs : 0));
-  if (isConsecutive && now - (previous.countedAt ?? now) < guest.intervalMs / 2) return shown;
+  if (isConsecutive && now - (previous.countedAt ?? now) < guest.intervalMs / 2)
+    // A node's grace period can end between two counts. The decision sees that, so its alert and `down` must agree.
+    return verdict.kind === 'unhealthy' && failing === 'silent' && shown.streak?.kind === 'silent'
+      ? withOutage(shown, guest, shown.streak, now)
+      : shown;
   const base = isConsecutive ? shown : resetCounts(shown);
   const kind = verdict.kind === 'healthy' ? 'healthy' : failing;
   const streak = withStandby(nextStreak(base, kind, now), hasStandby);
@@ -122,19 +126,24 @@ function countSuccess(base: GuestState, guest: ProtectedGuest, streak: Streak, n
 }
 
 function countFailure(base: GuestState, guest: ProtectedGuest, streak: Streak, now: number): GuestState {
-  const failures = base.failures + 1;
+  return withOutage(
+    { ...base, failures: base.failures + 1, successes: 0, countedAt: now, streak },
+    guest,
+    streak,
+    now,
+  );
+}
+
+/** Marks a failing guest as down once its threshold is reached and its grace period has ended. */
+function withOutage(base: GuestState, guest: ProtectedGuest, streak: Streak, now: number): GuestState {
   const leftMs = Math.max(
     graceLeftMs(guest, streak, now),
     streak.kind === 'failing' ? startGraceLeftMs(guest, base, now) : 0,
   );
-  const isDown = failures >= guest.failureThreshold && leftMs === 0;
+  const isDown = base.failures >= guest.failureThreshold && leftMs === 0;
   const down = base.down || isDown;
   return {
     ...base,
-    failures,
-    successes: 0,
-    countedAt: now,
-    streak,
     down,
     downSince: down ? (base.downSince ?? base.firstFailureAt) : null,
     // The guest has stayed up, which is all the recovery that can be seen. Its next crash gets a start again.

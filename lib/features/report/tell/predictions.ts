@@ -20,7 +20,7 @@ export function predictionsOf({ audit, [INTERNAL]: { scenarios } }: Report): Pre
     })),
     ...(stopped.length === 0 ? [] : [{ scenario: 'the node of a stopped guest fails', results: stopped }]),
     ...scenarios.map(({ event, containers, text, back, remedy, commands }) => ({
-      scenario: `${event} (${containers.join(', ')})`,
+      scenario: `${event} (guests: ${containers.join(', ')})`,
       results: [{ text: back === null ? text : `${text}; ${back}`, remedy, commands }],
     })),
   ];
