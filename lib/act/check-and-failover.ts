@@ -2,6 +2,7 @@
 
 import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
+import { decisionEntry } from '../decide/gate.ts';
 import { whyNoInstance } from '../decide/instances.ts';
 import { withoutSurvivorGuests } from '../decide/nodes/two-node.ts';
 import { inventoryGate, maintenanceGate, pauseGate } from '../decide/suspensions.ts';
@@ -188,8 +189,7 @@ async function reportDecisions(
   const before = state.read().told;
   const changed: Record<string, string> = {};
   for (const decision of decisions) {
-    const key = `decision ${decision.container}`;
-    const signature = [decision.kind, ...decision.gates.filter((g) => !g.ok).map((g) => g.gate)].join(' ');
+    const [key, signature] = decisionEntry(decision);
     if (decision.kind !== 'none')
       reporter.report({
         kind: 'decision',

@@ -67,6 +67,16 @@ export function isQueued({ kind, gates }: Decision): boolean {
   return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
 }
 
+/** What the state keeps of a guest's last decision, in `told`: its kind, and the gates that have failed. */
+export function decisionEntry({ container, kind, gates }: Decision): [key: string, signature: string] {
+  return [`decision ${container}`, [kind, ...gates.filter((g) => !g.ok).map((g) => g.gate)].join(' ')];
+}
+
+/** Whether the last poll has found a guest's failover due, with or without a free slot. */
+export function wasFailoverDue(told: Readonly<Record<string, string>>, guest: string): boolean {
+  return ['failover', 'wait turn'].includes(told[`decision ${guest}`] ?? '');
+}
+
 /** The nodes whose confirmation the guest waits for; none if something else blocks its failover, too. */
 export function nodesAwaitingConfirmation({ gates }: Decision): string[] {
   const failed = gates.filter(({ ok }) => !ok);

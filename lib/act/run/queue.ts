@@ -5,6 +5,7 @@
  */
 
 import { decide } from '../../decide/decide.ts';
+import { wasFailoverDue } from '../../decide/gate.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
@@ -27,6 +28,8 @@ export interface Queue {
   readonly operations: readonly Operation[];
   /** Guests that wait for a restore slot. */
   readonly guests: readonly ProtectedGuest[];
+  /** All guests of the run. One that a later poll finds due joins the queue, in its place by priority. */
+  readonly polled: readonly ProtectedGuest[];
   /** After a change of the inventory, the guests are left to the next run. */
   readonly hasInventoryChanged: () => Promise<boolean>;
 }
@@ -54,14 +57,15 @@ export async function workThroughQueue(context: ActContext, queue: Queue): Promi
   return (await Promise.all(started)).every(Boolean);
 }
 
-/** Starts at most one failover for each guest. Its preflight repeats the decision on fresh reads. */
+/** Starts only failovers that a poll has found due. Each one's preflight repeats the decision on fresh reads. */
 async function fillSlots(
   context: ActContext,
-  { guests, hasInventoryChanged }: Queue,
+  { guests, polled, hasInventoryChanged }: Queue,
   start: (op: Operation) => void,
   running: ReadonlySet<Operation>,
 ): Promise<void> {
   const { operations, state, turns, runtime, signal } = context;
+  const newlyDue = watchPolls(context, polled);
   await turns.next(runtime.clock, HEAD_START_MS, signal);
   let known = operations.recent().operations;
   let waiting = await decideQueued(context, guests);
@@ -72,13 +76,15 @@ async function fillSlots(
     // An operator or another run has taken care of these guests.
     waiting = waiting.filter(({ guest }) => !changed.some(({ container }) => container === guest.name));
     // What has stopped one failover, such as the node's return, may stop all.
-    if (
-      changed.some(({ kind, status }) => kind === 'failover' && status !== 'running' && status !== 'done')
-    ) {
-      waiting = await decideQueued(
-        context,
-        waiting.map(({ guest }) => guest),
-      );
+    const hasFailed = changed.some(
+      ({ kind, status }) => kind === 'failover' && status !== 'running' && status !== 'done',
+    );
+    const queued = waiting.map(({ guest }) => guest);
+    const isBusy = (name: string): boolean =>
+      known.some((op) => op.container === name && op.status === 'running');
+    const late = newlyDue().filter((guest) => !queued.includes(guest) && !isBusy(guest.name));
+    if (hasFailed || late.length > 0) {
+      waiting = await decideQueued(context, [...queued, ...late]);
       continue;
     }
     waiting = await beginAll(context, waiting, start);
@@ -89,6 +95,21 @@ async function fillSlots(
       known.every((op) => op.status !== 'running' || sameOwner(op.lease, own.lease)),
     );
   }
+}
+
+/** Returns a function that lists the guests whose failover a poll has found due since the previous call. */
+function watchPolls({ state }: ActContext, guests: readonly ProtectedGuest[]): () => ProtectedGuest[] {
+  const seenAt = new Map<string, number | null | undefined>();
+  const newlyDue = (): ProtectedGuest[] => {
+    const { containers, told } = state.read();
+    const due = guests.filter(
+      ({ name }) => wasFailoverDue(told, name) && seenAt.get(name) !== containers[name]?.countedAt,
+    );
+    for (const { name } of due) seenAt.set(name, containers[name]?.countedAt);
+    return due;
+  };
+  newlyDue();
+  return newlyDue;
 }
 
 /** The operations that have started or ended. */

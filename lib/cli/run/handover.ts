@@ -17,7 +17,12 @@ import { openEffectiveInventory, withSession, type Session } from '../session.ts
 
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
 
-const Handover = z.object({ from: Lease, operations: z.array(z.string()), queued: z.array(z.string()) });
+const Handover = z.object({
+  from: Lease,
+  operations: z.array(z.string()),
+  queued: z.array(z.string()),
+  polled: z.array(z.string()).default([]),
+});
 type Handover = z.infer<typeof Handover>;
 
 /**
@@ -38,6 +43,7 @@ export async function handOver(
       .filter((decision) => decision.kind === 'failover' || isQueued(decision))
       .map(({ container }) => container)
       .filter((name) => !begun.includes(name)),
+    polled: decisions.map(({ container }) => container),
   };
   try {
     await invocation.runtime.detach(['check-and-failover', '--worker', ...directoryFlags(args, invocation)], {
@@ -84,6 +90,7 @@ export async function runWorker(args: CommonArgs, invocation: Invocation): Promi
     const isDone = await workThroughQueue(session, {
       operations: await takeOver(session, handover),
       guests: handover.queued.flatMap((name) => guests[name] ?? []),
+      polled: handover.polled.flatMap((name) => guests[name] ?? []),
       hasInventoryChanged: async () =>
         (await openEffectiveInventory(args, invocation)).inventory.digest !== digest,
     });
