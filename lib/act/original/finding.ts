@@ -13,6 +13,8 @@ export interface ReconcileFinding {
   readonly later?: true;
   /** The problem neither stops the guest nor risks its data, so its alert is only a warning. */
   readonly isHarmless?: boolean;
+  /** Identifies a problem that is notified even if the guest already has an alert. */
+  readonly part?: string;
   /** The fix prevents a second running copy (rule 1), so it applies even during a pause or maintenance. */
   readonly neverTwo?: boolean | undefined;
 }

@@ -13,7 +13,7 @@ import { missingLine } from '../../decide/copies/lineage-repair.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { listedPlace } from '../../decide/copies/recorded-copies.ts';
 import { otherVmids } from '../../decide/copies/remember-guest.ts';
-import { isCutOff } from '../../decide/copies/unsettled.ts';
+import { addressConflictAdvice } from '../../decide/copies/unsettled.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
@@ -31,6 +31,7 @@ import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { leftoverBlockFinding } from './leftover-blocks.ts';
+import { assertStillRunning } from './returned.ts';
 import { stopSource } from './source.ts';
 
 type Seen = Subject & { readonly observation: Observation };
@@ -44,22 +45,36 @@ export function identityFindings(subject: Seen, copies: Copies): ReconcileFindin
   return found.filter((finding) => finding !== null);
 }
 
-/** The current copy stays stopped while its rival runs, also when its node boots. */
+/** The current copy stays stopped while its rival serves. If it may not be stopped, an operator must do that. */
 function rivalFinding(subject: Seen, { current, rival }: Copies): ReconcileFinding | null {
   const { guest, observation } = subject;
-  if (current === null || rival?.isCertain !== true || whyLeftAlone(subject, current) !== null) return null;
+  if (current === null || rival?.isCertain !== true || rival.standing === 'apart') return null;
   const detail = detailOfCopy(observation, current);
-  if (detail?.lock !== null || isCutOff(subject, current, rival.copy)) return null;
   const [key, serving] = [copyName(current, guest.cluster), copyName(rival.copy, guest.cluster)];
+  if (detail?.lock !== null || whyLeftAlone(subject, current) !== null)
+    return rival.standing === 'first' && detail?.status === 'running'
+      ? {
+          container: guest.name,
+          text: `${key} may have the address of ${serving}, which was in service first, and ProxWarden may not stop it; ${addressConflictAdvice(detail)}`,
+          act: null,
+          part: `conflict with ${current.vmid}`,
+        }
+      : null;
   const steps: Step[] = detail.onboot ? [{ name: 'onboot off', run: (c) => withholdOnboot(c, current) }] : [];
   if (detail.status === 'running')
     return {
       container: guest.name,
-      text: `${key} has started with its node while ${serving} is in service; planned action: stop it immediately`,
+      text: `${key} has started while ${serving} is in service; planned action: stop it immediately`,
       neverTwo: true,
       loud: true,
       act: reconcileAction(guest, `keep ${key} stopped`, [
-        { name: 'stop copy', run: (c, r) => stopSource(c, r, { from: current, hard: true }) },
+        {
+          name: 'stop copy',
+          async run(c, r) {
+            if (r.task === null) await assertStillRunning(c, rival.copy);
+            return stopSource(c, r, { from: current, hard: true });
+          },
+        },
         ...steps,
       ]),
     };

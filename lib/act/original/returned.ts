@@ -226,19 +226,19 @@ async function stopReturned(
   return record.task === null ? { note: notedAs(stopped).note, result: 'skipped' } : stopped;
 }
 
-/** An operator who goes back by hand may start the old copy first, and stop the current one after the poll. */
-async function assertStillRunning(context: OperationContext, current: Copy): Promise<void> {
+/** An operator who switches copies may start one first, and stop the other after the poll. */
+export async function assertStillRunning(context: OperationContext, other: Copy): Promise<void> {
   const { apis, signal } = context;
   try {
     const detail = await apis
-      .get(current.cluster)
-      ?.guestDetail(current.node, current.vmid, { signal, timeoutMs: STATUS_TIMEOUT_MS });
+      .get(other.cluster)
+      ?.guestDetail(other.node, other.vmid, { signal, timeoutMs: STATUS_TIMEOUT_MS });
     if (detail?.status !== 'stopped') return;
   } catch (error) {
     // The poll's result stands.
     return rethrowUnlessRequestFailed(error, signal);
   }
-  throw new FailedError(`${copyName(current)} has been stopped in the meantime`);
+  throw new FailedError(`${copyName(other)} has been stopped in the meantime`);
 }
 
 async function markRetired(context: OperationContext, old: Copy, current: Copy): Promise<string> {

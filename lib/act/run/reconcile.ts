@@ -1,7 +1,7 @@
 /**
  * Reconciles copies. A superseded original that reappears is stopped immediately, its onboot is cleared and its guard
  * is removed. Unfinished copies of ended operations are removed. Copies that run without a config are reported. A lower
- * epoch is never started, and a higher one is stopped only if a boot has started it beside its rival.
+ * epoch is never started, and a higher one is stopped only if its rival was in service first.
  */
 
 import { copiesOf, isAttempt, type Copies } from '../../decide/copies/find-copies.ts';

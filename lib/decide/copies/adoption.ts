@@ -23,7 +23,8 @@ import { copyKey, copyName } from './names.ts';
 import { lowestEpochOf } from './next-copy.ts';
 import { lineOf } from './recorded-copies.ts';
 import { rememberGuest } from './remember-guest.ts';
-import { addressConflictAdvice, isDisconnected } from './unsettled.ts';
+import { isDisconnected } from './serving.ts';
+import { addressConflictAdvice } from './unsettled.ts';
 
 export interface AdoptionInput extends Subject {
   readonly inventory: Pick<Inventory, 'guests'>;

@@ -31,15 +31,13 @@ import {
   sameVmidProblems,
 } from './problems.ts';
 import { listedPlace, olderRecordedCopies } from './recorded-copies.ts';
+import { findRival, isDisconnected, type Rival } from './serving.ts';
 import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import {
   alteredCopyProblem,
-  findRival,
-  isDisconnected,
   mismatchProblem,
   rivalProblem,
   successorProblem,
-  type Rival,
   type Unsettled,
 } from './unsettled.ts';
 

@@ -4,15 +4,12 @@
  */
 
 import { guestCommand, isSameKind } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
-import { isNodeOnline } from '../../model/cluster/node-online.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
-import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
-import { formatStamp, MINUTE_MS } from '../../util/units.ts';
+import { formatStamp } from '../../util/units.ts';
 import { clustersOf, isCopyVmid, isSameVmid } from './clusters-and-vmids.ts';
-import { findGuard, isHaStartRequested } from './ha-guard.ts';
 import { isHalfRestored } from './half-restored.ts';
 import {
   adoptCommand,
@@ -24,8 +21,7 @@ import {
 } from './identity.ts';
 import { copyName } from './names.ts';
 import { listedPlace } from './recorded-copies.ts';
-
-type Seen = Subject & { readonly observation: Observation };
+import { isCutOff, isDisconnected, type Rival } from './serving.ts';
 
 export interface Unsettled {
   /** What was found, as a sentence. */
@@ -34,95 +30,8 @@ export interface Unsettled {
   readonly next: string;
 }
 
-/** An older copy that has served in place of the current one, so that each has data of its own. */
-export interface Rival {
-  readonly copy: Copy;
-  /** False: the node's tasks could not be read, so the next run checks again who has started it. */
-  readonly isCertain: boolean;
-}
-
-/** Whether all of a guest's links are down, as in an operator's test restore. */
-export function isDisconnected(detail: GuestDetail | undefined): boolean {
-  const nets = detail?.config.nets ?? [];
-  return nets.length > 0 && nets.every(({ isDown }) => isDown === true);
-}
-
-/** Whether clients can reach only the old copy. If both are disconnected, the guest may use a device of its node. */
-export function isCutOff({ observation }: Subject, current: Copy, old: Copy): boolean {
-  return (
-    isDisconnected(detailOfCopy(observation, current)) && !isDisconnected(detailOfCopy(observation, old))
-  );
-}
-
-/** Whether the current copy competes with `old`: it is running, or its node is online and does not report otherwise. */
-export function isInService(subject: Subject, current: Copy, old: Copy): boolean {
-  if (identifyGuest(subject, current, true) === 'unrelated' || isCutOff(subject, current, old)) return false;
-  const view = subject.observation.clusters[current.cluster];
-  const detail = detailOfCopy(subject.observation, current);
-  if (detail?.status != null) return detail.status !== 'stopped' || detail.starting !== undefined;
-  return (
-    view !== undefined &&
-    isNodeOnline(view, current.node) &&
-    guestsAt(view, current.vmid).some(({ status }) => status === 'running')
-  );
-}
-
-/** An old copy that has run alone for this long has served clients, whatever has started it. */
-const SERVED_MS = 10 * MINUTE_MS;
-
-/** Whether the old copy took the place of the current one before the current one's node booted. */
-export function ranBeforeBoot({ observation }: Seen, old: Copy, current: Copy): boolean {
-  const startedAt = detailOfCopy(observation, old)?.startedAt ?? Infinity;
-  const view = observation.clusters[current.cluster];
-  const uptime = view?.nodes.find(({ name }) => name === current.node)?.uptimeSeconds ?? 0;
-  return view !== undefined && uptime > 0 && current.since < startedAt && startedAt < view.at - uptime * 1000;
-}
-
-/** Whether an old copy was put in service on purpose, or has been in service for long. */
-function hasServed({ guest, observation, record }: Seen, old: Copy, current: Copy): boolean {
-  const [view, detail] = [observation.clusters[old.cluster], detailOfCopy(observation, old)];
-  if (view === undefined || detail === undefined) return false;
-  const { start, startedAt = Infinity, lastTask } = detail;
-  // An autostart block turns an operator's start into a request to the HA manager.
-  if (start?.by === 'operator' || isHaStartRequested(findGuard(view, old)?.entry)) return true;
-  // An operator who puts a lost config back has chosen that copy.
-  if (record?.configLostAt !== undefined) return false;
-  if ((detailOfCopy(observation, current)?.startedAt ?? view.at) - startedAt >= SERVED_MS) return true;
-  // No boot starts such a guest. A host that did not know of the current copy has, after a confirmation.
-  const usedAt = detail.startedAt ?? lastTask?.endedAt ?? 0;
-  return (
-    guest.failover.autostart === 'proxwarden' &&
-    !detail.onboot &&
-    !isRetired(detail) &&
-    usedAt > current.since
-  );
-}
-
-/**
- * The rival of the current copy. It remains one, even if stopped, until a copy is adopted or the current one is started.
- * A start by its node's boot is nobody's choice, so it does not end a rival that is running.
- */
-export function findRival(subject: Seen, current: Copy, superseded: readonly Copy[]): Rival | null {
-  const { observation, record } = subject;
-  const own = detailOfCopy(observation, current);
-  const older = superseded.filter(
-    (old) =>
-      old.epoch < current.epoch &&
-      (!isInService(subject, current, old) ||
-        (own?.start?.by !== 'operator' && ranBeforeBoot(subject, old, current))),
-  );
-  const intact = older.filter((old) => identifyGuest(subject, old, true) === 'copy');
-  const recorded = record?.known?.rival;
-  const copy =
-    intact.find((old) => hasServed(subject, old, current)) ??
-    older.find((old) => recorded !== undefined && isSameVmid(old, recorded));
-  if (copy !== undefined) return { copy, isCertain: true };
-  const unsure = intact.find((old) => detailOfCopy(observation, old)?.start?.by === 'unknown');
-  return unsure === undefined || own?.status !== 'stopped' ? null : { copy: unsure, isCertain: false };
-}
-
 /** States which data each of the two copies has. The times are absolute, so that the alert is sent only once. */
-export function rivalProblem(subject: Subject, current: Copy, { copy }: Rival): Unsettled {
+export function rivalProblem(subject: Subject, current: Copy, { copy, standing }: Rival): Unsettled {
   const { guest, observation } = subject;
   const [old, newer] = [copyName(copy, guest.cluster), copyName(current, guest.cluster)];
   const detail = detailOfCopy(observation, current);
@@ -134,17 +43,22 @@ export function rivalProblem(subject: Subject, current: Copy, { copy }: Rival): 
     startedAt !== undefined && stoppedAt !== undefined && startedAt < stoppedAt
       ? `. Both copies ran from ${time(startedAt)} to ${time(stoppedAt)} (split-brain)`
       : '';
-  const runsCutOff = detail?.status === 'running' && isCutOff(subject, current, copy);
-  const first = runsCutOff ? `\`${guestCommand(current, 'shutdown')}\` on ${current.node}, then ` : '';
+  const runsApart = detail?.status === 'running' && standing === 'apart';
+  const runsCutOff = runsApart && isCutOff(subject, current, copy);
+  const first = runsApart ? `\`${guestCommand(current, 'shutdown')}\` on ${current.node}, then ` : '';
+  const running = runsApart
+    ? 'is running too, without an address conflict'
+    : 'has started beside it (split-brain)';
   const state =
     detail?.status === 'stopped'
       ? 'is stopped'
       : detail?.status === 'running'
-        ? 'has started with its node (split-brain)'
+        ? running
         : 'is not known to be running';
+  const then = runsApart && !runsCutOff ? '' : ` and ${runsCutOff ? 'connect' : 'start'} ${newer}`;
   return {
     text: `the old copy ${old} was started again, and the current copy ${newer} ${runsCutOff ? 'is disconnected' : state}${overlap}. Only ${newer} has the data written from ${time(current.since)}${until}. ${old} has the data from before it was replaced, and what was written since ${startedAt === undefined ? 'its start' : time(startedAt)}. ${guest.name} is not protected until one of them is the current copy again`,
-    next: `to keep ${old}, run ${first}${adoptCommand(guest, copy)}; otherwise stop it and ${runsCutOff ? 'connect' : 'start'} ${newer}`,
+    next: `to keep ${old}, run ${first}${adoptCommand(guest, copy)}; otherwise stop it${then}`,
   };
 }
 

@@ -81,7 +81,14 @@ export const GuestDetail = z.object({
    * Who started the running guest, and when. `system`: its node's boot, the HA manager, a backup or ProxWarden. Read
    * only where an older copy may have taken the current one's place.
    */
-  start: z.object({ by: z.enum(['operator', 'system', 'unknown']), at: z.number().optional() }).optional(),
+  start: z
+    .object({
+      by: z.enum(['operator', 'system', 'unknown']),
+      at: z.number().optional(),
+      /** When the guest last started after ten minutes or more out of service; absent: the log does not show that. */
+      pausedUntil: z.number().optional(),
+    })
+    .optional(),
   /** The task log reaches back to the restore of this live copy, and shows that it has not run since. */
   neverRan: z.object({ failedStarts: z.number() }).optional(),
   /** A running task that is starting the stopped guest, which may be up at any moment. Absent: not read, or none. */

@@ -4,14 +4,15 @@ import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
 import { listedPlace } from '../../decide/copies/recorded-copies.ts';
-import { isInService, ranBeforeBoot, successorsToSeek } from '../../decide/copies/unsettled.ts';
+import { SERVED_MS, startsToRead } from '../../decide/copies/serving.ts';
+import { successorsToSeek } from '../../decide/copies/unsettled.ts';
 import { isHaSidOf, isSameKind, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, Observation, PowerTask } from '../../model/cluster/observation.ts';
 import { withReadings, withViews } from '../../model/cluster/reading.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { TaskListEntry } from '../../pve/replies/guest.ts';
+import { isSuccessStatus, type TaskListEntry } from '../../pve/replies/guest.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ObserveInput } from '../input.ts';
 import { withGuestDetails } from './view-details.ts';
@@ -40,9 +41,7 @@ export async function withOperatorChanges(
     const running = superseded.filter((old) => detailOfCopy(observation, old)?.status === 'running');
     if (current !== null && running.length > 0) {
       await inCluster(current.cluster, (view, d) => withGuestDetails(view, [current], d));
-      const hasBooted = running.some((old) => ranBeforeBoot(subject(), old, current));
-      const isReplaced = running.some((old) => !isInService(subject(), current, old));
-      for (const copy of isReplaced ? running : hasBooted ? [...running, current] : [])
+      for (const copy of startsToRead(subject(), current, running))
         await inCluster(copy.cluster, (view, d) => withStart(view, copy, d));
     }
     const wanted = successorsToSeek(subject(), current);
@@ -86,21 +85,50 @@ async function withStart(
   { api, signal }: ViewDeps,
 ): Promise<ClusterView> {
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  const detail = detailOf(view, { node, vmid });
+  if (detail === undefined) return view;
   let start: Start = { by: 'system' };
   try {
-    if (!view.ha.some((entry) => isHaSidOf(entry.sid, vmid) && isHaStartRequested(entry)))
-      start = startOf(
-        ...(await Promise.all([
-          api.tasks(node, { vmid, since: 0 }, options),
-          api.nodePowerTasks(node, options),
-        ])),
-      );
+    if (!view.ha.some((entry) => isHaSidOf(entry.sid, vmid) && isHaStartRequested(entry))) {
+      const [tasks, ofNode] = await Promise.all([
+        api.tasks(node, { vmid, since: 0 }, options),
+        api.nodePowerTasks(node, options),
+      ]);
+      start = {
+        ...startOf(tasks, ofNode),
+        pausedUntil: endOfLastPause(tasks, detail.startedAt ?? detail.readAt),
+      };
+    }
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     start = { by: 'unknown' };
   }
-  const detail = detailOf(view, { node, vmid });
-  return detail === undefined ? view : withReadings(view, { details: [{ ...detail, start }] });
+  return withReadings(view, { details: [{ ...detail, start }] });
+}
+
+/**
+ * When a running guest last started after it had been off for long. Quick restarts since then change nothing.
+ * `runsSince` is by this host's clock, and limits the result if the node's clock is ahead.
+ */
+export function endOfLastPause(tasks: readonly TaskListEntry[], runsSince: number): number | undefined {
+  let offSince: number | null = null;
+  let end: number | undefined;
+  let lastStart = 0;
+  for (const task of tasks.toSorted(
+    (a, b) => (a.endedAt ?? Infinity) - (b.endedAt ?? Infinity) || a.startedAt - b.startedAt,
+  )) {
+    if (task.endedAt !== null && !isSuccessStatus(task.exitstatus)) continue;
+    if (isTask(task, 'stop', 'shutdown', 'suspend')) offSince = task.endedAt;
+    else if (isTask(task, 'destroy', 'restore')) offSince ??= task.startedAt;
+    // The guest may have run on another node.
+    else if (task.type.endsWith('migrate')) offSince = null;
+    else if (isTask(task, 'start')) {
+      if (offSince !== null && task.startedAt - offSince >= SERVED_MS) end = task.startedAt;
+      lastStart = task.startedAt;
+      offSince = null;
+    }
+  }
+  return end === undefined ? undefined : end - Math.max(0, lastStart - runsSince);
 }
 
 /**

@@ -98,8 +98,9 @@ function guestAlerts(
   for (const { id, container, deferred, steps } of running)
     if (deferred?.done === countDoneSteps({ steps }))
       addTo(reasons, container, { text: deferred.text, next: deferred.next, parts: [id] });
-  for (const { container, text, later, isHarmless } of findings)
-    if (later !== true) addTo(reasons, container, { text, isHarmless });
+  for (const { container, text, later, isHarmless, part } of findings)
+    if (later !== true)
+      addTo(reasons, container, { text, isHarmless, parts: part === undefined ? [] : [part] });
   const urgent = [...reasons].map(([container, all]) => {
     const next = all.find((why) => why.next !== undefined)?.next;
     return {
