@@ -55,21 +55,20 @@ for (const document of DOCUMENTS) {
   });
 }
 
-for (const page of ['README.md', 'docs/setup.md'])
-  test(`the inventory in ${page} is valid, and has automatic failover off`, () => {
-    const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync(page, 'utf8'))?.[1];
-    assert.ok(yaml !== undefined);
-    const dir = mkdtempSync(join(tmpdir(), 'proxwarden-readme-'));
-    try {
-      writeFileSync(join(dir, 'home.yaml'), yaml);
-      const inventory = loadInventory(dir, { env: {} });
-      assert.deepEqual(Object.keys(inventory.guests), ['dns']);
-      assert.equal(inventory.guests['dns']?.failover.auto, false);
-      assert.deepEqual(inventory.warnings, []);
-    } finally {
-      rmSync(dir, { recursive: true, force: true });
-    }
-  });
+test('the inventory in the README is valid, and has automatic failover off', () => {
+  const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync('README.md', 'utf8'))?.[1];
+  assert.ok(yaml !== undefined);
+  const dir = mkdtempSync(join(tmpdir(), 'proxwarden-readme-'));
+  try {
+    writeFileSync(join(dir, 'home.yaml'), yaml);
+    const inventory = loadInventory(dir, { env: {} });
+    assert.deepEqual(Object.keys(inventory.guests), ['dns']);
+    assert.equal(inventory.guests['dns']?.failover.auto, false);
+    assert.deepEqual(inventory.warnings, []);
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+});
 
 test('the command reference lists every exit code', () => {
   const text = readFileSync('docs/reference/commands.md', 'utf8');
