@@ -6,6 +6,7 @@ import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { shellWord } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
+import { plainEvidence, stoppingGate } from './gate.ts';
 
 /**
  * The failed gates to report. The command itself asks for the confirmation that the guest's node is off, so that is an
@@ -17,12 +18,18 @@ export function obstaclesOf({ gates, current }: Decision): Gate[] {
   return remaining.length > 0 ? remaining : failed;
 }
 
+/** The reason for a decision, as messages show it. `why` starts with the name of the gate, which only programs need. */
+export function reasonOf(decision: Decision): string {
+  const gate = stoppingGate(decision);
+  return gate === undefined ? decision.why : plainEvidence(gate);
+}
+
 /** All obstacles, and the steps that remove them, in the same order. */
 export function refusalOf(decision: Decision): { readonly text: string; readonly next?: string } {
   const obstacles = obstaclesOf(decision);
   const steps = new Set(obstacles.flatMap(({ flip }) => flip ?? []));
   return {
-    text: obstacles.map(({ gate, evidence }) => `${gate}: ${evidence}`).join('. Also, ') || decision.why,
+    text: obstacles.map(plainEvidence).join('. Also, ') || decision.why,
     ...(steps.size === 0 ? {} : { next: [...steps].join('. Also, ') }),
   };
 }

@@ -17,7 +17,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(node.code, 4, told(node));
     assert.match(
       node.stderr,
-      /^proxwarden: web was not failed over: target: .*there is no node pve9 in cluster home\)\n/,
+      /^proxwarden: web was not failed over: .*there is no node pve9 in cluster home\)\n/,
     );
     const restore = await stage.run('restore', 'web', '--to', 'pve9', '--vmid', '901');
     assertRefused(restore, 4, /cannot restore web: home\/pve9: there is no node pve9 in cluster home/);
@@ -68,7 +68,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     const empty = stage.inventory('empty', (yaml) => yaml.replace('storage: nas', 'storage: local'));
     const nothing = await run(empty);
     assert.equal(nothing.code, 4, told(nothing));
-    assert.match(nothing.stderr, /backup: no usable backup of CT 101 on local/);
+    assert.match(nothing.stderr, /: no usable backup of CT 101 on local/);
     const bad = await run(strict, '--backup', volid, '--accept-data-loss', '26');
     assertRefused(bad, 2, /--accept-data-loss 26 is not a duration\n {2}→ use a whole number with a unit/);
     assert.deepEqual(await tasksOf(stage), []);

@@ -9,6 +9,7 @@ import { decide } from '../../decide/decide.ts';
 import { blockingGate } from '../../decide/gate.ts';
 import { graceLeftMs, graceOverlapMs } from '../../decide/health/grace.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
+import { reasonOf } from '../../decide/refusal.ts';
 import { originOf } from '../../decide/target/bridges.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
 import { approvalCode } from '../../decide/target/root-settings.ts';
@@ -77,11 +78,11 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
     target: action.target,
     brakesOff: isPastSafeRollback(op),
   });
-  if (decision?.kind === 'wait') throw new CancelledError(`postponed: ${decision.why}`);
+  if (decision?.kind === 'wait') throw new CancelledError(`postponed: ${reasonOf(decision)}`);
   if (decision === undefined || decision.kind === 'none')
     throw new CancelledError(`no longer needed: ${decision?.why ?? 'the guest is not in the inventory'}`);
   if (decision.kind === 'blocked')
-    throw new BlockedError(decision.why, {
+    throw new BlockedError(reasonOf(decision), {
       hint: isConfirmedFailover(op) ? (blockingGate(decision.gates)?.flip ?? undefined) : undefined,
     });
   if (decision.kind !== 'failover' || decision.action === null)

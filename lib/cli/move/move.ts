@@ -11,7 +11,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
-import { explainDecision, summarizeDecision } from '../../tell/progress/format.ts';
+import { decisionLine, explainDecision } from '../../tell/progress/format.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { Session } from '../session.ts';
@@ -66,15 +66,15 @@ export async function moveGuest(
 ): Promise<ExitCode> {
   const { invocation, reporter } = session;
   const { dryRun, json } = args;
-  const text = (invocation.io.verbose === true ? explainDecision : summarizeDecision)(decision, dryRun).join(
-    '\n',
-  );
+  const isVerbose = invocation.io.verbose === true;
+  const text = isVerbose ? explainDecision(decision, dryRun).join('\n') : decisionLine(decision, dryRun);
   if (dryRun || (json && decision.kind === 'blocked')) {
     if (json) {
       const planned = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
       invocation.io.out(toJson({ ...decision, ...planned }));
     } else {
-      printOut(invocation.io, text);
+      // The error below gives the reason for a refusal.
+      if (decision.kind !== 'blocked' || isVerbose) printOut(invocation.io, text);
       if (plan !== null) printOut(invocation.io, planLine(plan, guest.name));
     }
   }

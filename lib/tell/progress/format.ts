@@ -2,6 +2,7 @@
 
 import type { CopyProof } from '../../decide/copy-proofs.ts';
 import { blockingGate, isFailback, stoppingGate } from '../../decide/gate.ts';
+import { reasonOf } from '../../decide/refusal.ts';
 import { PROOF_NAMES, type Decision, type Gate } from '../../model/decision.ts';
 import type { Event } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
@@ -37,7 +38,7 @@ const formatters: Formatters = {
   'step-failed': (e) => `${e.container}: ${stepLabel(e.step)} failed: ${e.note}`,
   'operation-ended': (e) =>
     `${e.container}: ${e.operation} ${e[INTERNAL]?.statusLabel ?? e.status}: ${e.text}`,
-  reconciled: (e) => `${e.container}: reconciled: ${e.text}`,
+  reconciled: (e) => `${e.container}: ${e.text}`,
   brake: (e) => `${e.container === null ? '' : `${e.container}: `}${e.text}`,
 };
 
@@ -107,11 +108,12 @@ export function decisionLine(decision: Decision, dryRun = false): string {
   return oneLine(out === undefined || out === null ? text : `${text} → ${out}`);
 }
 
-/** The text of a decision: `web: blocked: …`, or in a dry run `web: failover: would fence pve1, …`. */
+/** The text of a decision: `web is blocked: …`, or in a dry run `web: failover: would fence pve1, …`. */
 export function decisionText(decision: Decision, dryRun = false): string {
   const { container, kind, why } = decision;
   if (kind === 'none') return `${container}: nothing to do: ${why}`;
-  if (kind === 'wait' || kind === 'blocked') return `${container}: ${kind}: ${why}`;
+  if (kind === 'wait' || kind === 'blocked')
+    return `${container} is ${kind === 'wait' ? 'waiting' : kind}: ${reasonOf(decision)}`;
   return `${container}: ${isFailback(decision) ? 'failback' : kind}: ${dryRun ? 'would ' : ''}${why}`;
 }
 
@@ -126,13 +128,6 @@ export function explainDecision(decision: Decision, dryRun = false): string[] {
   for (const gate of decision.gates) lines.push(...gateLines(gate, decision));
   for (const { what, why } of decision.rejected) lines.push(`  rejected  ${what}: ${why}`);
   return lines.map(oneLine);
-}
-
-/** The action in one line, or else the gates that prevent it. */
-export function summarizeDecision(decision: Decision, dryRun = false): string[] {
-  if (stoppingGate(decision) === undefined) return [oneLine(decisionText(decision, dryRun))];
-  const failed = decision.gates.filter(({ ok }) => !ok).flatMap((gate) => gateLines(gate, decision));
-  return [`${decision.container}: ${decision.kind}`, ...failed].map(oneLine);
 }
 
 function gateLines(gate: Gate, decision: Decision): string[] {

@@ -108,7 +108,7 @@ test('restores 25 of 40 guests by priority and within the limits, and reports th
       assert.match(
         log,
         new RegExp(
-          `${name}: blocked: target: no target node is available \\(home/pve2: the node has .* of free memory`,
+          `${name} is blocked: no target node is available \\(home/pve2: the node has .* of free memory`,
         ),
       );
     }

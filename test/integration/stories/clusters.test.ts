@@ -288,7 +288,7 @@ test('limits apply to all clusters together', async (t) => {
       .map((copy) => copy.hostname);
   const first = await fleet.run('check-and-failover');
   assert.deepEqual(moved(), ['home-101'], first.said);
-  assert.match(first.said, /office-101: blocked: limits: 1 failover in this run, and the limit is 1/);
+  assert.match(first.said, /office-101 is blocked: 1 failover in this run, and the limit is 1/);
   await fleet.minute();
   const second = await fleet.run('check-and-failover');
   assert.deepEqual(moved(), ['home-101', 'office-101'], second.said);

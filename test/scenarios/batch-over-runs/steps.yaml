@@ -7,7 +7,7 @@
 - run check-and-failover &
 - wait 40s
 - cron
-- 'expect said /mail: wait: turn: web is being restored on pve2 and db is next, and the limit is 1/'
+- 'expect said /mail is waiting: web is being restored on pve2 and db is next, and the limit is 1/'
 - expect exit 3
 - expect 1 calls of /POST .nodes.pve2.lxc /
 - join

@@ -4,7 +4,7 @@
 - expect exit 4
 - expect running web on pve1
 - expect 0 calls of /POST .*vzdump/
-- 'expect said /answers: web responds, but fails its check/'
+- 'expect said /is blocked: web responds, but fails its check/'
 - run failover web
 - expect exit 1
 - expect running web on pve2

@@ -10,7 +10,7 @@
 - kill pve1
 - cron 3
 - run failover web --dry-run
-- expect said /FAIL +proof[^]*failover --node pve1`/
+- expect said /would not be failed over[^]*failover --node pve1`/
 - expect not said / pass /
 - run failover web --dry-run --verbose
 - expect said / pass +backup/

@@ -7,6 +7,6 @@
 - expect running light on pve3
 - expect running other on pve3
 - expect nothing runs of late
-- 'expect said /late: blocked: target: no target node is available/'
+- 'expect said /late is blocked: no target node is available/'
 - cron
 - expect nothing runs of late

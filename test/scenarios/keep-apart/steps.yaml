@@ -8,9 +8,9 @@
 - expect running dns2 on pve3
 - expect nothing runs of dns3
 - expect exit 4
-- 'expect said /dns3: blocked: target: no target node is available \(home\/pve2: dns1 is moving to this node/'
+- 'expect said /dns3 is blocked: no target node is available \(home\/pve2: dns1 is moving to this node/'
 - cron
-- 'expect said /dns3: blocked: .*home\/pve2: dns1 is on this node, and the guests must be kept apart \(keepApart.dns\)/'
+- 'expect said /dns3 is blocked: .*home\/pve2: dns1 is on this node, and the guests must be kept apart \(keepApart.dns\)/'
 - expect nothing runs of dns3
 - revive pve4
 - wait 40s

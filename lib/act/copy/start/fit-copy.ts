@@ -82,7 +82,7 @@ function notReady(
   hint?: string,
 ): MissingEvidenceError {
   return new MissingEvidenceError(
-    `${op.container}: refusing to start ${guestLabel(copy)} on ${copy.node}: ${why}`,
+    `refusing to start ${guestLabel(copy)} on ${copy.node}: ${why}`,
     true,
     hint,
   );

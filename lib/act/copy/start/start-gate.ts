@@ -93,7 +93,7 @@ async function evaluateOnce(
   };
   const against = startObjections(start);
   if (against.length > 0) {
-    const text = `${input.guest.name}: refusing to start ${guestLabel(input.copy)} on ${input.copy.node}: ${against.map((objection) => objection.text).join('; ')}`;
+    const text = `refusing to start ${guestLabel(input.copy)} on ${input.copy.node}: ${against.map((objection) => objection.text).join('; ')}`;
     const ofCopy = copyObjections(start).length === against.length;
     if (hiddenClusterProblems(start).length === against.length) throw new HiddenClusterError(text);
     if (against.every(({ lacksEvidence }) => lacksEvidence))

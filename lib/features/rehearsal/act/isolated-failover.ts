@@ -12,6 +12,7 @@ import { reconcileFindings, reconcile } from '../../../act/run/reconcile.ts';
 import { applyObservation } from '../../../act/run/update-state.ts';
 import { decide } from '../../../decide/decide.ts';
 import { withoutSurvivorGuests } from '../../../decide/nodes/two-node.ts';
+import { reasonOf } from '../../../decide/refusal.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
@@ -150,7 +151,7 @@ export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
   });
   if (decision === undefined) throw new Error('bug: no decision for the test guest of a rehearsal');
   if (decision.kind === 'failover')
-    reporter.report({ kind: 'note', level: 'info', container: decision.container, text: decision.why });
+    reporter.report({ kind: 'note', level: 'info', container: decision.container, text: reasonOf(decision) });
   return decision;
 }
 
@@ -171,9 +172,11 @@ export async function pollUntilFailedOver(own: ActContext, guest: ProtectedGuest
     }
     const spent = clock.now() - begun;
     if (decision.kind === 'blocked' && spent >= BLOCKED_MS)
-      throw new BlockedError(decision.why, { hint: decision.gates.find(({ ok }) => !ok)?.flip ?? undefined });
+      throw new BlockedError(reasonOf(decision), {
+        hint: decision.gates.find(({ ok }) => !ok)?.flip ?? undefined,
+      });
     if (spent >= RECOVERY_TIMEOUT_MS)
-      throw new FailedError(`no failover started within ${formatDuration(spent)}: ${decision.why}`);
+      throw new FailedError(`no failover started within ${formatDuration(spent)}: ${reasonOf(decision)}`);
     await clock.sleep(POLL_INTERVAL_MS, own.signal);
   }
 }

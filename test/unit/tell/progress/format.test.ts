@@ -27,7 +27,7 @@ test('formats each event as one line', () => {
     'step-failed': 'dns: restore failed: disk full',
     'operation-ended': 'dns: op-1 failed: disk full',
     answers: null,
-    reconciled: 'dns: reconciled: kept down',
+    reconciled: 'dns: kept down',
     brake: 'dns: in maintenance',
   });
 });
@@ -43,7 +43,7 @@ test('a blocked decision includes the fix in its sentence', () => {
     .decides();
   assert.equal(
     formatEvent({ kind: 'decision', decision, repeated: false }),
-    'dns: blocked: auto: automatic failover is off → set failover.auto: true, or run `proxwarden failover dns`',
+    'dns is blocked: automatic failover is off → set failover.auto: true, or run `proxwarden failover dns`',
   );
 });
 
