@@ -152,6 +152,8 @@ export const StoredGuestState = z.object({
   onbootBefore: z.enum(['on', 'unknown']).optional(),
   /** What identifies the guest and its copies (decide/copies/identity.ts); absent: not recorded yet. */
   known: KnownGuest.optional(),
+  /** The entry that has this guest's vmid now, but is for another guest. */
+  notRenamedTo: z.string().optional(),
   /** Digests of the root-only settings that the live guest has had; absent: none are saved. */
   rootSettings: z.array(z.string()).optional(),
   /** By epoch, the settings that the newest copy and its source run without. */
@@ -332,6 +334,8 @@ export const StoredState = z.object({
   knownVmids: z
     .record(z.string(), z.object({ listed: z.array(z.number()), announced: z.array(z.number()) }))
     .optional(),
+  /** The latest changes of guests' names, oldest first (state/rename.ts). */
+  renames: z.array(z.object({ at: z.number(), from: z.string(), to: z.string() })).optional(),
   /** While everything is paused, ProxWarden does nothing automatically. */
   paused: Suspension.nullable().default(null),
   /** Maintenance, by guest name or `cluster/node`. */
