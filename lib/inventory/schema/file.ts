@@ -198,10 +198,7 @@ export const InventoryFile = f.strict({
     .record(f.guestName, guest)
     .optional()
     .describe('Containers and VMs by name. Names must be unique in the inventory.'),
-  containers: z
-    .record(f.guestName, guest)
-    .optional()
-    .describe('Alias of `guests` that older versions also accept.'),
+  containers: z.record(f.guestName, guest).optional().describe('Alias of `guests`.'),
 });
 export type InventoryFileInput = z.output<typeof InventoryFile>;
 
