@@ -38,3 +38,11 @@ export function secretLocations({ clusters, guests, notify, heartbeat }: Invento
     secretFiles: [...secretFiles],
   };
 }
+
+/** The files that no other user may read: secrets and SSH keys. */
+export function privateFiles(inventory: Inventory): string[] {
+  const keys = Object.values(inventory.clusters).flatMap(({ shell }) =>
+    shell?.kind === 'ssh' ? (shell.key ?? []) : [],
+  );
+  return [...secretLocations(inventory).secretFiles, ...keys];
+}

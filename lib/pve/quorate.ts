@@ -17,3 +17,11 @@ export async function firstQuorate(views: readonly Promise<Endpoint>[]): Promise
     Promise.all(all).then(() => resolve(undefined), reject);
   });
 }
+
+/** `firstQuorate` of all endpoints. */
+export function readQuorateView(
+  api: Pick<PveApi, 'endpoints' | 'endpointView'>,
+  signal: AbortSignal | undefined,
+): Promise<Endpoint | undefined> {
+  return firstQuorate(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+}

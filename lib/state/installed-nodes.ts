@@ -1,12 +1,8 @@
 /** The nodes that run ProxWarden with a state on pmxcfs. Each poll registers its node, until it is uninstalled there. */
 
+import { nodeOfHost } from '../model/cluster/node-key.ts';
 import type { State } from '../model/state/state.ts';
 import type { StateStore } from './store.ts';
-
-/** A host name may include a domain; a node name never does. */
-export function nodeOfHost(host: string): string {
-  return host.split('.')[0] ?? '';
-}
 
 export function installedNodes({ runners }: Pick<State, 'runners'>): string[] {
   return [...new Set(Object.keys(runners).map(nodeOfHost))].toSorted();

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Operation } from '../model/operation.ts';
 import type { Clock } from '../util/clock.ts';
 import { BlockedError, errnoOf, FailedError, InputError, LockedError, StateError } from '../util/errors.ts';
-import { stateLocation } from './directory/location.ts';
+import { type JOURNAL_FOLDERS, stateLocation } from './directory/location.ts';
 import { isOffline } from './directory/members.ts';
 import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { fileFailure } from './durable.ts';
@@ -104,7 +104,7 @@ export interface OperationDeps {
    * The journal directory. Drills, rehearsals and standbys have separate ones, since earlier versions, which may share
    * the state, don't know these operations. Default: `operations`.
    */
-  readonly folder?: 'operations' | 'drills' | 'rehearsals' | 'standbys';
+  readonly folder?: (typeof JOURNAL_FOLDERS)[number];
 }
 
 /**

@@ -10,7 +10,12 @@ import type { Clock } from '../util/clock.ts';
 import { createDirectory } from '../util/directory.ts';
 import { errnoOf, InputError, StateError } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
-import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
+import {
+  JOURNAL_FOLDERS,
+  assertSupportedFileSystem,
+  assertOnClusterFs,
+  stateLocation,
+} from './directory/location.ts';
 import { assertQuorum } from './directory/members.ts';
 import { giveToOwner } from './directory/owner.ts';
 import { isOnClusterFs } from './directory/pmxcfs.ts';
@@ -115,7 +120,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
     async update(mutate, { shallow } = { shallow: false }) {
       assertSupportedFileSystem(folder);
       return withLock(folder, { clock }, (assertHeld) => {
-        for (const part of ['.', 'operations', 'drills', 'rehearsals', 'standbys', 'plans'])
+        for (const part of ['.', ...JOURNAL_FOLDERS, 'plans'])
           removeStaleTempFiles(join(folder, part), clock.now());
         open(assertHeld, shallow).update(mutate);
         seen = true;

@@ -3,7 +3,7 @@
 import { watchdogNodes } from '../../decide/nodes/watchdog.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { CallOptions } from '../../pve/http/transport.ts';
-import { firstQuorate } from '../../pve/quorate.ts';
+import { readQuorateView } from '../../pve/quorate.ts';
 import type { ActContext } from './context.ts';
 
 /** A response is not enough where a watchdog fences: a reset node responds even while it has no quorum. */
@@ -15,8 +15,6 @@ export async function hasRejoined(
   const api = apis.get(cluster);
   if (api === undefined || !(await api.nodeAnswers(node, options))) return false;
   if (!watchdogNodes(inventory.clusters[cluster]).includes(node)) return true;
-  const view = await firstQuorate(
-    api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal: options.signal })),
-  );
+  const view = await readQuorateView(api, options.signal);
   return view?.online.includes(node) ?? true;
 }

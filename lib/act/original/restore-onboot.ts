@@ -5,7 +5,7 @@ import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/co
 import type { Copy } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { firstQuorate } from '../../pve/quorate.ts';
+import { readQuorateView } from '../../pve/quorate.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { BLOCKED_BY_SHELL, readOnbootConfig, writeOnbootConfig } from '../copy/onboot-by-shell.ts';
 import { setConfig } from '../operation/read-back.ts';
@@ -95,7 +95,7 @@ export async function startUnguarded(
   const { signal } = context;
   try {
     // Query the cluster, because a request to a failed node would wait for a timeout.
-    const view = await firstQuorate(api.endpoints.map((e) => api.endpointView(e, { signal })));
+    const view = await readQuorateView(api, signal);
     if (view?.online.includes(node) !== true) return null;
     const { onboot, status } = await api.guestDetail(node, vmid, { signal });
     if (!onboot || status !== 'stopped') return null;

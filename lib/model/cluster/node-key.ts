@@ -19,7 +19,7 @@ export function isEndpointOfNode(
   endpoint: string,
 ): boolean {
   const host = hostIn(endpoint);
-  return ip === host || name === host.split('.')[0];
+  return ip === host || name === nodeOfHost(host);
 }
 
 /** The fences that the inventory names for a node. */
@@ -28,4 +28,9 @@ export function fencesOf(
   { cluster, node }: Target,
 ): readonly FenceConfig[] {
   return clusters[cluster]?.nodes[node]?.fence ?? [];
+}
+
+/** A host name may include a domain; a node name never does. */
+export function nodeOfHost(host: string): string {
+  return host.split('.')[0] ?? '';
 }

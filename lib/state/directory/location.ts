@@ -12,6 +12,8 @@ import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';
 import { mountOf, readMounts } from './mounts.ts';
 import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
 
+export const JOURNAL_FOLDERS = ['operations', 'drills', 'standbys', 'rehearsals'] as const;
+
 /** ProxWarden's directory on pmxcfs: the state directory is this one or a subdirectory. */
 const CLUSTER_STATE_ROOT = `${CLUSTER_FS}/proxwarden`;
 const LOCAL_STATE_ROOT = '/var/lib/proxwarden';

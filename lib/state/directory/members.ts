@@ -2,6 +2,7 @@
 
 import { lstatSync } from 'node:fs';
 import * as z from 'zod';
+import { nodeOfHost } from '../../model/cluster/node-key.ts';
 import { FailedError, ReadOnlyStateError } from '../../util/errors.ts';
 import { readText } from '../durable.ts';
 import { NO_QUORUM_HINT, CLUSTER_FS } from './pmxcfs.ts';
@@ -57,7 +58,6 @@ export function assertQuorum(): void {
 /** Whether the host is a node that a quorate cluster reports as offline. */
 export function isOffline(host: string): boolean {
   const { nodelist = {} } = readMembers();
-  // A host name may include a domain; a node name never does.
-  const name = host.split('.')[0] ?? '';
+  const name = nodeOfHost(host);
   return hasQuorum() && Object.hasOwn(nodelist, name) && nodelist[name]?.online === 0;
 }

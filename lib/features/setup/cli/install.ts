@@ -1,97 +1,44 @@
 /** `proxwarden install`: writes the systemd units or the cron file. */
 
-import { lstatSync, realpathSync } from 'node:fs';
-import { parseDurationFlag } from '../../../cli/arguments/end-time.ts';
+import { lstatSync } from 'node:fs';
 import type { Invocation } from '../../../cli/command.ts';
-import { inventoryDir, SYSTEM_DIRS, stateDir, type CommonArgs } from '../../../cli/directories.ts';
-import { parseSchedule, scheduleFromIntervals } from '../../../cli/run/repeat.ts';
-import { openInventory } from '../../../cli/session.ts';
+import { stateDir } from '../../../cli/directories.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
-import { slowPollingWarning } from '../../../decide/health/poll-rate.ts';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';
-import { isSharedInventory, localPartOf } from '../../../inventory/read/shared-inventory.ts';
-import { allowedPrograms } from '../../../inventory/resolve/programs.ts';
+import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
 import { secretLocations } from '../../../inventory/secret-locations.ts';
 import { installHoldCommand } from '../../../model/cluster/boot-hold.ts';
-import type { Inventory } from '../../../model/inventory/inventory.ts';
-import { hasLocalShell } from '../../../model/inventory/local-shell.ts';
 import type { Runtime } from '../../../model/runtime.ts';
-import { stateLocation } from '../../../state/directory/location.ts';
 import { assertQuorum } from '../../../state/directory/members.ts';
-import { directoryOwner } from '../../../state/directory/owner.ts';
 import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
 import { registerNode } from '../../../state/installed-nodes.ts';
 import { openState } from '../../../state/store.ts';
-import { ENVIRONMENT_FILE, SERVICE_DIRS } from '../../../system/service-paths.ts';
-import { ALL_NODES_DIRS } from '../../../system/shared-files.ts';
+import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { realPath } from '../../../util/directory.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
-import { MINUTE_MS, parseDuration } from '../../../util/units.ts';
 import { assertReadAccess, shareFiles, ensureWriteAccess, assertFilesExist } from '../install/access.ts';
 import { awaitFirstPoll } from '../install/first-poll.ts';
 import { keepOutOfGit } from '../install/git.ts';
-import {
-  readInstalledSettings,
-  withManagedHeader,
-  managedFileStatus,
-  writeManagedFile,
-} from '../install/managed-files.ts';
-import { disableCronFile, manualCronFiles } from '../install/nodes/manual-cron.ts';
-import { checkRootOwns, repairOwners } from '../install/root-owned.ts';
+import { withManagedHeader, managedFileStatus, writeManagedFile } from '../install/managed-files.ts';
+import { disableCronFile } from '../install/nodes/manual-cron.ts';
+import { checkRootOwns } from '../install/root-owned.ts';
 import { checkedShell } from '../install/run.ts';
-import {
-  type InstalledFile,
-  type SyncConfig,
-  RUN_DURATION,
-  pathHiddenByPrivateTmp,
-  serviceFiles,
-  type ServiceConfig,
-  type SchedulerKind,
-} from '../install/service-files.ts';
+import { pathHiddenByPrivateTmp, type ServiceConfig, type SchedulerKind } from '../install/service-files.ts';
 import {
   assertSyncAccess,
   installedSyncFiles,
-  planSync,
   removeSync,
-  scheduledInventory,
   SYNC_TIMER,
   trySync,
 } from '../install/sync-schedule.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
-import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
+import { createServiceUser, SERVICE_USER, userId } from '../install/users.ts';
 import { installWrapper } from '../install/wrapper.ts';
 import { localHostName } from './init/connect/local-node.ts';
+import { planInstall, type InstallArgs, type InstallPlan } from './install-plan.ts';
 import { installOnOtherNodes } from './other-nodes.ts';
-import { rootShellWarnings } from './root-shell-warning.ts';
-import { kindOf } from './service-kind.ts';
-
-interface InstallArgs extends CommonArgs {
-  readonly systemd: boolean;
-  readonly cron: boolean;
-  readonly dir: string | undefined;
-  readonly user: string | undefined;
-  readonly every: string | undefined;
-  readonly sync?: boolean | undefined;
-  readonly allNodes?: boolean | undefined;
-  readonly print: boolean;
-}
-
-interface InstallPlan {
-  readonly kind: SchedulerKind;
-  readonly dir: string;
-  /** `dir` is the scheduler's own directory, so the service is started. */
-  readonly own: boolean;
-  readonly inventory: Inventory;
-  readonly job: ServiceConfig;
-  readonly sync: SyncConfig | null;
-  readonly files: readonly InstalledFile[];
-  /** A flag or the environment names the state directory. */
-  readonly isNamed: boolean;
-  /** The owner's cron files that the service replaces. */
-  readonly replaced: readonly string[];
-}
 
 export async function runInstall(args: InstallArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;
@@ -122,43 +69,6 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     await installOnOtherNodes(job, sync !== null, invocation);
   if (args.json) io.out(toJson({ kind, dir, written, user: job.user }));
   return EXIT.ok;
-}
-
-async function planInstall(args: InstallArgs, invocation: Invocation): Promise<InstallPlan> {
-  const { io, runtime } = invocation;
-  const own = args.dir === undefined;
-  const wanted = inventoryDir(args, invocation);
-  const isShared = isSharedInventory(wanted);
-  if (args.allNodes === true && !(own && isShared))
-    throw new InputError('--all-nodes needs the inventory that all nodes share, and no --dir', {
-      hint: 'run `proxwarden init --all-nodes` as root on a node',
-    });
-  const replaced = own && isShared ? manualCronFiles() : [];
-  const kind = replaced.length > 0 && !args.cron && isSystemdRunning() ? 'systemd' : kindOf(args);
-  const dir = args.dir ?? SERVICE_DIRS[kind];
-  const isRoot = process.geteuid?.() === 0;
-  if (own && !args.print && !isRoot)
-    throw new InputError(`only root may write to ${dir}`, { hint: 'run the command with sudo' });
-  // A repeated `install` keeps the installed scheduler kind and settings.
-  const there = replaced.length > 0 ? null : readInstalledSettings(dir, kind);
-  if ((own || wanted === SYSTEM_DIRS.inventory) && !args.print && isRoot)
-    for (const user of new Set([SERVICE_USER, there?.user ?? SERVICE_USER]))
-      printWarnings(io, await repairOwners(runtime, user));
-  const inventory = await openInventory(args, invocation);
-  const every = paceToInstall(args.every, there?.every, inventory);
-  const isNamed = args.state !== undefined || runtime.env['PROXWARDEN_STATE'] !== undefined;
-  const kept = isShared ? ALL_NODES_DIRS.state : isNamed ? undefined : there?.state;
-  const users = { named: args.user, installed: there?.user };
-  const job = { ...(await jobOf(users, kept ?? stateDir(args, invocation), invocation, inventory)), every };
-  const wantsSync =
-    args.sync ?? localPartOf(scheduledInventory(dir, kind) ?? '') === localPartOf(inventory.dir);
-  const sync = wantsSync ? await planSync(runtime, inventory.dir, dir, kind) : null;
-  const files = serviceFiles(kind, job, sync);
-  // The node that installs the others has given these warnings.
-  if (sync !== null && args.sync === true && args.allNodes !== false)
-    printWarnings(io, [sync.warning, ...rootShellWarnings(inventory)]);
-  printWarnings(io, lateness(inventory, every));
-  return { kind, dir, own, inventory, job, sync, files, isNamed, replaced };
 }
 
 /** Returns the names of the files that were written. */
@@ -275,72 +185,6 @@ async function idOf(runtime: Runtime, user: string, own: boolean): Promise<numbe
       hint: 'choose another user with --user',
     });
   return made;
-}
-
-/**
- * The poll interval within each minute, such as `10s`; null: once a minute. An installed service keeps its interval.
- * Throws InputError.
- */
-function paceToInstall(
-  flag: string | undefined,
-  installed: string | null | undefined,
-  inventory: Inventory,
-): string | null {
-  if (flag === undefined && installed !== undefined) return installed;
-  if (flag !== undefined && parseDurationFlag('--every', flag) === MINUTE_MS) return null;
-  const pace =
-    flag === undefined
-      ? scheduleFromIntervals(RUN_DURATION, inventory)
-      : parseSchedule({ for: RUN_DURATION, every: flag });
-  return pace === null ? null : (flag ?? `${Math.ceil(pace.everyMs / 1000)}s`);
-}
-
-/** Warns about an `interval` in the inventory that this timer does not meet. */
-function lateness({ guests }: Inventory, every: string | null): string[] {
-  const everyMs = every === null ? MINUTE_MS : parseDuration(every);
-  const late = Object.values(guests)
-    .filter((c) => c.mode === 'protect')
-    .flatMap((c) => slowPollingWarning(c, everyMs) ?? []);
-  return late
-    .slice(0, 1)
-    .map((text) => `${text}; to poll more often, run \`proxwarden install --every 10s\``);
-}
-
-async function jobOf(
-  { named, installed }: Readonly<Record<'named' | 'installed', string | undefined>>,
-  state: string,
-  invocation: Invocation,
-  inventory: Inventory,
-): Promise<Omit<ServiceConfig, 'every'>> {
-  if (named !== undefined && !/^[a-z_][a-z0-9_-]{0,31}$/.test(named))
-    throw new InputError(`${named.slice(0, 40)} is not a valid user name`);
-  const program = realpathSync(process.argv[1] ?? '');
-  if (!program.endsWith('.js') && !program.endsWith('.mjs'))
-    throw new InputError('only the built command can be installed', {
-      hint: 'run `npm run build`, then `node dist/proxwarden.js install`',
-    });
-  const hooks = allowedPrograms(invocation.runtime.env);
-  const place = stateLocation(state);
-  const confined = !hasLocalShell(inventory);
-  // Only root can use pct and the cluster's file system.
-  const needsRoot = !confined || isOnClusterFs(place.dir);
-  if (needsRoot && (named ?? 'root') !== 'root')
-    throw new InputError(`only root can use ${confined ? place.dir : '`shell: local`'}`, {
-      hint: 'run the command without --user',
-    });
-  const owner = directoryOwner(place.dir);
-  const usual = owner === null ? null : await userName(invocation.runtime, owner.uid);
-  return {
-    user: needsRoot ? 'root' : (named ?? installed ?? usual ?? SERVICE_USER),
-    node: process.execPath,
-    program,
-    inventory: inventory.dir,
-    state: place.dir,
-    writes: [...new Set([place.dir, place.local])],
-    confined,
-    allowedHooks: hooks.join(':'),
-    reads: [...secretLocations(inventory).files, ...hooks],
-  };
 }
 
 /** Refuses to install a second kind of scheduler. Running both would be harmless, but is never intended. */

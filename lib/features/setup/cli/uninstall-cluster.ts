@@ -5,7 +5,8 @@ import { connectCluster } from '../../../cli/connect.ts';
 import { removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import type { PveReads } from '../../../pve/api.ts';
-import { firstQuorate } from '../../../pve/quorate.ts';
+import { readQuorateView } from '../../../pve/quorate.ts';
+import { JOURNAL_FOLDERS } from '../../../state/directory/location.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { openState } from '../../../state/store.ts';
 import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
@@ -149,7 +150,7 @@ async function removeSshKey(
 ): Promise<string[]> {
   const script = shell?.kind === 'ssh' && shell.key !== null ? revokeCommand(shell.key) : null;
   if (script === null) return [];
-  const view = await firstQuorate(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+  const view = await readQuorateView(api, signal);
   if (password !== null && view?.node != null)
     try {
       await runtime.console({
@@ -173,7 +174,7 @@ async function removeSshKey(
 
 function readLocalRecords({ invocation, stateDir }: UninstallContext) {
   const { clock } = invocation.runtime;
-  const operations = (['operations', 'drills', 'standbys', 'rehearsals'] as const).flatMap(
+  const operations = JOURNAL_FOLDERS.flatMap(
     (folder) => openOperations(stateDir, { clock, folder }).list().operations,
   );
   return {

@@ -3,7 +3,7 @@
 import { rmSync, chmodSync, chownSync, existsSync, lstatSync } from 'node:fs';
 import { join, dirname, normalize } from 'node:path';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';
-import { secretLocations } from '../../../inventory/secret-locations.ts';
+import { privateFiles, secretLocations } from '../../../inventory/secret-locations.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { ENVIRONMENT_FILE } from '../../../system/service-paths.ts';
 import { createDirectory } from '../../../util/directory.ts';
@@ -32,17 +32,14 @@ export function assertFilesExist({ reads }: Pick<ServiceConfig, 'reads'>): void 
  * Everything else stays root's, and is opened to the user's group. Requires root. Throws FailedError.
  */
 export async function shareFiles(runtime: CommandEnv, user: string, inventory: Inventory): Promise<void> {
-  const { files, secretFiles } = secretLocations(inventory);
-  const keys = Object.values(inventory.clusters).map(({ shell }) =>
-    shell?.kind === 'ssh' ? shell.key : null,
-  );
+  const [{ files }, secrets] = [secretLocations(inventory), privateFiles(inventory)];
   const loaded = [...inventory.files, ...inventoryPrograms(inventory)];
   const own = [...files, ...loaded].filter(isShareable);
   if (own.length === 0) return;
   const $ = checkedShell(runtime);
   const group = (await $`id -g -- ${user}`).trim();
   for (const path of await unreadableFor(runtime, user, [...new Set(own.flatMap(pathFromTop))]))
-    if ([...secretFiles, ...keys].includes(path) && !loaded.includes(path)) await $`chown ${user}: ${path}`;
+    if (secrets.includes(path) && !loaded.includes(path)) await $`chown ${user}: ${path}`;
     else await $`chgrp ${group} ${path} && chmod g=rX ${path}`;
 }
 

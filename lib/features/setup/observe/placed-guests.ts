@@ -8,7 +8,7 @@ import type { Runtime } from '../../../model/runtime.ts';
 import type { State } from '../../../model/state/state.ts';
 import { readHostPaths, type NodeAddress } from '../../../observe/nodes/shell-reads.ts';
 import type { PveApi } from '../../../pve/api.ts';
-import { firstQuorate } from '../../../pve/quorate.ts';
+import { readQuorateView } from '../../../pve/quorate.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { hostIn } from '../../../util/url.ts';
 import type { NodeEquipment, PlacedGuest } from '../decide/obstacles.ts';
@@ -31,7 +31,7 @@ export async function readShellAddresses(
   api: PveApi,
   signal: AbortSignal,
 ): Promise<{ endpoint: string; nodes: NodeAddress[] }> {
-  const view = await firstQuorate(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+  const view = await readQuorateView(api, signal);
   if (view === undefined)
     throw new PveError(`no node of ${api.cluster} responds and has quorum`, { outcome: 'not-sent' });
   const { endpoint, nodes } = view;

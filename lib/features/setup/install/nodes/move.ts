@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { INCOMPLETE_MARK, NODE_INVENTORY } from '../../../../inventory/read/shared-inventory.ts';
 import { secretLocations } from '../../../../inventory/secret-locations.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import { stateLocation } from '../../../../state/directory/location.ts';
+import { JOURNAL_FOLDERS, stateLocation } from '../../../../state/directory/location.ts';
 import { fileFailure, writeDurable } from '../../../../state/durable.ts';
 import { openOperations } from '../../../../state/operations.ts';
 import { ALL_NODES_DIRS, SHARED_CONFIG } from '../../../../system/shared-files.ts';
@@ -16,7 +16,6 @@ import { BlockedError } from '../../../../util/errors.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
 import { remoteOf } from '../git.ts';
 
-const JOURNALS = ['operations', 'drills', 'standbys', 'rehearsals'] as const;
 /** The next poll writes these again. */
 const REBUILT = /^(inventory|last-valid|observation|partial-polls|checks)\.json$/;
 const HOST_LOCAL = /^(configs|days|heartbeat\.json|events.*\.ndjson)$/;
@@ -25,7 +24,7 @@ const COMPRESSED = new Set(['state.json', 'outbox.json']);
 /** Throws BlockedError. */
 export function assertMovable(state: string, clock: Clock): void {
   if (state === ALL_NODES_DIRS.state || !existsSync(state)) return;
-  const [open] = JOURNALS.flatMap((folder) => openOperations(state, { clock, folder }).running());
+  const [open] = JOURNAL_FOLDERS.flatMap((folder) => openOperations(state, { clock, folder }).running());
   if (open !== undefined)
     throw new BlockedError(
       `operation ${open.id} of ${open.container} is not finished, so nothing was moved`,
@@ -73,7 +72,7 @@ export function copyState(from: string): void {
   for (const name of readdirSync(from))
     if (HOST_LOCAL.test(name)) copy(join(from, name), join(local, name));
     else if (
-      JOURNALS.some((folder) => folder === name) ||
+      JOURNAL_FOLDERS.some((folder) => folder === name) ||
       (/\.json(\.gz)?$/.test(name) && !REBUILT.test(name))
     )
       copy(join(from, name), join(dir, name));

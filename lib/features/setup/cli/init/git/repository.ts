@@ -5,7 +5,7 @@ import { basename, join, relative, sep } from 'node:path';
 import { inventoryPrograms } from '../../../../../inventory/program-digests.ts';
 import { isInventoryFile } from '../../../../../inventory/read/files.ts';
 import { localPartOf } from '../../../../../inventory/read/shared-inventory.ts';
-import { secretLocations } from '../../../../../inventory/secret-locations.ts';
+import { privateFiles, secretLocations } from '../../../../../inventory/secret-locations.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import { createDirectory } from '../../../../../util/directory.ts';
 import { BlockedError, InputError } from '../../../../../util/errors.ts';
@@ -130,12 +130,9 @@ async function adoptBranch(git: Git, branch: string, files: readonly string[]): 
 /** Adds only the files that the inventory is known to need, since any other may be a secret. */
 async function commitInventory(git: Git, inventory: Inventory): Promise<void> {
   const { clone } = git;
-  const { files, secretFiles } = secretLocations(inventory);
-  const keys = Object.values(inventory.clusters).map(({ shell }) =>
-    shell?.kind === 'ssh' ? shell.key : null,
-  );
+  const [{ files }, secrets] = [secretLocations(inventory), privateFiles(inventory)];
   const needed = [...inventoryPrograms(inventory), ...files, join(clone, 'schema.json')].filter(
-    (path) => path.startsWith(clone + sep) && existsSync(path) && ![...secretFiles, ...keys].includes(path),
+    (path) => path.startsWith(clone + sep) && existsSync(path) && !secrets.includes(path),
   );
   const paths = [
     ...readdirSync(clone).filter(isInventoryFile),
