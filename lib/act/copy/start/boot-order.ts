@@ -12,6 +12,7 @@ import { waitingFor } from '../../../util/waits.ts';
 import { priorityOf } from '../../operation/restore-slot.ts';
 import { runStep, type OperationContext, type Step } from '../../operation/steps.ts';
 import { mayWaitFor } from './dependencies.ts';
+import { watchOnbootGuests } from './onboot-guests.ts';
 
 const STEP = 'wait for boot order';
 const POLL_INTERVAL_MS = 1_000;
@@ -23,12 +24,17 @@ export async function waitForBootOrder(context: OperationContext): Promise<numbe
   const waited = () => op.steps.find(({ name }) => name === STEP);
   // A standby exists to start at once, and a guest that is moved from an online node leaves the others running.
   if (action !== null && (action.sourceAlive || !plannedSource(action).restores)) return 0;
-  if (waited() === undefined && earlierGuests(context).length === 0) return 0;
+  const earlierOnboot = watchOnbootGuests(context);
+  const earlier = async (): Promise<string[]> => [
+    ...earlierGuests(context).map(({ container }) => container),
+    ...(await earlierOnboot()),
+  ];
+  if (waited() === undefined && (await earlier()).length === 0) return 0;
   await runStep(context, {
     name: STEP,
     async run(_, { startedAt }) {
       for (;;) {
-        const names = listed(earlierGuests(context).map(({ container }) => container));
+        const names = listed(await earlier());
         const ms = runtime.clock.now() - startedAt;
         if (names === '') return `waited ${formatDuration(ms)} for guests that start first (startup)`;
         if (ms >= BOOT_ORDER_WAIT_MAX_MS) return `continuing without ${names} after ${formatDuration(ms)}`;
