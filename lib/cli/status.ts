@@ -143,6 +143,10 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     problems: [...[...twice].flatMap(([name, text]) => (isSelected(name) ? [text] : [])), ...problems],
     ...revisionOf(inventory),
     [INTERNAL]: {
+      isBlind: assessments.some(
+        ({ guest, copies }) =>
+          isSelected(guest.name) && observation?.clusters[(copies.current ?? guest).cluster]?.via === null,
+      ),
       syncWarnings: syncWarnings(inventory, now),
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),
@@ -158,11 +162,13 @@ export function statusExitCode({
   containers,
   operations,
   stale,
+  [INTERNAL]: internal,
 }: Status): ExitCode {
   if (problems.length > 0) return EXIT.failed;
   const busyNames = operations.flatMap(({ status, container }) => (status === 'running' ? [container] : []));
   const hasErrorState = containers.some((r) => r.error !== null && !busyNames.includes(r.container));
   if (left.length > 0 || paused?.by === SYSTEM_AUTHOR || hasErrorState) return EXIT.blocked;
   if (containers.some((r) => r.verdict === 'unhealthy' && r.maintenance === null)) return EXIT.unhealthy;
-  return stale ? EXIT.inconclusive : EXIT.ok;
+  const isInDoubt = containers.some((r) => r.verdict === 'inconclusive' && r.maintenance === null);
+  return stale || isInDoubt || internal?.isBlind === true ? EXIT.inconclusive : EXIT.ok;
 }

@@ -254,13 +254,21 @@ function noBackupGate(
     ...fail('backup', evidence, flip),
     [INTERNAL]: { acceptable: acceptedBackup(usable, rules), isTooOld: usable === tooOld },
   });
+  // Only the daily check reads the jobs.
+  const elsewhere = state.ahead?.found.find(
+    ({ key, guests }) => key.startsWith('backup-job-elsewhere ') && guests?.includes(name) === true,
+  );
+  const newer =
+    elsewhere === undefined
+      ? ''
+      : `its job writes newer backups to another storage, so ${elsewhere.text}; otherwise, `;
   if (tooOld !== null)
     return unlessAccepted(
       tooOld,
       dataLossMs(tooOld, rules) > backup.maxAgeMs
         ? `the newest usable backup is ${backupAgeText(tooOld, rules)}, but backup.maxAge is ${formatDuration(backup.maxAgeMs)}`
         : `the newest usable backup belongs to an earlier copy, and is ${backupAgeText(tooOld, rules)}`,
-      `to accept the data loss, run ${accepting(tooOld)}`,
+      `${newer}to accept the data loss, run ${accepting(tooOld)}`,
     );
   const named = rules.named?.volid;
   if (named !== undefined && !backups.some((b) => archiveOf(b.volid) === archiveOf(named)))

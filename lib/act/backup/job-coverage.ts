@@ -13,6 +13,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { lastObservation } from '../../state/observation.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { addTo, groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
@@ -44,7 +45,11 @@ export async function checkJobCoverage(
   const isMoving = (op: Operation): boolean =>
     op.kind === 'failover' && phaseOf(op) !== 'verified' && at - op.createdAt < MOVE_WAIT_MS;
   if (operations.running().some(isMoving)) return;
-  const clusters = [...new Set(moved.flatMap((each) => each.clusters))].filter(isSeen);
+  // A node with outdated configs has outdated jobs too, and knows none of the newer copies.
+  const views = lastObservation(state.local, at)?.clusters;
+  const clusters = [...new Set(moved.flatMap((each) => each.clusters))].filter(
+    (name) => isSeen(name) && (views?.[name]?.outdated ?? []).length === 0,
+  );
   const found = new Map(
     await Promise.all(clusters.map(async (name) => [name, await problemsIn(context, name, moved)] as const)),
   );

@@ -11,6 +11,7 @@ import { groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { copyVmids } from '../copies/clusters-and-vmids.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
+import { jobIntervalMs } from './job-interval.ts';
 
 export interface UncoveredCopy {
   /** The gap, in a sentence. */
@@ -32,7 +33,7 @@ interface CoverageGap extends GuestWithCopy {
 }
 
 /**
- * Finds the copies that no enabled job covers, by guest name. A guest that no job has ever covered is omitted: the
+ * Finds the copies that an enabled job misses, by guest name. A guest that no job has ever covered is omitted: the
  * failover changed nothing there, and `doctor` reports it. A job's command lists all of its missing copies, since a
  * second command would overwrite what the first one added. It leaves out the vmids in `deleted`.
  */
@@ -96,7 +97,7 @@ function gapText(gaps: readonly CoverageGap[], enabled: readonly BackupJob[]): s
 
 /** The five-minute job and the regular ones don't replace each other: one has the newest data, the others the history. */
 function coverageGapsOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJob[]): CoverageGap[] {
-  const regular = coverageGapOf(
+  const regular = regularGapsOf(
     { guest, copy },
     enabled.filter(({ storage }) => !isFrequentStorage(storage)),
   );
@@ -111,12 +112,13 @@ function coverageGapsOf({ guest, copy }: GuestWithCopy, enabled: readonly Backup
       excluded.includes(copy.vmid) &&
       !excluded.includes(known),
   );
-  return [...(regular === null ? [] : [regular]), ...frequent.map((job) => ({ guest, copy, job, known }))];
+  return [...regular, ...frequent.map((job) => ({ guest, copy, job, known }))];
 }
 
-/** Jobs of deleted guests cover nothing, so the vmids have to exist as well. */
-function coverageGapOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJob[]): CoverageGap | null {
-  if (jobsCovering(copy, enabled).length > 0) return null;
+/** The jobs that cover another vmid of the guest, and for which the copy has no equivalent. */
+function regularGapsOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJob[]): CoverageGap[] {
+  const covering = jobsCovering(copy, enabled);
+  const isRead = (job: BackupJob): boolean => writesToBackupStorage(job, guest, copy.cluster);
   const found = enabled.flatMap((job) => {
     const ours = coveredVmids(job).flatMap((covered) => {
       const epoch = lowestEpochOf(guest, copy.cluster, covered);
@@ -124,11 +126,22 @@ function coverageGapOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJ
     });
     const known = ours.toSorted((a, b) => a.epoch - b.epoch)[0]?.vmid;
     // In another cluster, no job has ever listed the guest.
-    const isSuitable =
-      copy.cluster !== guest.cluster && job.byVmid && writesToBackupStorage(job, guest, copy.cluster);
+    const isSuitable = copy.cluster !== guest.cluster && job.byVmid && isRead(job);
     return known !== undefined || isSuitable ? [{ guest, copy, job, known }] : [];
   });
-  return found.find(({ job }) => writesToBackupStorage(job, guest, copy.cluster)) ?? found[0] ?? null;
+  const gaps: CoverageGap[] = [];
+  for (const gap of found.toSorted(
+    (a, b) => Number(isRead(b.job)) - Number(isRead(a.job)) || jobIntervalMs(a.job) - jobIntervalMs(b.job),
+  )) {
+    const { job, known } = gap;
+    // Each node may back up its guests to another storage.
+    const replaces = (other: BackupJob): boolean =>
+      known === undefined ||
+      (jobIntervalMs(other) <= jobIntervalMs(job) &&
+        (other.storage === job.storage || job.node !== undefined || (isRead(other) && isRead(job))));
+    if (![...covering, ...gaps.map((each) => each.job)].some(replaces)) gaps.push(gap);
+  }
+  return gaps;
 }
 
 /** The enabled jobs that back up a copy. */

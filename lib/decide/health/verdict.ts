@@ -24,7 +24,7 @@ import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
 import { respondingGuestOn } from '../nodes/signs-of-life.ts';
 import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
-import { hasBootEndedStop } from './after-boot.ts';
+import { hasBootEndedStop, wasStoppedForPowerCut } from './after-boot.ts';
 import { independentlyFailing } from './independent-failures.ts';
 import { recordedManualStop, manualStopReason } from './manual-stop.ts';
 import { stallReason } from './stalled-vm.ts';
@@ -202,9 +202,11 @@ export function intentionalStopVerdict(
   if (view === undefined) return null;
   const recordedStop = recordedManualStop(record, current);
   const lastHealthyAt = record?.lastHealthyAt ?? null;
-  const stopped = hasBootEndedStop(current, record, observation)
-    ? null
-    : manualStopReason(observation, current, recordedStop, { kept, lastHealthyAt });
+  const stopped =
+    hasBootEndedStop(current, record, observation) ||
+    wasStoppedForPowerCut(current, record, observation, kept)
+      ? null
+      : manualStopReason(observation, current, recordedStop, { kept, lastHealthyAt });
   const until = rebootGraceUntil({
     guest,
     kept,
@@ -240,6 +242,11 @@ export function verdictOf(
     return {
       kind: 'unhealthy',
       reason: `the cluster has no config for the current copy, ${copyName(current)}`,
+    };
+  if (probesPass(guest, probes) && current === null && isVmidMissing(guest, observation))
+    return {
+      kind: 'inconclusive',
+      reason: `its checks pass, but vmid ${guest.vmid} was not found in cluster ${guest.cluster}`,
     };
   if (probesPass(guest, probes)) return { kind: 'healthy', reason: passReason(guest, probes) };
   const run = runOf();
@@ -290,6 +297,14 @@ export function verdictOf(
     return { kind: 'unhealthy', reason: `stand-alone node ${current.node} does not respond; ${failed}` };
   const reason = `node ${current.node} is offline; ${failed}`;
   return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
+}
+
+/** Whether the inventory's vmid does not exist, and no cluster that could have a copy of the guest is out of sight. */
+export function isVmidMissing({ cluster, vmid, nodes }: ProtectedGuest, { clusters }: Observation): boolean {
+  return (
+    [{ cluster }, ...nodes].every((each) => clusters[each.cluster]?.quorate === true) &&
+    clusters[cluster]?.guests.some((guest) => guest.vmid === vmid) === false
+  );
 }
 
 function doubted(failed: string, doubt: string): Verdict {

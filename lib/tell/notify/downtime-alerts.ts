@@ -2,6 +2,7 @@
 
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
+import { isVmidMissing } from '../../decide/health/verdict.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { remainingText } from '../../decide/times/estimates.ts';
@@ -65,6 +66,10 @@ export function withDowntime(
         : [];
     if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
     if (sight !== undefined) unseen.set(container, isOverdue);
+    if (isOverdue && sight === undefined && current === null && isVmidMissing(guest, observation)) {
+      const next = `correct its vmid (${guest.file}:${guest.line}), or remove the entry`;
+      return hasAlert ? [] : [alert('is not protected', verdict.reason, next)];
+    }
     return isOverdue && sight === undefined
       ? [
           alert(

@@ -60,6 +60,8 @@ export interface Status {
   /** Set if `sync` follows the inventory. */
   readonly revision?: Revision;
   readonly [INTERNAL]?: {
+    /** The last poll could not read the cluster of a listed guest. */
+    readonly isBlind?: boolean;
     readonly syncWarnings?: readonly string[];
     readonly graceLines: readonly string[];
     readonly unprotected?: readonly string[];

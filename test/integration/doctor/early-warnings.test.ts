@@ -16,11 +16,14 @@ const certificate = (name: string): DoctorFinding => ({
 
 test('an early warning names its subject and the command, and groups certificates that expire together', () => {
   const findings = [certificate('pve1'), certificate('pve2')];
-  assert.deepEqual(earlyWarnings({ guests: {} }, { containers: {} }, { consequences: [], findings }), [
-    {
-      key: 'tls-expires home',
-      title: 'pve1 and pve2: its certificate expires in 9 d',
-      text: 'on that node: `pvecm updatecerts --force`',
-    },
-  ]);
+  assert.deepEqual(
+    earlyWarnings({ guests: {} }, { containers: {}, recentRuns: [] }, { consequences: [], findings }),
+    [
+      {
+        key: 'tls-expires home',
+        title: 'pve1 and pve2: its certificate expires in 9 d',
+        text: 'on that node: `pvecm updatecerts --force`',
+      },
+    ],
+  );
 });

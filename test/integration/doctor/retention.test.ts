@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { retainingRules } from '../../../lib/decide/backups/prune.ts';
+import { runsOfWeek } from '../../../lib/decide/backups/schedule.ts';
 import { maxRetainedCount, retentionFor } from '../../../lib/features/doctor/decide/backups/retention.ts';
-import { runsOfWeek } from '../../../lib/features/doctor/decide/backups/schedule.ts';
 import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts';
 import type { RetentionPolicy } from '../../../lib/model/inventory/inventory.ts';
 import { parseBackupResults } from '../../../lib/observe/backups/backup-results.ts';

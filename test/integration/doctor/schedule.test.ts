@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { longestScheduleGap } from '../../../lib/features/doctor/decide/backups/schedule.ts';
+import { longestScheduleGap } from '../../../lib/decide/backups/schedule.ts';
 
 const HOUR = 3_600_000;
 

@@ -9,7 +9,7 @@ import { readInventoryVersion } from '../../../inventory/read/git-version.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, FailedError, type ExitCode } from '../../../util/errors.ts';
 import { auditChanges, auditChangesMarkdown, auditChangesText } from '../tell/audit/changes.ts';
-import { auditOf, bootRisks, staysDown, rpoAdvice } from '../tell/audit/model.ts';
+import { auditOf, bootRisks, staysDown, unauditedGuests, rpoAdvice } from '../tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../tell/audit/text.ts';
 import { notVerifiedMarkdown, notVerifiedText } from '../tell/not-verified.ts';
 import { diagnoseProposed } from './diagnose-proposed.ts';
@@ -52,12 +52,27 @@ export async function runAudit(args: AuditArgs, invocation: Invocation): Promise
   }
   const steps = rpoAdvice(diagnosis.findings);
   const risks = bootRisks(diagnosis.findings);
+  const unaudited = unauditedGuests(diagnosis.findings);
   const { notVerified } = diagnosis;
   const columns = io.tty ? io.columns : Infinity;
-  if (args.json) io.out(toJson({ at: facts.at, nodes, toLoseLess: steps, risks, notVerified }));
+  if (args.json)
+    io.out(
+      toJson({
+        at: facts.at,
+        nodes,
+        toLoseLess: steps,
+        risks,
+        notVerified,
+        ...(unaudited.length === 0 ? {} : { unaudited }),
+      }),
+    );
   else if (args.markdown)
-    io.out([auditMarkdown(nodes, steps, risks), ...notVerifiedMarkdown(notVerified)].join('\n\n'));
+    io.out([auditMarkdown(nodes, steps, risks, unaudited), ...notVerifiedMarkdown(notVerified)].join('\n\n'));
   else
-    io.out([auditText(nodes, columns, steps, risks), ...notVerifiedText(notVerified, columns)].join('\n\n'));
-  return staysDown(nodes).length === 0 ? EXIT.ok : EXIT.unhealthy;
+    io.out(
+      [auditText(nodes, columns, steps, risks, unaudited), ...notVerifiedText(notVerified, columns)].join(
+        '\n\n',
+      ),
+    );
+  return staysDown(nodes).length + unaudited.length === 0 ? EXIT.ok : EXIT.unhealthy;
 }

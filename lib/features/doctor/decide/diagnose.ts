@@ -26,12 +26,14 @@ import { checkNetworkGuests } from './cluster/network-guests.ts';
 import { checkPairs } from './cluster/pair.ts';
 import { checkPrivileges } from './cluster/privileges.ts';
 import { checkShells } from './cluster/shells.ts';
+import { checkUnlistedNodes } from './cluster/unlisted-nodes.ts';
 import { checkVotes } from './cluster/votes.ts';
 import { buildDoctorContext, type ClusterContext, type DoctorContext } from './context.ts';
 import { checkDependencies, unverifiedDependencies } from './dependencies/dependency-findings.ts';
 import type { DoctorFacts, DoctorFinding, FindingLevel, Subject } from './facts.ts';
 import { checkDrills } from './guests/drills.ts';
 import { checkGuests } from './guests/guests.ts';
+import { checkMistakenGuests } from './guests/mistaken-guests.ts';
 import { exposureText } from './guests/node-return.ts';
 import { checkRestores } from './guests/restores.ts';
 import { splitBrainExposures } from './guests/split-brain-exposure.ts';
@@ -74,6 +76,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkPrivileges(context),
     ...checkEndpoints(context),
     ...checkClusters(context),
+    ...checkUnlistedNodes(context),
     ...checkFences(context),
     ...checkPairs(context),
     ...checkInstances(context),
@@ -84,6 +87,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkReplicas(context),
     ...checkShells(context),
     ...checkGuests(context),
+    ...checkMistakenGuests(context),
     ...checkSharedDirectories(context),
     ...checkBackups(context),
     ...checkBackupFrequency(context),

@@ -1,59 +1,52 @@
-/**
- * Finds problems that would prevent currently healthy guests from failing over if their node failed now. These are the
- * only `doctor` findings that trigger a notification. Pure.
- */
+/** Words the alerts of the daily check: the failovers that would be blocked, and the other failures of `doctor`. Pure. */
 
 import { blockingGate, fail, plainEvidence } from '../../../decide/gate.ts';
-import type { Gate, Verdict } from '../../../model/decision.ts';
-import { ruleOf, type GateName } from '../../../model/gate-rules.ts';
+import type { Gate } from '../../../model/decision.ts';
+import { ruleOf } from '../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { ownNode } from '../../../model/inventory/mutual.ts';
 import type { State } from '../../../model/state/state.ts';
-import { addTo, groupBy } from '../../../util/lists.ts';
+import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
+import { needsAlert, type Cause } from './alerted-findings.ts';
 import type { Diagnosis } from './diagnose.ts';
 import type { DoctorFinding, FindingId } from './facts.ts';
+import { blockReason, remedy } from './predictions/block-reason.ts';
 import type { Consequence } from './predictions/consequence.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
-
-/** A lost dependency, else the first failed gate, or the verdict if no gate has failed. */
-type Cause = 'dependency' | GateName | Verdict['kind'];
-
-/** Findings that will end the protection, or have ended it, and that no decision shows yet. */
-const EXPIRY_FINDINGS: readonly FindingId[] = [
-  'token-expires',
-  'tls-expires',
-  'privilege-missing',
-  'shell-silent',
-  'fence-silent',
-  'fence-reads-off',
-  'fence-timer',
-  'canary-silent',
-  'drill-failed',
-  'standby-touched',
-  'backup-directory-shared',
-  'backup-gap',
-  'backup-job-costly',
-  'backup-history-short',
-  'instance-silent',
-  'inventory-differs',
-];
 
 /** A guest needs a new backup. Another obstacle, or an operator who accepts the loss, hides that in a prediction. */
 const BACKUP_FINDINGS: readonly FindingId[] = ['backup-old', 'backup-missing', 'backup-unusable'];
 /** With one of these, another backup would not help. */
 const STORAGE_FINDINGS: readonly FindingId[] = ['backup-storage-local', 'storage-missing', 'storage-full'];
+/** Why no new backups arrive. */
+const JOB_FINDINGS: readonly FindingId[] = [
+  'backup-job-missing',
+  'backup-job-disabled',
+  'backup-job-elsewhere',
+  'backup-job-rare',
+];
+/** Why a failed node could not be proven off. */
+const FENCE_FINDINGS: readonly FindingId[] = [
+  'fence-missing',
+  'fence-manual',
+  'fence-silent',
+  'fence-not-armed',
+  'fence-untried',
+  'pair-unready',
+];
 
 interface Obstacle extends Consequence {
+  readonly key: Cause;
   readonly gate: Gate | undefined;
 }
 
 /** Creates one entry per problem, however many guests it affects. `unreachable`: the clusters that do not respond. */
 export function earlyWarnings(
   inventory: Pick<Inventory, 'guests' | 'mutual'>,
-  { containers: known }: Pick<State, 'containers'>,
+  state: Pick<State, 'containers' | 'recentRuns'>,
   { consequences, findings }: Pick<Diagnosis, 'consequences' | 'findings'>,
   unreachable: readonly string[] = [],
 ): EarlyWarning[] {
@@ -62,20 +55,17 @@ export function earlyWarnings(
   // In a mutual pair, the instance that would fail the guest over warns, as long as it can.
   const hasPeer =
     mutual !== undefined && unreachable.length === 0 && !findings.some(({ id }) => id === 'instance-silent');
-  const groups = new Map<Cause, Obstacle[]>();
+  const blocked: Obstacle[] = [];
   for (const consequence of consequences) {
-    const { event, outcome, container, cluster, cause, decision } = consequence;
+    const { event, outcome, container, cause, decision } = consequence;
     // A guest that is down or manually stopped has already been reported.
-    if (known[container]?.verdict?.kind !== 'healthy' || decision.verdict.kind === 'stopped-by-hand')
-      continue;
-    // A failed drill has a separate warning.
     if (
-      event !== 'node-dies' ||
-      outcome === 'automatic' ||
-      cause?.kind === 'drill' ||
-      (hasPeer && cluster === own)
+      state.containers[container]?.verdict?.kind !== 'healthy' ||
+      decision.verdict.kind === 'stopped-by-hand'
     )
       continue;
+    // A failed drill has a separate warning.
+    if (event !== 'node-dies' || outcome === 'automatic' || cause?.kind === 'drill') continue;
     const expectsAutomatic =
       guests[container]?.failover.auto === true &&
       !(mutual !== undefined && needsOnlyConfirmation(consequence));
@@ -85,17 +75,24 @@ export function earlyWarnings(
     const backup = findings.find(({ id, name }) => name === container && BACKUP_FINDINGS.includes(id));
     if (backup !== undefined && !obstacles.has('backup'))
       obstacles.set('backup', fail('backup', backup.text, null));
-    for (const [key, gate] of obstacles) addTo(groups, key, { ...consequence, gate });
+    for (const [key, gate] of obstacles) blocked.push({ ...consequence, key, gate });
   }
+  const groups = groupBy(
+    blocked.filter(({ cluster }) => !hasPeer || cluster !== own),
+    ({ key }) => key,
+  );
+  const alerted = findings.filter(
+    (found) =>
+      needsAlert(found, blocked, state) &&
+      (mutual === undefined || isForInstance(found, inventory, consequences)),
+  );
   return [
     ...[...groups].map(([key, ones]) => ({
       key,
       ...groupText(key, ones, findings, unreachable),
       guests: ones.map(({ container }) => container),
     })),
-    ...expiryWarnings(
-      findings.filter((found) => mutual === undefined || isForInstance(found, inventory, consequences)),
-    ),
+    ...findingWarnings(alerted),
   ];
 }
 
@@ -132,22 +129,34 @@ function isForInstance(
   // An instance without guests has no notes in which the other one could see its inventory.
   if (id === 'inventory-differs') return isFirst || consequences.every((each) => each.cluster !== own);
   // The nodes usually have the same canaries.
-  return id === 'canary-silent' ? isFirst : cluster === own;
+  return id === 'canary-silent' ? isFirst : cluster === own || cluster === null;
 }
 
-/** The certificates of a cluster expire on the same day, so they share one entry. */
-function expiryWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
-  const groups = groupBy(
-    findings.filter(({ id }) => EXPIRY_FINDINGS.includes(id)),
-    ({ id, cluster, name }) => `${id} ${id === 'tls-expires' ? (cluster ?? '') : name}`,
+/** Subjects with the same problem share one entry, as do the certificates of a cluster, which expire on the same day. */
+function findingWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
+  const keyOf = ({ id, cluster, name }: DoctorFinding): string =>
+    `${id} ${id === 'tls-expires' ? (cluster ?? '') : name}`;
+  const distinct = [...groupBy(findings, ({ id, name }) => `${id} ${name}`).values()].flatMap((same) =>
+    same.slice(0, 1),
   );
-  return [...groups].flatMap(([key, [first, ...others]]) => {
+  const groups = groupBy(distinct, (found) =>
+    found.id === 'tls-expires' ? keyOf(found) : `${found.id} ${found.text} ${fixText(found)}`,
+  );
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
     if (first === undefined) return [];
-    const { text, fix, commands } = first;
-    const how = [fix ?? [], commands.map((command) => `\`${command}\``).join(', ')].flat().filter(Boolean);
-    const names = listed([first, ...others].map(({ name }) => name));
-    return [{ key, title: `${names}: ${text}`, text: how.join(' ') }];
+    const names = group.map(({ name }) => name);
+    return {
+      key: keyOf(first),
+      title: `${listed(names)}: ${first.text}`,
+      text: fixText(first),
+      ...(first.kind === 'container' ? { guests: names } : {}),
+    };
   });
+}
+
+function fixText({ fix, commands }: DoctorFinding): string {
+  return [fix, commands.map((command) => `\`${command}\``).join(', ')].filter(Boolean).join(' ');
 }
 
 function groupText(
@@ -167,7 +176,7 @@ function groupText(
       title,
       text:
         storage === undefined
-          ? reasonOf(ones)
+          ? backupReason(ones, findings)
           : `${storage.name}: ${storage.text} → ${storage.fix ?? 'run `proxwarden doctor`'}`,
     };
   if (unreachable.length > 0 && ones.every(({ standalone }) => standalone))
@@ -179,7 +188,7 @@ function groupText(
   // When the last node fails, no node is left to report the failure.
   const noQuorum =
     ones.every(({ stuck }) => stuck?.gate === 'quorum') || (gate === 'inconclusive' && down !== '');
-  if (!noQuorum) return { title, text: reasonOf(ones) };
+  if (!noQuorum) return { title, text: reasonOf(ones, findings) };
   const unheard = findings.find(({ id }) => id === 'qdevice-unheard');
   if (unheard !== undefined)
     return {
@@ -203,15 +212,37 @@ function groupText(
       };
 }
 
-function reasonOf(ones: readonly Obstacle[]): string {
+/** Data loss is still avoidable, since there is time for a new backup. */
+function backupReason(ones: readonly Obstacle[], findings: Diagnosis['findings']): string {
+  const [first] = ones;
+  if (first?.gate === undefined) return '';
+  const job = findings.find(({ id, name }) => name === first.container && JOB_FINDINGS.includes(id));
+  const backUp = `run \`proxwarden backup ${ones.map(({ container }) => container).join(' ')}\``;
+  const rest =
+    job === undefined
+      ? ` → ${backUp}, and check the backup job`
+      : `; ${job.text} → ${backUp}, and ${fixText(job)}`;
+  return `${plainEvidence(first.gate)}${rest}${detailsHint(ones)}`;
+}
+
+function reasonOf(ones: readonly Obstacle[], findings: Diagnosis['findings']): string {
   const [first] = ones;
   if (first === undefined) return '';
-  const { gate } = first;
-  // Data loss is still avoidable, since there is time for a new backup.
-  const flip =
-    gate?.gate === 'backup'
-      ? `run \`proxwarden backup ${ones.map(({ container }) => container).join(' ')}\`, and check the backup job`
-      : (gate?.flip ?? null);
-  const more = ones.length > 1 ? ' (`proxwarden doctor` has details for each guest)' : '';
-  return `${gate === undefined ? first.decision.why : plainEvidence(gate)}${flip === null ? '' : ` → ${flip}`}${more}`;
+  const { gate, cluster, node } = first;
+  // The gate and the verdict describe the supposed failure as if it had happened, and advise on that.
+  if (gate === undefined)
+    return `a failure of ${node} could not be told from a network problem → run \`proxwarden doctor\``;
+  const fence = findings.find(
+    (f) =>
+      FENCE_FINDINGS.includes(f.id) && f.cluster === cluster && (f.name === node || f.kind === 'cluster'),
+  );
+  if (gate.gate === 'proof' && fence !== undefined)
+    return `${node}: ${fence.text} → ${fixText(fence)}${detailsHint(ones)}`;
+  const supposed = { ...first, stuck: gate };
+  const fix = remedy(supposed);
+  return `the obstacle after a failure of ${node} would be: ${blockReason(supposed)}${fix === null ? '' : ` → ${fix}`}${detailsHint(ones)}`;
+}
+
+function detailsHint(ones: readonly Obstacle[]): string {
+  return ones.length > 1 ? ' (`proxwarden doctor` has details for each guest)' : '';
 }

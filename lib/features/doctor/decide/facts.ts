@@ -1,6 +1,7 @@
 /** The input and output of `doctor`, as plain read-only data. Times are epoch milliseconds. */
 
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
+import type { Net } from '../../../model/cluster/guest-config.ts';
 import type { GuestRef } from '../../../model/cluster/guest-kind.ts';
 import type { NodeNetwork } from '../../../model/cluster/node-hardware.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
@@ -216,6 +217,7 @@ export const FINDINGS = {
   'inventory-differs': ['warn', 'the nodes of a mutual pair use different inventories'],
   unread: ['warn', 'a check was skipped because its data could not be read'],
   'node-offline': ['fail', 'a node is offline'],
+  'node-unlisted': ['warn', 'a node of the cluster is not in the inventory'],
   'clock-off': ['fail', 'the clocks of the ProxWarden host and a node differ'],
   'dependency-on-node': ['warn', 'something that a failover needs fails together with the node'],
   'alerts-on-node': ['warn', 'every notification target is unreachable while the node is down'],
@@ -278,6 +280,8 @@ export const FINDINGS = {
   'check-fails': ['fail', 'the guest fails its checks'],
   'only-runs': ['note', 'the only check is whether the guest is running'],
   'check-elsewhere': ['warn', 'a check does not use the guest’s own address'],
+  'check-other-guest': ['fail', 'the checks reach another guest than the one with that vmid'],
+  'address-shared': ['fail', 'another running guest has the guest’s address'],
   'backup-missing': ['fail', 'there is no backup'],
   'backup-old': ['fail', 'the newest backup is older than backup.maxAge'],
   'backup-unusable': ['fail', 'no backup is usable'],
@@ -321,6 +325,8 @@ export interface Machine {
   readonly guest: (GuestRef & { readonly name: string }) | null;
   readonly addresses: readonly string[];
   readonly macs: readonly string[];
+  /** The guest's NICs. */
+  readonly nets?: readonly Net[];
 }
 
 export interface NetworkFacts {

@@ -62,7 +62,9 @@ export async function readRunningGuests(
       const config = details.get(`${node}/${vmid}`) ?? (await api.survey.config(node, guest, options)).facts;
       const addresses = await readGuestAddresses(api, guest, config, options);
       const ref = { vmid, ...storedKind(guest), name: plainText(name) };
-      return [{ cluster: view.cluster, node, guest: ref, addresses, macs: config.macs }];
+      return [
+        { cluster: view.cluster, node, guest: ref, addresses, macs: config.macs, nets: config.config.nets },
+      ];
     } catch (error) {
       rethrowUnlessRequestFailed(error, options.signal);
       errors.push(messageOf(error));

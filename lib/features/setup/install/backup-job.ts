@@ -4,6 +4,7 @@
 
 import { extendJob } from '../../../decide/backups/job-coverage.ts';
 import { parseBackupNotes } from '../../../decide/backups/notes.ts';
+import { longestScheduleGap } from '../../../decide/backups/schedule.ts';
 import type {
   BackupJob,
   BackupView,
@@ -14,7 +15,6 @@ import type {
 } from '../../../model/cluster/storage.ts';
 import type { ProtectedGuest, RetentionPolicy } from '../../../model/inventory/inventory.ts';
 import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/backups/retention.ts';
-import { longestScheduleGap } from '../../doctor/decide/backups/schedule.ts';
 import { bytesPerRun, type SizedGuest } from './backup-size.ts';
 
 /** 00:30 avoids both the hour that daylight saving time skips and the usual hours of test restores. */

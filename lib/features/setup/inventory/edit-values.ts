@@ -1,6 +1,6 @@
 /** Sets a value in the text of an inventory file, and changes nothing else. Pure. */
 
-import { isMap, isNode, isScalar, parseAllDocuments, type YAMLMap } from 'yaml';
+import { isMap, isNode, isScalar, isSeq, parseAllDocuments, type YAMLMap } from 'yaml';
 
 /**
  * `value`: YAML in flow style. Returns null if the path leads through an alias, or if the edit would remove a comment or
@@ -29,14 +29,40 @@ export function withValue(
   return `${text.slice(0, from)}${entry}${text.slice(to)}`;
 }
 
+/** Appends `item` to a list, or to a single value, unless it is there. Returns null if the path has neither. */
+export function withListItem(
+  text: string,
+  path: readonly string[],
+  item: string,
+  cluster: string,
+): string | null {
+  const list: unknown = parseAllDocuments(text)
+    .find((each) => (each.get('cluster') ?? cluster) === cluster && each.hasIn(path))
+    ?.getIn(path, true);
+  const items = isSeq(list) ? list.items : [list];
+  if (items.some((each) => isScalar(each) && each.value === item)) return text;
+  const last = items.at(-1);
+  const [from, to] = isScalar(last) ? (last.range ?? []) : [];
+  if (from === undefined || to === undefined) return null;
+  const written = /^[a-z][\w.:/-]*$/i.test(item) ? item : `'${item}'`;
+  if (!isSeq(list)) return `${text.slice(0, from)}[ ${text.slice(from, to)}, ${written} ]${text.slice(to)}`;
+  if (list.flow === true) return `${text.slice(0, to)}, ${written}${text.slice(to)}`;
+  const indent = /^ */.exec(text.slice(text.lastIndexOf('\n', from) + 1))?.[0] ?? '';
+  return withLineAfter(text, to, `${indent}- ${written}`);
+}
+
+function withLineAfter(text: string, position: number, line: string): string {
+  const lineEnd = position + text.slice(position).search(/\r?\n|$/);
+  return `${text.slice(0, lineEnd)}${text.includes('\r\n') ? '\r\n' : '\n'}${line}${text.slice(lineEnd)}`;
+}
+
 /** Adds the entry after a mapping's first one, which is usually the vmid. */
 function withEntry(text: string, { items: [first], flow }: YAMLMap, entry: string): string | null {
   const [from, to] = [isScalar(first?.key) ? first.key.range?.[0] : undefined, endOf(text, first?.value)];
   if (from === undefined || to === undefined) return null;
   if (flow === true) return `${text.slice(0, to)}, ${entry}${text.slice(to)}`;
-  const lineEnd = to + text.slice(to).search(/\r?\n|$/);
   const indent = ' '.repeat(from - text.lastIndexOf('\n', from) - 1);
-  return `${text.slice(0, lineEnd)}${text.includes('\r\n') ? '\r\n' : '\n'}${indent}${entry}${text.slice(lineEnd)}`;
+  return withLineAfter(text, to, `${indent}${entry}`);
 }
 
 /** The range of a block collection includes its line break. */

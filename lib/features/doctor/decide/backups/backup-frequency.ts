@@ -4,6 +4,7 @@
  */
 
 import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
+import { longestScheduleGap, runsOfWeek } from '../../../../decide/backups/schedule.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import type { LastBackupResult } from '../../../../model/cluster/storage.ts';
 import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
@@ -17,7 +18,6 @@ import { typeOf } from './frequent-cost.ts';
 import { hasFrequentJob, planFrequentBackups } from './frequent-plan.ts';
 import { exclusionsForJob } from './needless-backups.ts';
 import { maxRetainedCount, retentionPolicyOf, retentionFor, retentionText } from './retention.ts';
-import { longestScheduleGap, runsOfWeek } from './schedule.ts';
 
 /** Candidate intervals in hours, best first. Each divides a day evenly. */
 const INTERVAL_HOURS = [1, 2, 4, 6, 12];

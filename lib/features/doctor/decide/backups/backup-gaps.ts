@@ -1,6 +1,7 @@
 /** Measures the time between a guest's backups, and finds jobs that fall behind their schedule. Pure. */
 
 import { createdAtByHostClock } from '../../../../decide/backups/clocks.ts';
+import { isFrequentJob, jobIntervalMs } from '../../../../decide/backups/job-interval.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { apiResponds } from '../../../../model/cluster/node-online.ts';
 import type { BackupJob, BackupView } from '../../../../model/cluster/storage.ts';
@@ -10,7 +11,6 @@ import { listed } from '../../../../util/text.ts';
 import { DAY_MS, formatDuration, formatSpan, HOUR_MS, MINUTE_MS } from '../../../../util/units.ts';
 import { finding, type DoctorContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding } from '../facts.ts';
-import { isFrequentJob, jobIntervalMs } from './job-interval.ts';
 import { survivingStorages } from './placement.ts';
 import { jobRetention } from './retention.ts';
 

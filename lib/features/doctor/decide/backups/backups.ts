@@ -6,6 +6,8 @@ import {
   type UncoveredCopy,
   writesToBackupStorage,
 } from '../../../../decide/backups/job-coverage.ts';
+import { jobIntervalMs } from '../../../../decide/backups/job-interval.ts';
+import { longestScheduleGap } from '../../../../decide/backups/schedule.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
@@ -21,7 +23,6 @@ import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
 import { passthroughDisks } from './passthrough-disks.ts';
 import { checkBackupPlacement } from './placement.ts';
-import { longestScheduleGap } from './schedule.ts';
 
 export function checkBackups(context: DoctorContext): DoctorFinding[] {
   const guests = context.clusters.flatMap(({ containers }) =>
@@ -161,7 +162,7 @@ function checkDamagedBackups(
 }
 
 function checkBackupJobs(
-  { facts }: ClusterContext,
+  { facts, view }: ClusterContext,
   { guest, at }: GuestContext,
   about: Subject,
   gap: UncoveredCopy | undefined,
@@ -198,15 +199,26 @@ function checkBackupJobs(
           ),
         ];
   const onStorage = enabled.filter((job) => writesToBackupStorage(job, guest, at.cluster));
-  if (onStorage.length === 0)
+  const intervalMs = Math.min(...onStorage.map(jobIntervalMs));
+  // A more frequent job has newer backups, unless they fail together with the node.
+  const unread = enabled.filter(
+    (job) =>
+      onStorage.length === 0 ||
+      (jobIntervalMs(job) < intervalMs &&
+        view?.storages.some(({ storage, shared }) => storage === job.storage && !shared) !== true),
+  );
+  if (unread.length > 0) {
+    const ids = [...new Set(unread.flatMap(({ storage }) => storage ?? []))];
+    const add = `add ${listed(ids)} to backup.storage and run \`proxwarden init --rights\`, or `;
     return [
       finding(
         'backup-job-elsewhere',
         about,
-        `the backup job (${listed(enabled.map((j) => `${j.id} to ${j.storage ?? 'a directory'}`))}) does not write to ${storages}, the storage that a failover restores from`,
-        `add the job's storage to backup.storage, or change the job to write to ${storages}`,
+        `the backup job (${listed(unread.map((j) => `${j.id} to ${j.storage ?? 'a directory'}`))}) does not write to ${storages}, the storage that a failover restores from`,
+        `${ids.length === 0 ? '' : add}change the job to write to ${storages}`,
       ),
     ];
+  }
   return [
     ...checkFrequency(onStorage, backup.maxAgeMs, about),
     ...checkRetention(facts.storages ?? [], onStorage, about),

@@ -1,13 +1,13 @@
 /** Decides whether a guest can be backed up every five minutes at little cost. Pure. */
 
 import { jobsCovering } from '../../../../decide/backups/job-coverage.ts';
+import { isFrequentJob, jobIntervalMs } from '../../../../decide/backups/job-interval.ts';
 import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { storageOf } from '../../../../model/cluster/volid.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 import { formatDuration, HOUR_MS } from '../../../../util/units.ts';
 import type { ClusterContext, GuestContext } from '../context.ts';
-import { isFrequentJob, jobIntervalMs } from './job-interval.ts';
 
 /** Elsewhere vzdump copies the whole container in every run, and suspends it. */
 const SNAPSHOT_STORAGES = ['lvmthin', 'zfspool', 'rbd', 'btrfs'];

@@ -1,5 +1,6 @@
 /** Checks jobs that run every few minutes: for guests that make them costly, and for a retention that ends soon. Pure. */
 
+import { isFrequentJob, jobIntervalMs } from '../../../../decide/backups/job-interval.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
@@ -8,7 +9,6 @@ import { DAY_MS, formatDuration } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { FREQUENT_RETENTION } from './frequent-plan.ts';
-import { isFrequentJob, jobIntervalMs } from './job-interval.ts';
 import { jobRetention, maxRetainedCount } from './retention.ts';
 
 export function checkFrequentJobs({ clusters }: DoctorContext): DoctorFinding[] {

@@ -4,6 +4,7 @@
  */
 
 import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
+import { isFrequentJob } from '../../../../decide/backups/job-interval.ts';
 import { clustersOf, copyVmids } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { allCopies } from '../../../../decide/copies/find-copies.ts';
 import { frequentStorageOf, isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
@@ -17,7 +18,6 @@ import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { protectedGuests, type ClusterContext, type DoctorContext, type GuestContext } from '../context.ts';
 import { costOfGuest, costOnSite, fleecingStorage, typeOf, type JobSite } from './frequent-cost.ts';
-import { isFrequentJob } from './job-interval.ts';
 import { storageFailsWithNode } from './placement.ts';
 
 const JOB_NAME = 'proxwarden-frequent';

@@ -1,10 +1,10 @@
 /** Estimates the data loss when a node fails: everything written since the last scheduled backup. Pure. */
 
+import { longestScheduleGap } from '../../../../decide/backups/schedule.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { measureBackupGaps } from '../backups/backup-gaps.ts';
 import { survivingStorages } from '../backups/placement.ts';
-import { longestScheduleGap } from '../backups/schedule.ts';
 import type { DoctorFacts } from '../facts.ts';
 import type { Consequence } from './consequence.ts';
 

@@ -11,8 +11,8 @@ import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
 import { BOOT_PRICES } from '../../decide/cluster/mutual-boot.ts';
 import { WATCHDOG_RISKS } from '../../decide/cluster/watchdog.ts';
 import type { DoctorFinding } from '../../decide/facts.ts';
+import { blockReason, remedy } from '../../decide/predictions/block-reason.ts';
 import type { RecoveryTime, Consequence } from '../../decide/predictions/consequence.ts';
-import { blockReason, remedy } from '../consequences.ts';
 
 export interface AuditedGuest {
   readonly container: string;
@@ -178,6 +178,15 @@ export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
     [...BOOT_RISKS, ...BOOT_PRICES, ...WATCHDOG_RISKS, 'pair-risk'].includes(id)
       ? [{ text, fix, commands }]
       : [],
+  );
+}
+
+export type UnauditedGuest = Pick<DoctorFinding, 'name' | 'text' | 'fix'>;
+
+/** The guests whose entry selects no guest or the wrong one, so that no node's audit covers them. */
+export function unauditedGuests(findings: readonly DoctorFinding[]): UnauditedGuest[] {
+  return findings.flatMap(({ id, name, text, fix }) =>
+    id === 'container-missing' || id === 'check-other-guest' ? [{ name, text, fix }] : [],
   );
 }
 

@@ -6,7 +6,7 @@ import { groupBy } from '../../../../util/lists.ts';
 import { counted, listed } from '../../../../util/text.ts';
 import { formatDuration, formatSpan } from '../../../../util/units.ts';
 import { commandsOf, UNMEASURED } from '../consequences.ts';
-import { staysDown, type AuditedGuest, type NodeAudit } from './model.ts';
+import { staysDown, type AuditedGuest, type NodeAudit, type UnauditedGuest } from './model.ts';
 
 /** Up to this many guests get one row each. With more, only problems are listed and the rest is counted. */
 const MAX_ROWS = 20;
@@ -182,8 +182,15 @@ export function auditCells(
     }));
 }
 
-/** The whole audit in one sentence. */
-export function auditSummary(audit: readonly NodeAudit[]): string {
+/** The whole audit in one sentence, after one for each guest that it could not cover. */
+export function auditSummary(audit: readonly NodeAudit[], unaudited: readonly UnauditedGuest[]): string {
+  return [
+    ...unaudited.map(({ name, text, fix }) => `${name} is not protected: ${text} → ${fix ?? ''}.`),
+    outcomeSentence(audit, unaudited.length > 0),
+  ].join(' ');
+}
+
+function outcomeSentence(audit: readonly NodeAudit[], hasUnaudited: boolean): string {
   const all = audit.flatMap(({ containers }) => containers);
   const down = staysDown(audit).map(({ container }) => container);
   const waiting = all.filter(({ outcome }) => outcome === 'by-hand').length;
@@ -194,7 +201,7 @@ export function auditSummary(audit: readonly NodeAudit[]): string {
   if (down.length > 0)
     return `${listed(down)} would stay down if ${down.length === 1 ? 'its node' : 'their nodes'} failed now.`;
   const first = waiting === 0 ? '' : `; ${waiting} would wait for you first`;
-  const other = audit.some(({ off }) => off.length > 0) ? 'other ' : '';
+  const other = hasUnaudited || audit.some(({ off }) => off.length > 0) ? 'other ' : '';
   return `Every ${other}protected guest would recover if its node failed${first}.`;
 }
 

@@ -4,7 +4,7 @@ import { code, list, escapeMarkdown, table as markdownTable } from '../../../../
 import { table } from '../../../../tell/formats/tables.ts';
 import { wrapText, wrapHanging } from '../../../../tell/formats/wrap.ts';
 import { capitalize } from '../../../../util/text.ts';
-import { type Advice, type NodeAudit, lossTexts } from './model.ts';
+import { type Advice, type NodeAudit, type UnauditedGuest, lossTexts } from './model.ts';
 import {
   AUDIT_COLUMNS,
   columnsText,
@@ -40,6 +40,7 @@ export function auditText(
   columns: number,
   steps: Steps = [],
   risks: Steps = [],
+  unaudited: readonly UnauditedGuest[] = [],
 ): string {
   const blocks = withGuests(audit).map((node) => {
     const rows = rowsOf(node, audit);
@@ -61,7 +62,7 @@ export function auditText(
   const end = [
     emptyText(audit) ?? [],
     offTexts(audit),
-    auditSummary(audit),
+    auditSummary(audit, unaudited),
     columnsText(audit) ?? [],
     timesText(audit) ?? [],
   ].flat();
@@ -89,10 +90,15 @@ function nodeFailureHeading(node: NodeAudit, audit: readonly NodeAudit[]): strin
 }
 
 /** The audit for a wiki, an issue, or the summary of a CI job. */
-export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], risks: Steps = []): string {
+export function auditMarkdown(
+  audit: readonly NodeAudit[],
+  steps: Steps = [],
+  risks: Steps = [],
+  unaudited: readonly UnauditedGuest[] = [],
+): string {
   const [times, empty] = [timesText(audit), emptyText(audit)];
   return [
-    `**${escapeMarkdown(auditSummary(audit))}**`,
+    `**${escapeMarkdown(auditSummary(audit, unaudited))}**`,
     ...(times === null ? [] : [times]),
     ...(empty === null ? [] : [escapeMarkdown(empty)]),
     ...offTexts(audit).map(escapeMarkdown),

@@ -16,6 +16,7 @@ import { withoutInherited } from '../../inventory/draft/inherited.ts';
 import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
 import { surveyCluster } from '../../observe/survey.ts';
 import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './access/update-privileges.ts';
+import { offerJoinedNodes } from './add-nodes.ts';
 import { chooseAddedStorages } from './backups/added-storages.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
 import { chooseGuests } from './chosen-guests.ts';
@@ -53,7 +54,9 @@ export async function addNewGuests(
     const granted = await api.inspect.privileges({ signal });
     if (lacksPrivileges(granted, storagesUsedIn(inventory, cluster.name), before9))
       await offerPrivileges({ ...context, flags: { ...flags, cluster: cluster.name } });
-    const surveyed = await surveyCluster(await api.survey.names({ signal }), {
+    const names = await api.survey.names({ signal });
+    const hasNewNodes = await offerJoinedNodes({ cluster, inventory, api, names, guests: seen }, context);
+    const surveyed = await surveyCluster(names, {
       api,
       runtime,
       signal,
@@ -109,7 +112,7 @@ export async function addNewGuests(
     const isJobCreated = await offerBackupJob(api, offer, context);
     const common = { draft, tokenFile: null, isNew: false };
     if (draft.containers.length === 0) {
-      if (isJobCreated) return { ...common, text: '', reviews: 0, file: cluster.file };
+      if (isJobCreated || hasNewNodes) return { ...common, text: '', reviews: 0, file: cluster.file };
       throw nothingNewError(cluster.name, draft.leftOut, state);
     }
     const text = additionalFileText(draft);

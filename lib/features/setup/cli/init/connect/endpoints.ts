@@ -106,6 +106,12 @@ async function trustedOrThrow(
   );
 }
 
+/** The endpoint at a node's address in the cluster; undefined: that is no valid address. */
+export function endpointAt(ip: string | null): string | undefined {
+  const host = parseHost(ip ?? '');
+  return host === undefined ? undefined : parseEndpoint(`https://${joinHostPort({ host, port: API_PORT })}`);
+}
+
 interface DiscoveredEndpoint {
   readonly node: string;
   readonly endpoint: DraftEndpoint;
@@ -123,9 +129,7 @@ async function discoverEndpoint(
   known: ReadonlySet<string>,
   context: InitContext,
 ): Promise<DiscoveredEndpoint | null> {
-  const host = parseHost(ip ?? '');
-  const url =
-    host === undefined ? undefined : parseEndpoint(`https://${joinHostPort({ host, port: API_PORT })}`);
+  const url = endpointAt(ip);
   if (url === undefined) return null;
   try {
     const { doubt, shown } = await checkEndpointTrust(url, trust, known, context);

@@ -3,7 +3,7 @@
  * calculates the time between its runs. Pure.
  */
 
-import { MINUTE_MS } from '../../../../util/units.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 const DAY_MINUTES = 1440;
 const DAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday'];

@@ -1,7 +1,7 @@
 /** Classifies backup jobs by how often they run. Pure. */
 
-import type { BackupJob } from '../../../../model/cluster/storage.ts';
-import { MINUTE_MS } from '../../../../util/units.ts';
+import type { BackupJob } from '../../model/cluster/storage.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { longestScheduleGap } from './schedule.ts';
 
 const FREQUENT_MS = 15 * MINUTE_MS;
