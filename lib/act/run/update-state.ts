@@ -23,6 +23,7 @@ import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
 import { updateWatchdogs, watchdogNodes } from '../../decide/nodes/watchdog.ts';
+import { setupMarks } from '../../decide/setup-marks.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
 import { updateKnownVmids } from '../../decide/unlisted-guests.ts';
@@ -135,7 +136,7 @@ export async function applyObservation(
     recordClusters(s, inventory, observation, now);
     if (count) {
       s.lastRunAt = now;
-      s.ahead ??= { at: now, found: [] };
+      s.ahead ??= { at: now, found: [], marks: setupMarks(inventory, observation, s) };
       s.releasedAt ??= now;
       s.recentRuns = appendRunTime(s.recentRuns, now);
       s.everyMs = everyMs;

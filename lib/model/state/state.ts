@@ -368,6 +368,8 @@ export const StoredState = z.object({
       ),
       /** The outcome for each guest if its node fails, as `doctor` reports it; absent: not checked yet. */
       ifNodeDies: z.record(z.string(), z.enum(['automatic', 'by-hand', 'nothing', 'blocked'])).optional(),
+      /** What existed at that time (decide/setup-marks.ts). */
+      marks: z.array(z.string()).optional(),
     })
     .nullable()
     .default(null),

@@ -324,6 +324,31 @@ export const WORLDS: readonly Fault[] = [
     'onboot-unguarded',
     'backup-job-elsewhere',
   ],
+  [
+    'node-unlisted',
+    (p) => void (p.files['home.yaml'] = healthyInventory([1, 2, 3, 4, 5, 6])),
+    'endpoint-missing',
+    'unlisted',
+  ],
+  [
+    'address-shared',
+    (p) => {
+      yaml(p, / {2}ct7:\n.*\n.*\n.*\n/, '');
+      container(p, 107, {
+        config: { net0: 'name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0F:0F:0F,ip=10.0.0.101/24' },
+      });
+    },
+    'unlisted',
+  ],
+  [
+    'check-other-guest',
+    (p) => {
+      yaml(p, / {2}ct7:\n.*\n.*\n.*\n/, '');
+      yaml(p, 'vmid: 101', 'vmid: 107');
+    },
+    'check-elsewhere',
+    'unlisted',
+  ],
   ['backup-directory-shared', (p) => twins(p), 'standalone', 'onboot-unguarded'],
   [
     'backup-passed-disk',

@@ -4,6 +4,7 @@ import type { RunResult } from '../../../act/check-and-failover.ts';
 import type { Session } from '../../../cli/session.ts';
 import { ownUptimeMs } from '../../../decide/instances.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
+import { setupMarks } from '../../../decide/setup-marks.ts';
 import { sharedDigest } from '../../../inventory/digest.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
@@ -16,7 +17,7 @@ import { runDiagnosis } from './diagnose.ts';
 import { announceNewGuests } from './new-guests.ts';
 import { reportTrialWeek } from './trial-week.ts';
 
-/** The delay before a daily check is repeated if it could not run, or has found a problem. */
+/** The delay before a daily check is repeated if it could not run or has found a problem, or after a change. */
 const RETRY_MS = HOUR_MS;
 /** Hosts that share a state may have different commits for a while, and must not repeat the check in every poll. */
 const AFTER_MERGE_MS = 5 * MINUTE_MS;
@@ -43,7 +44,9 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   // `sync` has validated a merged change without access to the cluster.
   const digest = inventory.checkout === undefined ? undefined : sharedDigest(inventory);
   const isChanged = digest !== undefined && digest !== result.state.checkedInventory;
-  const intervalMs = isChanged ? AFTER_MERGE_MS : hasFindings ? RETRY_MS : DAY_MS;
+  const marks = setupMarks(inventory, result.observation, result.state);
+  const hasNews = marks.some((mark) => ahead.marks?.includes(mark) === false);
+  const intervalMs = isChanged ? AFTER_MERGE_MS : hasFindings || hasNews ? RETRY_MS : DAY_MS;
   const isDue = Math.abs(now - ahead.at) >= intervalMs || now >= (recheckAt ?? Infinity);
   if (!isDue && !(await hasFrequentJobStopped(session, result))) return;
   if (isChanged) await state.update((s) => void (s.checkedInventory = digest));
@@ -82,7 +85,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     );
     const frequentJobs = frequentJobIntervals(facts);
     const after = await state.update((s) => {
-      s.ahead = { at: now, found, ifNodeDies };
+      s.ahead = { at: now, found, ifNodeDies, marks };
       s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
     });
     await announceNewGuests(session, result);
@@ -98,7 +101,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     // With the new time, predictions from before a node's return would count as current.
     const retry =
       recheckAt === null
-        ? { ...ahead, at: hasFindings ? now : now - DAY_MS + RETRY_MS }
+        ? { ...ahead, at: hasFindings || hasNews ? now : now - DAY_MS + RETRY_MS }
         : { found: ahead.found, at: ahead.found.length > 0 ? now : now - DAY_MS + RETRY_MS };
     await state.update((s) => void (s.ahead = retry));
   }
