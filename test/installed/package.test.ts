@@ -53,7 +53,7 @@ describe('the installed package', () => {
     await loaded;
     assert.match(String(await browser.evaluate('document.title')), /^no runs yet – ProxWarden$/);
     const text = String(await browser.evaluate('document.body.textContent'));
-    assert.match(text, /Problems come first[\s\S]*–/);
+    assert.match(text, /Downtime[\s\S]*–/);
     assert.doesNotMatch(text, GARBLED);
   });
 
