@@ -60,12 +60,17 @@ function singleFailoverAdvice({ container, mode, to, ownVmid }: FailoverRequest)
  * The guests that are down on a node. On an online node only definite failures count, since a problem on the ProxWarden
  * host must not stop a working guest. Guests that were stopped manually or are in maintenance are excluded.
  */
-export function guestsDownOn(
+export function guestsDownOn(...known: Parameters<typeof allDownOn>): ProtectedGuest[] {
+  return allDownOn(...known).flatMap(({ guest, skipped }) => (skipped === null ? [guest] : []));
+}
+
+/** Also lists those that a request for the node leaves out, each with the reason and the remedy. */
+export function allDownOn(
   found: readonly Assessment[],
   { clusters }: Pick<Observation, 'clusters'>,
   { cluster, node }: Target,
   { containers, maintenance }: Pick<State, 'containers' | 'maintenance'>,
-): ProtectedGuest[] {
+): { readonly guest: ProtectedGuest; readonly skipped: string | null }[] {
   const view = clusters[cluster];
   const isOnline = view !== undefined && isNodeOnline(view, node);
   return found.flatMap(({ guest, verdict: { kind, until }, copies }) => {
@@ -73,7 +78,13 @@ export function guestsDownOn(
     const current = copies.current ?? containers[guest.name]?.current;
     const isThere = current?.cluster === cluster && current.node === node;
     const isDown = kind === 'unhealthy' || (!isOnline && (kind === 'inconclusive' || until !== undefined));
-    const isWanted = guest.mode === 'protect' && !Object.hasOwn(maintenance, guest.name);
-    return isThere && isDown && isWanted ? [guest] : [];
+    const { name, mode } = guest;
+    const skipped =
+      mode !== 'protect'
+        ? `skipped because the inventory sets mode: ${mode} → to move it, set mode: protect for ${name}`
+        : Object.hasOwn(maintenance, name)
+          ? `skipped because it is in maintenance → to move it, run \`proxwarden maintenance end ${name}\` first`
+          : null;
+    return isThere && isDown ? [{ guest, skipped }] : [];
   });
 }

@@ -110,7 +110,8 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       ),
     );
   const source = sourceGate(input, view, current);
-  if (!source.gate.ok) return blockedOutcome(source.gate);
+  const first = source.gate.ok ? offlineTargetGate(input) : source.gate;
+  if (first !== null) return blockedOutcome(first);
 
   const gates: Gate[] = [source.gate];
   const fence = new Set<string>();
@@ -258,6 +259,15 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
     },
     why: [steps.join(', then '), ...(backup.unseen == null ? [] : [backup.unseen])].join('; '),
   };
+}
+
+/** No other gate matters then: they would ask for proof that the node is off, although the move needs it online. */
+function offlineTargetGate({ request, target, observation }: GuestCase): Gate | null {
+  const to = target === undefined ? request?.to : undefined;
+  const node = observation.clusters[to?.cluster ?? '']?.nodes.find(({ name }) => name === to?.node);
+  return node?.online === false
+    ? fail('target', `the target node ${node.name} is offline`, `bring ${node.name} back online`)
+    : null;
 }
 
 function settingsOfAction(

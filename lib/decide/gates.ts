@@ -1,6 +1,6 @@
 /** The gates that every automatic action must pass before the detailed checks. Pure. */
 
-import { guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
@@ -22,6 +22,7 @@ import { fail, waitGate, pass } from './gate.ts';
 import { knownOffline } from './health/verdict.ts';
 import { flappingGate, limitGate, nodeNeedingFence } from './limits.ts';
 import { lockGate } from './lock.ts';
+import { bootOrder } from './nodes/boot-order.ts';
 import { bootGate } from './nodes/booting.ts';
 import { endpointDisagreement } from './nodes/disagreement.ts';
 import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
@@ -140,9 +141,20 @@ function retryGate(input: GuestCase): Gate | null {
 }
 
 /** Advice on getting a quorate view. If no endpoint is accessible at all, quorum is not the problem. */
-function quorumAdvice(view: ClusterView | undefined): string {
+function quorumAdvice(view: ClusterView | undefined, { state, request }: GuestCase): string {
   const endpoints = view?.endpoints ?? [];
   const shut = endpoints.filter((endpoint) => !endpoint.ok);
+  // A poll gives this advice with the cluster's problems.
+  if (
+    request !== undefined &&
+    view !== undefined &&
+    shut.length < endpoints.length &&
+    shut.some(({ silent }) => silent === true)
+  )
+    return (
+      bootOrder(state, view)?.text ??
+      'power on the nodes or the QDevice that do not respond, or check their network'
+    );
   if (shut.length < endpoints.length || shut.length === 0)
     return 'restore quorum, or make a node that has quorum reachable';
   const failures = shut.map(({ failure }) => failure);
@@ -169,7 +181,7 @@ export function safetyGates(input: GuestCase): Gate[] {
       fail(
         'pending',
         `${guestLabel(pending)} on ${pending.node} is an unfinished copy of operation ${pending.operation ?? '?'}`,
-        'wait for that operation to finish, or destroy the unfinished copy manually',
+        `wait for that operation to finish; if no ProxWarden host is running it, run \`${guestCommand(pending, 'destroy')}\` on ${pending.node}`,
       ),
     );
   // The failover of an outdated guest is its recovery.
@@ -197,7 +209,7 @@ function quorumGate(input: GuestCase): Gate {
     return fail(
       'quorum',
       [`no node with quorum responds in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
-      quorumAdvice(view),
+      quorumAdvice(view, input),
     );
   const split = endpointDisagreement(view, node);
   return split === null

@@ -264,8 +264,8 @@ export class Lab implements LabControl {
   }
 
   /** Stops a guest without a request or a task, like `poweroff` inside the guest or an out-of-memory kill. */
-  crash(vmid: number): void {
-    this.#world.guests.ended(this.#ownerOf(vmid), vmid, 'ended by itself');
+  crash(vmid: number, node = this.#ownerOf(vmid)): void {
+    this.#world.guests.ended(node, vmid, 'ended by itself');
   }
 
   /** Kills the worker of a guest's task with `kill -9`, so that it cleans nothing up. */

@@ -1,7 +1,8 @@
 /** Repeats the decision on an operator's request while stale or failed reads block the failover from a failed node. */
 
-import { blockingGate, nodesAwaitingConfirmation } from '../../decide/gate.ts';
+import { nodesAwaitingConfirmation } from '../../decide/gate.ts';
 import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
+import { obstaclesOf } from '../../decide/refusal.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { GateName } from '../../model/gate-rules.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -52,7 +53,7 @@ export async function decideOnCompleteReads(
     failedNodes = lacking.flatMap(sourcesOf);
     const isAnyReady = decisions.some((d) => d.action !== null || nodesAwaitingConfirmation(d).length > 0);
     const limitMs = isConfirmed && !isAnyReady ? REPEAT_LIMIT_MS : SHORT_LIMIT_MS;
-    const obstacle = blockingGate(first.gates)?.evidence ?? first.why;
+    const obstacle = obstaclesOf(first)[0]?.evidence ?? first.why;
     if (Math.abs(runtime.clock.now() - begunAt) >= limitMs) {
       if (!isConfirmed || isAnyReady) return decisions;
       throw slowClusterError(

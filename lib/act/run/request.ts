@@ -1,6 +1,6 @@
 /** Decides on an operator's request from a fresh observation. */
 
-import { decideBatch, guestsDownOn } from '../../decide/batch-request.ts';
+import { allDownOn, decideBatch } from '../../decide/batch-request.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
@@ -127,10 +127,14 @@ function observedHome(
   observation: Observation,
 ): Target | null {
   const home = homeOf(guest, copies, observation);
-  if (home === null && observation.clusters[guest.cluster]?.quorate !== true)
+  const view = observation.clusters[guest.cluster];
+  if (home === null && view?.quorate !== true)
     throw new BlockedError(
-      `${guest.name}: cannot find its home node because no node${clusterSuffix(guest.cluster)} responds with quorum`,
-      { hint: 'run `proxwarden doctor` to find the cause' },
+      [
+        `${guest.name}: cannot find its home node because no node${clusterSuffix(guest.cluster)} responds with quorum`,
+        ...(view?.problems ?? []),
+      ].join('; '),
+      { hint: 'bring its nodes back online, or run `proxwarden doctor` to find the cause' },
     );
   return home;
 }
@@ -266,7 +270,10 @@ async function decideAll(
 }
 
 /** The guests that are down on a node, from a fresh observation. */
-export async function findGuestsDownOn(context: ActContext, target: Target): Promise<ProtectedGuest[]> {
+export async function findGuestsDownOn(
+  context: ActContext,
+  target: Target,
+): Promise<{ readonly guests: ProtectedGuest[]; readonly skipped: string[] }> {
   const { inventory, apis, runtime, signal, timeouts, state } = context;
   const observation = await observe({
     inventory,
@@ -278,7 +285,11 @@ export async function findGuestsDownOn(context: ActContext, target: Target): Pro
     backups: false,
   });
   const seen = await applyObservation(context, observation, { count: false });
-  return guestsDownOn(assess(inventory, observation, seen), observation, target, seen);
+  const down = allDownOn(assess(inventory, observation, seen), observation, target, seen);
+  return {
+    guests: down.flatMap(({ guest, skipped }) => (skipped === null ? [guest] : [])),
+    skipped: down.flatMap(({ guest, skipped }) => (skipped === null ? [] : [`${guest.name} is ${skipped}`])),
+  };
 }
 
 /** Gives a guest that returns to its home node its original vmid back, if possible. */

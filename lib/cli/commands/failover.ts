@@ -113,10 +113,11 @@ async function several(
 ): Promise<ExitCode> {
   const { inventory, state } = session;
   const place = args.node === undefined ? null : resolveNodeKey(inventory, state.read(), args.node);
-  const guests =
+  const { guests, skipped } =
     place === null
-      ? names.map((name) => requireGuest(inventory, name))
+      ? { guests: names.map((name) => requireGuest(inventory, name)), skipped: [] }
       : await findGuestsDownOn(session, parseNodeKey(place));
+  printWarnings(session.invocation.io, skipped);
   if (guests.length > 0) {
     const wishes = guests.map((guest) => [guest, requestOf(args, guest)] as const);
     const { decisions, isAgreed, confirms } = await decideWithConfirmation(
@@ -133,7 +134,7 @@ async function several(
     return moveSeveral(session, { decisions, plan, requests }, { ...args, yes: args.yes || isAgreed });
   }
   await session.reporter.end();
-  const said = `nothing to fail over: no protected guest is down on ${place ?? ''}`;
+  const said = `nothing to fail over: no ${skipped.length > 0 ? 'other' : 'protected'} guest is down on ${place ?? ''}`;
   printOut(session.invocation.io, args.json ? toJson({ operations: [], left: [] }) : said);
   return EXIT.ok;
 }

@@ -14,6 +14,7 @@ import { noQuorumError } from '../../state/directory/members.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { BlockedError, InputError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
+import { commandLineOf } from '../command.ts';
 import { hostBootTime } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { prompterFor } from '../terminal/prompt.ts';
@@ -49,7 +50,7 @@ export async function confirmAlone(
   const { paused } = state.read();
   if (paused !== null && !args.despitePause)
     throw new BlockedError(`ProxWarden is ${pauseText(paused, runtime.clock.now())}`, {
-      hint: `run \`${command} --despite-pause\``,
+      hint: `run \`${commandLineOf(invocation)} --despite-pause\``,
     });
   const { unlisted } = await assertMayContinueAlone(session, nodes);
   if (args.dryRun) return false;
@@ -77,7 +78,7 @@ export async function confirmAlone(
       throw new BlockedError(`nothing proves that ${other} is powered off`, {
         hint: `unplug ${other}, then run \`${command} --confirm-off ${place}\``,
       });
-    const requests = (await findGuestsDownOn(session, peer)).map(
+    const requests = (await findGuestsDownOn(session, peer)).guests.map(
       (guest) => [guest, { container: guest.name, mode: 'by-hand', despitePause: true }] as const,
     );
     say(

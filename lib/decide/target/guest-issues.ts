@@ -96,6 +96,8 @@ type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   >;
 };
 
+const GRANT_DISKS = 'run `pveum role modify ProxWarden --append 1 --privs VM.Config.Disk` on a node';
+
 /** The guest's own issues, which apply on every node. */
 export function guestIssues(
   guest: RestoredGuest,
@@ -125,7 +127,7 @@ export function guestIssues(
       ? [
           blockingIssue(
             'the restore must specify the disks individually, for which the token needs VM.Config.Disk on /vms',
-            'run `pveum role modify ProxWarden --append 1 --privs VM.Config.Disk` on a node, or restore all disks to one storage',
+            `${GRANT_DISKS}, or restore all disks to one storage`,
           ),
         ]
       : []),
@@ -230,12 +232,18 @@ function dataIssue(
   const share = `if every target node has the same data at ${source}, as with a NAS share, run \`pct set ${guest.vmid} --${key} ${shellWord(marked)}\` on its node`;
   const what = `${mountName(mount)} is ${hostMountText(mount)}, which is not backed up`;
   if (restoreVia === 'api')
-    return issue(
-      `${what} and which a token cannot restore${acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
-      mount.kind === 'bind' && !isShared
-        ? 'if it is a network share, run `proxwarden init --root-shell --keep-shares`'
-        : USE_ROOT_SHELL,
-    );
+    return {
+      ...issue(
+        `${what} and which a token cannot restore${acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
+        mount.kind === 'bind' && !isShared
+          ? 'if it is a network share, run `proxwarden init --root-shell --keep-shares`'
+          : USE_ROOT_SHELL,
+      ),
+      // `init` finds shares on the guest's node. A restore without the mount names the other disks.
+      ...(isShared
+        ? {}
+        : { fixWithoutNode: `for a copy without it, set failover.acceptLoss: [${key}], and ${GRANT_DISKS}` }),
+    };
   if (isShared) return null;
   const provide = `provide the same data at ${source} on every target node`;
   return {

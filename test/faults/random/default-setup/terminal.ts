@@ -62,19 +62,23 @@ const METHODS: Readonly<Record<string, string>> = {
   delete: 'DELETE',
 };
 
+function fieldsOf(flags: readonly string[]): string[] {
+  return flags.flatMap((flag, n) => (n % 2 === 0 ? [`${flag.slice(2)}=${flags[n + 1]}`] : []));
+}
+
 /** Throws if the command fails there. */
 export async function onNode(stage: Stage, node: string, line: string): Promise<void> {
   stage.note(`${node}:#`, line);
   const lab = stage.labs.of(node);
   const [program, verb = '', subject = '', ...flags] = wordsOf(line);
-  const fields = flags.flatMap((flag, n) => (n % 2 === 0 ? [`${flag.slice(2)}=${flags[n + 1]}`] : []));
   const call = async (method: string, path: string): Promise<void> =>
-    void (await stage.run(lab.admin(method, path, fields)));
+    void (await stage.run(lab.admin(method, path, fieldsOf(flags))));
   if (line === 'pvecm expected 1') return lab.expectOne(node);
   if (program === 'pvesh') return call(METHODS[verb] ?? verb, subject);
   if (line.startsWith('ha-manager remove ')) return call('DELETE', `/cluster/ha/resources/${subject}`);
-  if (program === 'lxc-stop')
-    return void (await stage.run(lab.shell(node, { kind: 'stop-orphan', vmid: Number(flags[0]) })));
+  if (program === 'lxc-stop') return lab.crash(Number(flags[0]), node);
+  if (line.startsWith('pveum role modify '))
+    return void (await stage.run(lab.admin('PUT', `/access/roles/${flags[0]}`, fieldsOf(flags.slice(1)))));
   const guest = lab.status().containers.find((one) => one.node === node && one.vmid === Number(subject));
   assert.ok(guest?.type === (program === 'qm' ? 'qemu' : 'lxc'), `9: \`${line}\` cannot be run on ${node}`);
   if (verb === 'set') return call('PUT', `${guestPath(node, guest)}/config`);

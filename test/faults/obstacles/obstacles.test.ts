@@ -1,0 +1,45 @@
+/**
+ * Invariant 9: every obstacle has a way out, in every layout. By default a seeded sample is played. `SOAK=1` plays all,
+ * and `OBSTACLE=pattern` those whose title matches.
+ */
+
+import { after, describe, test } from 'node:test';
+import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { fc } from '../../seeded.ts';
+import { TOPOLOGIES } from '../random/default-setup/setups.ts';
+import { playObstacle } from './play.ts';
+import { OBSTACLES } from './table.ts';
+
+const SAMPLE = 10;
+
+const CELLS = new Map(
+  Object.entries(OBSTACLES).flatMap(([gate, rows]) =>
+    (typeof rows === 'string' ? [] : rows).flatMap((row) =>
+      (row.layouts ?? TOPOLOGIES).map((layout, index): [string, () => Promise<string>] => [
+        `${gate} blocks a ${row.blocks}: ${row.title} (${layout})`,
+        () => playObstacle(row, layout, row.blocks === 'failback' || index % 2 === 0),
+      ]),
+    ),
+  ),
+);
+
+function selected(): string[] {
+  const titles = [...CELLS.keys()];
+  const { OBSTACLE, SOAK } = process.env;
+  if (OBSTACLE !== undefined) return titles.filter((title) => new RegExp(OBSTACLE).test(title));
+  return SOAK === '1'
+    ? titles
+    : fc
+        .sample(fc.subarray(titles, { minLength: SAMPLE, maxLength: SAMPLE }), { numRuns: 1, unbiased: true })
+        .flat();
+}
+
+if (inWorker)
+  serve((title) => CELLS.get(title)?.() ?? Promise.reject(new Error(`no such obstacle: ${title}`)));
+else {
+  const workers = new Workers(import.meta.url);
+  after(() => workers.close());
+  describe('the advice of a refusal recovers the guest', { concurrency: true }, () => {
+    for (const title of selected()) test(title, async () => void (await workers.run(title)));
+  });
+}
