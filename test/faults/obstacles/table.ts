@@ -294,7 +294,7 @@ export const OBSTACLES: Readonly<Record<GateName, string | readonly [Obstacle, .
       layouts: CLUSTERS,
       cause: ['kill pve1', poll],
       says: /pve1/,
-      manual: [[/bring pve1 back online|power on pve1/, ...POWER_ON]],
+      manual: [[/bring pve1 back online|check the power .* of pve1/, ...POWER_ON]],
     },
   ],
   home: [
