@@ -2,18 +2,31 @@
 
 import { nodeKey } from '../model/cluster/node-key.ts';
 import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
+import type { GateName } from '../model/gate-rules.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { shellWord } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import { plainEvidence, stoppingGate } from './gate.ts';
 
+/** The gate that fails for the same cause, and whose advice would repeat or contradict that of the first. */
+const ALSO_FAILS: Readonly<Partial<Record<GateName, GateName>>> = {
+  ha: 'return',
+  pending: 'target',
+  quorum: 'home',
+  lineage: 'home',
+  outdated: 'home',
+  source: 'home',
+};
+
 /**
  * The failed gates to report. The command itself asks for the confirmation that the guest's node is off, so that is an
  * obstacle only if it is the last one.
  */
 export function obstaclesOf({ gates, current }: Decision): Gate[] {
-  const failed = gates.filter(({ ok }) => !ok);
+  const failed = gates
+    .filter(({ ok }) => !ok)
+    .filter(({ gate }, _, all) => !all.some((cause) => ALSO_FAILS[cause.gate] === gate));
   const remaining = failed.filter(({ confirms }) => current === null || confirms !== nodeKey(current));
   return remaining.length > 0 ? remaining : failed;
 }

@@ -6,7 +6,13 @@ import { atTerminal, onNode } from '../random/default-setup/terminal.ts';
 
 test('the refused test restore of a privileged container succeeds after the advised command', async (t) => {
   const traits = { web: TRAITS.find(({ name }) => name === 'privileged') };
-  const home = new Home({ topology: 'three-nodes', alerts: 'email', job: 'all guests', isLarge: false, traits });
+  const home = new Home({
+    topology: 'three-nodes',
+    alerts: 'email',
+    job: 'all guests',
+    isLarge: false,
+    traits,
+  });
   t.after(() => home.stage.close());
   await home.init();
   await home.step('join');

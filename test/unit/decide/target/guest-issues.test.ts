@@ -108,7 +108,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a privileged container without Sys.Modify',
     { archived: { privileged: true } },
-    /^blocks: the container is privileged.*Sys\.Modify on \/ to restore it — .*init --root-shell.* grant the token's role Sys\.Modify/,
+    /^blocks: the container is privileged.*Sys\.Modify on \/ to restore it — .*init --root-shell.* --privs Sys\.Modify/,
   ],
   [
     'a bind mount with a token',
