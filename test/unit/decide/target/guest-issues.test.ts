@@ -342,5 +342,6 @@ test('the advice names the current copy, not a deleted original', () => {
   w.observation.backups = [
     backupOf({ vmid: 1000101, minutes: 1, archived: archivedOf({ config: unsized, lineage: lineOf() }) }),
   ];
-  assert.match(JSON.stringify(w.decides().gates), /pct rescan --vmid 1000101/);
+  assert.match(JSON.stringify(w.decides({ isPrediction: true }).gates), /pct rescan --vmid 1000101/);
+  assert.equal(w.decides().gates.find(({ gate }) => gate === 'restore')?.flip, 'bring pve2 back online');
 });
