@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decide } from '../../../../lib/decide/decide.ts';
 import { guestIssues, restoreTarget } from '../../../../lib/decide/target/guest-issues.ts';
 import type { RestoreTarget } from '../../../../lib/decide/target/issue.ts';
 import { explicitMounts } from '../../../../lib/decide/target/mounts.ts';
@@ -342,6 +343,8 @@ test('the advice names the current copy, not a deleted original', () => {
   w.observation.backups = [
     backupOf({ vmid: 1000101, minutes: 1, archived: archivedOf({ config: unsized, lineage: lineOf() }) }),
   ];
-  assert.match(JSON.stringify(w.decides({ isPrediction: true }).gates), /pct rescan --vmid 1000101/);
+  const { inventory, observation, state } = w;
+  const known = { inventory, observation, state, now: observation.at, busy: new Map(), pendingCopies: [] };
+  assert.match(JSON.stringify(decide({ ...known, isPrediction: true })), /pct rescan --vmid 1000101/);
   assert.equal(w.decides().gates.find(({ gate }) => gate === 'restore')?.flip, 'bring pve2 back online');
 });
