@@ -157,7 +157,9 @@ function contentOf(spec: GuestSpec): DiskContent {
     identity: `${KINDS[spec.kind].ha}-${spec.hostname}`,
     services: spec.services ?? [],
     usedMiB: spec.usedMiB ?? spec.diskMiB ?? DISK_MIB,
-    ...(spec.kind === 'lxc' ? {} : { system: { bootSeconds, agent, ignoresPowerButton, address } }),
+    ...(spec.kind === 'lxc'
+      ? { firstIp: ip?.split('/')[0] }
+      : { system: { bootSeconds, agent, ignoresPowerButton, address } }),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { ServiceSpec } from '../spec.ts';
 import type { Disk } from '../storage/storage.ts';
 import { macIn, netKeys, parseProperties } from './config.ts';
 import type { GuestConfig } from './config.ts';
@@ -24,6 +25,8 @@ export interface LabCopy {
   readonly hostname: string;
   readonly mac: string | null;
   readonly linkDown: boolean;
+  /** The static address in a container's config. */
+  readonly ip: string | undefined;
   readonly disk: Disk | null;
   readonly memoryMiB: number;
   /** For a VM: its network interfaces are in a separate network namespace, with a carrier but on no bridge. */
@@ -39,10 +42,11 @@ export interface LabCopy {
  * The network link of a copy. It is up if any interface is still connected, because one is enough to cause a conflict
  * (recorded on 9.1).
  */
-export function linkOf(config: GuestConfig): Pick<LabCopy, 'mac' | 'linkDown'> {
+export function linkOf(config: GuestConfig): Pick<LabCopy, 'mac' | 'linkDown' | 'ip'> {
   const nets = netKeys(config).map((key) => parseProperties(config.values.get(key) ?? ''));
   return {
     mac: nets[0] === undefined ? null : macIn(nets[0]),
+    ip: /^[\d.]+/.exec(nets[0]?.get('ip') ?? '')?.[0],
     linkDown: nets.length > 0 && nets.every((net) => net.get('link_down') === '1'),
   };
 }
@@ -50,4 +54,12 @@ export function linkOf(config: GuestConfig): Pick<LabCopy, 'mac' | 'linkDown'> {
 /** The identity that an original shares with every copy restored from it. */
 export function identityOf(copy: LabCopy): string {
   return copy.mac ?? copy.disk?.content.identity ?? `${copy.node}/${copy.vmid}`;
+}
+
+/** A service at the container's own address moves with the address in its config. */
+export function servicesOf({ disk, ip }: LabCopy): readonly ServiceSpec[] {
+  const { services = [], firstIp } = disk?.content ?? {};
+  return ip === undefined || ip === firstIp
+    ? services
+    : services.map((service) => (service.host === firstIp ? { ...service, host: ip } : service));
 }

@@ -7,7 +7,7 @@ import type { RunningCopy } from '../types.ts';
 import type { World } from '../world.ts';
 import { changedConfig, formatConfig, parseConfig } from './config.ts';
 import type { GuestConfig } from './config.ts';
-import { type LabCopy, linkOf, identityOf } from './copy.ts';
+import { type LabCopy, linkOf, servicesOf, identityOf } from './copy.ts';
 import { Identities } from './identities.ts';
 import { configPath, KINDS, nameOf, type Kind } from './kind.ts';
 import { Starts } from './starts.ts';
@@ -255,9 +255,9 @@ export class Guests {
 
   running(host?: string): RunningCopy[] {
     const guests = this.copies().filter(
-      ({ state, disk }) =>
-        state !== 'prelaunch' &&
-        (host === undefined || disk?.content.services.some((service) => service.host === host) === true),
+      (copy) =>
+        copy.state !== 'prelaunch' &&
+        (host === undefined || servicesOf(copy).some((service) => service.host === host)),
     );
     return guests.map((copy) => {
       const reachable = this.#world.nodes.get(copy.node).network === 'up' && !copy.linkDown;
@@ -270,7 +270,7 @@ export class Guests {
         hostname: copy.hostname,
         mac: identityOf(copy),
         ...(copy.linkDown ? { linkDown: true } : {}),
-        services: (copy.disk?.content.services ?? []).map((service) => ({
+        services: servicesOf(copy).map((service) => ({
           ...service,
           up: up && upForMs >= (service.startSeconds ?? 0) * 1000,
         })),

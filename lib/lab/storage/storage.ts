@@ -16,6 +16,8 @@ export interface DiskContent {
   /** The identity of a container without a network interface. */
   readonly identity: string;
   readonly services: readonly ServiceSpec[];
+  /** The address with which a container was created. */
+  readonly firstIp?: string | undefined;
   readonly usedMiB: number;
   /** Only for VMs. */
   readonly system?: (SystemSpec & { readonly address?: string | undefined }) | undefined;

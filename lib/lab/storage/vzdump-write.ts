@@ -238,8 +238,8 @@ export function archiveOf(
   };
 }
 
-function contentOf({ identity, services, usedMiB, system }: DiskContent): DiskContent {
-  return { identity, services, usedMiB, system };
+function contentOf({ identity, services, firstIp, usedMiB, system }: DiskContent): DiskContent {
+  return { identity, services, firstIp, usedMiB, system };
 }
 
 function notesOf(template: string | undefined, values: Readonly<Record<string, string>>): string {

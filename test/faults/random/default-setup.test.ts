@@ -1,5 +1,5 @@
 /**
- * Plays random stories of an owner who has the inventory that `init` wrote, no plugs, and sees only notifications.
+ * Plays random stories of an owner who edits the inventory that `init` wrote, no plugs, and sees only notifications.
  * `DEFAULT_RUNS=200 npm test -- default-setup` plays that many new ones, `DEFAULT_SEED=7` replays one, and `SOAK=1` adds
  * a year in each topology.
  */

@@ -36,6 +36,20 @@ const ownerSteps: fc.Arbitrary<string[]> = fc.oneof(
       .tuple(name, fc.constantFrom('creates a guest beside', 'restores for a test'))
       .map(([n, what]) => [`the owner deletes copy 1 of ${n}`, 'cron', `the owner ${what} copy 1 of ${n}`]),
   },
+  // The original has served for hours when the vmid of its deleted copy is reused.
+  {
+    weight: 1,
+    arbitrary: fc
+      .tuple(name, fc.constantFrom('clones', 'restores for a test', 'starts a connected restore of'))
+      .map(([n, what]) => [
+        `the owner deletes copy 2 of ${n}`,
+        `the owner starts copy 1 of ${n}`,
+        'cron',
+        'wait 2h',
+        `the owner ${what} copy 1 of ${n}`,
+        'cron',
+      ]),
+  },
 );
 
 /** In worlds with two guests, each has two more volumes, of which one is in no backup. */

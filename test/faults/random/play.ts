@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { guestLabel } from '../../../lib/model/cluster/guest-kind.ts';
+import { endTests } from '../../scenarios/harness/owner.ts';
 import { assertRecovers } from '../../scenarios/harness/recovery.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
@@ -32,8 +33,12 @@ export function playRandom(world: RandomWorld, steps: readonly string[]): Promis
   return playStory(world, async (stage, step, told) => {
     const attached = attachments(world, stage);
     await step('cron');
-    for (const text of [...world.prepared, ...steps]) await step(text);
+    // The installed service detaches its operations, so that later faults and commands meet them.
+    const isDetached = steps.length % 2 === 1;
+    for (const text of [...world.prepared, ...steps])
+      await step(isDetached && text.startsWith('cron') ? `${text} --detach` : text);
     for (const text of healing(world, stage)) await step(text);
+    await endTests(stage);
     // A healthy guest's config is read once an hour.
     if (world.hasOwner === true) await step('wait 61m');
     await step('cron 8');
@@ -123,7 +128,7 @@ function* healing({ nodes, containers, isPair = false }: RandomWorld, stage: Sta
   for (const node of nodes)
     if (stage.labs.of(node).plug(node) === 'off')
       yield* ['as a', 'wait 20s', `run fence on ${node} --yes ${node}`];
-  yield* ['wait 2m', 'as b', 'cron 2', 'as a', 'cron 2'];
+  yield* ['wait 2m', 'join', 'as b', 'cron 2', 'as a', 'cron 2'];
 }
 
 /** All guests except those that an operator has stopped in the story, and that ProxWarden therefore leaves stopped. */

@@ -74,6 +74,15 @@ for (const { kind, network, edit, isOldFirst, isKept, hasState } of ROWS.filter(
 
 const START = `start ${NEWER} by hand`;
 const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
+  'a copy with another IP address does not pass the checks': [
+    ...MOVED,
+    `stop ${NEWER} by hand`,
+    ({ lab }) => lab.editConfig(NEWER, newIp),
+    START,
+    'wait 20m',
+    'cron',
+    'expect health web unhealthy',
+  ],
   'the old copy stays first if the newer one is started again': [
     ...GONE_BACK,
     START,

@@ -9,6 +9,10 @@ const UNSEEN_MS = 30_000;
 export class OwnerRules {
   /** The vmids of the owner's own guests: new ones, clones and test restores. */
   readonly foreign = new Set<number>();
+  /** Those of them that no read can tell from a copy: backups restored on the vmid of a deleted copy. */
+  readonly lookalikes = new Set<number>();
+  /** Those that get in a protected guest's way until the owner deletes them. */
+  readonly temporary = new Set<number>();
   /** The vmids that the owner has deleted, and with them their permissions. */
   readonly deleted = new Set<number>();
   /** The guests whose only copy the owner has overwritten with a restore that failed. */
@@ -55,15 +59,17 @@ export class OwnerRules {
     if (call.endsWith('/cluster/ha/resources') && this.deleted.has(vmid) && this.#isUnreadable(vmid))
       return null;
     // The owner has confirmed that a rehearsal shuts down every guest of the node, and starts it again.
-    if (this.foreign.has(vmid))
+    if (this.foreign.has(vmid) && !this.lookalikes.has(vmid))
       return /\/status\/(shutdown|start)$/.test(call) && kinds().includes('rehearsal')
         ? null
         : `${call} acts on guest ${vmid}, which ProxWarden does not protect`;
     if (!/\/status\/(stop|shutdown)$/.test(call) || kinds().some((kind) => kind !== 'reconcile')) return null;
     const running = this.#labs.running();
     const copy = running.find((one) => one.vmid === vmid && call.includes(`/nodes/${one.node}/`));
-    if (copy === undefined || running.some((other) => other !== copy && other.hostname === copy.hostname))
-      return null;
+    if (copy === undefined) return null;
+    const isSameGuest = ({ hostname, mac }: typeof copy): boolean =>
+      hostname === copy.hostname || (this.lookalikes.has(vmid) && mac === copy.mac);
+    if (running.some((other) => other !== copy && isSameGuest(other))) return null;
     const { events } = this.#labs.of(copy.node);
     const start = events.findLast(
       ({ text }) =>

@@ -70,6 +70,7 @@ export const OWNER_ACTIONS: Readonly<Record<string, Action>> = {
   // The lab cannot clone. A unique restore has the same result: the notes and tags, with new MAC addresses.
   clones: (s, copy) => createOwn(s, copy, 'clone', ['unique=1']),
   'restores for a test': (s, copy) => createOwn(s, copy, 'test', []),
+  'starts a connected restore of': (s, copy) => createOwn(s, copy, 'connected', []),
   'creates a guest beside': (s, copy) => createOwn(s, copy, 'new', ['unique=1'], 'delete=description,tags'),
 };
 
@@ -110,7 +111,7 @@ function start({ labs, rules, clock }: Stage, { node, vmid }: Guest): Promise<vo
   return labs.of(node).startByHand(vmid, node);
 }
 
-/** Creates a guest on the lowest free vmid, as Proxmox VE proposes, and starts it with its link down. */
+/** Creates a guest on a free vmid, and starts it: with its link down, unless its name is `connected`. */
 async function createOwn(
   stage: Stage,
   like: Guest,
@@ -119,17 +120,34 @@ async function createOwn(
   ...then: string[]
 ): Promise<void> {
   const taken = new Set(stage.labs.containers().map(({ vmid }) => vmid));
-  // On the vmid of a deleted current copy, a guest with its notes counts as that copy (docs/reference/guest-identity.md).
-  if (name !== 'new') taken.add(stage.state().containers[like.hostname]?.current?.vmid ?? like.vmid);
-  let vmid = 101;
-  while (taken.has(vmid) || stage.rules.owner.foreign.has(vmid)) vmid += 1;
+  const { owner } = stage.rules;
+  const isFree = (vmid: number): boolean => !taken.has(vmid) && !owner.foreign.has(vmid);
+  // The vmid of a deleted current copy is the hardest case. Proxmox VE proposes the lowest free one.
+  const last = stage.state().containers[like.hostname]?.current?.vmid ?? like.vmid;
+  let vmid = isFree(last) && !isDrillVmid(last) ? last : 101;
+  while (!isFree(vmid)) vmid += 1;
   const own = { ...like, vmid };
+  const [isUnique, isConnected] = [fields.includes('unique=1'), name === 'connected'];
   await restore(stage, like, vmid, [...fields, nameField(own, name), 'onboot=0']);
-  stage.rules.owner.foreign.add(vmid);
+  owner.foreign.add(vmid);
+  if (!isUnique && (vmid === last || (isConnected && owner.deleted.has(vmid)))) owner.lookalikes.add(vmid);
+  if (isConnected || owner.lookalikes.has(vmid)) owner.temporary.add(vmid);
   const net = (await configOf(stage, own))['net0'] ?? '';
-  const elsewhere = name === 'test' ? net : net.replace(/ip=[\d.]+/, 'ip=10.0.0.77');
-  await set(stage, own, `net0=${elsewhere},link_down=1`, 'onboot=1', ...then);
-  await stage.labs.of(own.node).startByHand(vmid, own.node);
+  const elsewhere = isUnique ? net.replace(/ip=[\d.]+/, 'ip=10.0.0.77') : net;
+  if (!isConnected) await set(stage, own, `net0=${elsewhere},link_down=1`, 'onboot=1', ...then);
+  await start(stage, own);
+}
+
+/** The owner deletes the restores that have a protected guest's address or vmid. */
+export async function endTests(stage: Stage): Promise<void> {
+  const { labs, rules } = stage;
+  for (const guest of labs.containers().filter(({ vmid }) => rules.owner.temporary.has(vmid))) {
+    const { node, vmid, state } = guest;
+    if (state === 'running') await stage.run(labs.of(node).stopByHand(vmid, node));
+    rules.destroyed(guest);
+    await stage.run(task(stage, node, 'DELETE', guestPath(node, guest), ['purge=1']));
+    rules.owner.foreign.delete(vmid);
+  }
 }
 
 /** Restores the guest's newest backup, of whichever copy. */

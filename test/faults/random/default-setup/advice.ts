@@ -86,7 +86,7 @@ export class Owner {
   #unread(): Received[] {
     const unread = this.#home.inbox.slice(this.#read);
     this.#read += unread.length;
-    this.#open.push(...unread.flatMap(({ text }) => adviceIn(text)));
+    this.#open.push(...unread.flatMap(({ sent }) => adviceIn(sent)));
     return unread;
   }
 
@@ -111,7 +111,7 @@ export class Owner {
           (node) => [new RegExp(`Is \\S*${node} powered off`), home.isOn(node) ? 'no' : 'yes'] as const,
         ),
         [/run alone since/, 'no'],
-        [/guest's name/, line.split(' ')[2] ?? ''],
+        [/guest's name/, home.editor.presentName(line.split(' ')[2] ?? '')],
         [/\?/, 'yes'],
       ],
       () => home.tick(),

@@ -1,8 +1,6 @@
 /** What happens in a home. Each episode starts and ends with all nodes and guests running. */
 
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { names } from '../../../scenarios/harness/silence-rule.ts';
 import type { Owner } from './advice.ts';
 import type { Home } from './home.ts';
@@ -165,7 +163,7 @@ async function alerted(home: Home, guest: string): Promise<void> {
   for (const host of home.hosts) {
     stage.who = host;
     const { output } = await atTerminal(stage, 'status', [], () => home.tick());
-    const isHealthy = new RegExp(`^${guest} .* healthy`, 'm').test(output);
+    const isHealthy = new RegExp(`^${guest} .* healthy`, 'm').test(home.editor.withHostnames(output));
     home.expect(
       !isHealthy || !home.down.includes(guest),
       `17: status calls ${guest} healthy while it is down`,
@@ -195,17 +193,11 @@ async function announcedReboot(scene: Scene, begin: string, end: string): Promis
 }
 
 async function rebootWithTypo(scene: Scene, typo: string): Promise<void> {
-  const dir = join(scene.home.stage.folder, 'inventory');
-  const entry = new RegExp(`(^ {2}${scene.guest.name}:.*?)checks:`, 'ms');
-  const file = readdirSync(dir)
-    .map((name) => join(dir, name))
-    .find((path) => path.endsWith('.yaml') && entry.test(readFileSync(path, 'utf8')));
-  assert.ok(file !== undefined, `init has written no checks for ${scene.guest.name}`);
-  const text = readFileSync(file, 'utf8');
-  writeFileSync(file, text.replace(entry, `$1${typo}`));
-  await scene.home.minutes(1);
+  const { home, guest } = scene;
+  home.editor.change(guest.name, (entry) => entry.replace('checks:', typo));
+  await home.minutes(1);
   await reboot(scene);
-  writeFileSync(file, text);
+  home.editor.change(guest.name, (entry) => entry.replace(typo, 'checks:'));
 }
 
 /** The ProxWarden host loses power too. */

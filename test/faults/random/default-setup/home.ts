@@ -13,6 +13,7 @@ import { SilenceRule, type Notification } from '../../../scenarios/harness/silen
 import { Stage } from '../../../scenarios/harness/stage.ts';
 import { carryOut } from '../../../scenarios/harness/steps.ts';
 import { password } from '../../../secrets.ts';
+import { InventoryEditor } from './edits.ts';
 import { sharesState, ADDRESSES, NAMES, worldFor, type Setup } from './setups.ts';
 import { atTerminal } from './terminal.ts';
 
@@ -22,6 +23,8 @@ const HOUR_MS = 60 * MINUTE_MS;
 
 export interface Received extends Notification {
   readonly buttons: readonly string[];
+  /** The text as it was sent. `title` and `text` call the guests by their hostnames. */
+  readonly sent: string;
 }
 
 /** The command of the systemd unit, without its directories. */
@@ -45,6 +48,7 @@ export class Home {
   readonly setup: Setup;
   readonly stage: Stage;
   readonly inbox: Received[] = [];
+  readonly editor: InventoryEditor;
   readonly silence: SilenceRule;
   /** The violations so far. A story continues after one, so that it cannot hide others. */
   readonly faults = new Set<string>();
@@ -71,6 +75,7 @@ export class Home {
         text: message,
         buttons: actions.map(({ label }) => label),
       });
+    this.editor = new InventoryEditor(stage);
     this.#boots = new BootRule(stage, NAMES);
     this.silence = new SilenceRule(stage, NAMES, this.inbox);
   }
@@ -167,6 +172,7 @@ export class Home {
   async tick(): Promise<void> {
     const { stage, brokenHosts } = this;
     const { clock } = stage;
+    this.editor.tick();
     const minute = Math.floor(clock.now() / MINUTE_MS);
     if (minute !== this.#lastMinute) for (const host of this.hosts) this.#startService(host);
     this.#lastMinute = minute;
@@ -192,9 +198,15 @@ export class Home {
     stage.background(SERVICE.split(' '));
   }
 
-  #receive(message: Received): void {
-    this.inbox.push(message);
+  #receive(message: Omit<Received, 'sent'>): void {
     const { title, text, buttons, at } = message;
+    const { editor } = this;
+    this.inbox.push({
+      ...message,
+      title: editor.withHostnames(title),
+      text: editor.withHostnames(text),
+      sent: text,
+    });
     this.stage.note('inbox', [title, text, ...buttons.map((label) => `[ ${label} ]`)].join('\n'), at);
   }
 }

@@ -4,9 +4,10 @@ import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { settingsOf, TRAITS } from '../../../guest-traits.ts';
 import { Owner } from './advice.ts';
+import { EDITS, type Edit } from './edits.ts';
 import { EPISODES, type Scene } from './episodes.ts';
 import { Home } from './home.ts';
-import { GUESTS, TOPOLOGIES, type Setup } from './setups.ts';
+import { GUESTS, NAMES, TOPOLOGIES, type Setup } from './setups.ts';
 
 export interface Story extends Setup {
   readonly episodes: readonly {
@@ -16,6 +17,7 @@ export interface Story extends Setup {
     readonly hours: number;
     /** When it begins within the service's minute. */
     readonly second: number;
+    readonly edit?: Edit | undefined;
   }[];
 }
 
@@ -37,7 +39,14 @@ export function drawStory(seed: number, length = 1 + (seed % 2)): Story {
   const story = fc.sample(stories, { seed, numRuns: 3, unbiased: true }).at(-1);
   if (story === undefined) throw new Error('no story was drawn');
   const traits = fc.record({ web: traitOf(false), db: traitOf(false), hass: traitOf(true) });
-  return { ...story, traits: fc.sample(traits, { seed, numRuns: 7, unbiased: true }).at(-1) ?? {} };
+  const edit = fc.record<Edit>({
+    before: fc.constantFrom(...Object.keys(EDITS)),
+    guest: fc.constantFrom(...NAMES),
+    renameAfterTicks: fc.option(fc.integer({ min: 0, max: 48 }), { freq: 3 }),
+  });
+  const edits = fc.sample(edit, { seed, numRuns: 11 + length, unbiased: true }).slice(11);
+  const episodes = story.episodes.map((one, index) => ({ ...one, edit: edits[index] }));
+  return { ...story, episodes, traits: fc.sample(traits, { seed, numRuns: 7, unbiased: true }).at(-1) ?? {} };
 }
 
 /** Half of the guests have a trait. The owner drops no data, so a blocked guest would never recover. */
@@ -54,7 +63,10 @@ export function drawYear(seed: number, topology: Setup['topology']): Story {
 
 export function titleOf({ topology, alerts, job, isLarge, episodes, traits = {} }: Story): string {
   const names = Object.values(traits).flatMap((trait) => trait?.name ?? []);
-  const events = episodes.map(({ name, guest }) => `${name} (${guest.name})`);
+  const events = episodes.flatMap(({ name, guest, edit }) => [
+    ...(edit === undefined ? [] : [`${edit.before} (${edit.guest})`]),
+    `${name} (${guest.name})`,
+  ]);
   return `${[topology, alerts, ...names].join(', ')}, job: ${job}${isLarge ? ', large' : ''}: ${events.join(', ')}`;
 }
 
@@ -64,11 +76,13 @@ export async function playStory(story: Story): Promise<{ faults: string[]; log: 
   try {
     const settings = await allSettings(home);
     await home.init();
-    for (const { name, guest, hours, second } of story.episodes) {
+    for (const { name, guest, hours, second, edit } of story.episodes) {
+      if (edit !== undefined) await EDITS[edit.before]?.(home.editor, edit.guest, () => home.minutes(1));
       await quietTime(home, hours);
       await home.minutes(second / 60);
       home.stage.note('then', `episode: ${name} (${guest.name})`);
       owner.forget();
+      home.editor.renameLater(guest.name, edit?.renameAfterTicks ?? null);
       await EPISODES[name]?.({ home, owner, guest });
       await home.minutes(1);
     }
