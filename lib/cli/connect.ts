@@ -3,6 +3,7 @@
 import { readSecret } from '../inventory/secrets.ts';
 import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
+import { withPresentNames } from '../observe/present-names.ts';
 import type { PveApi } from '../pve/api.ts';
 import { createPveClient } from '../pve/client.ts';
 import { identityOf, type PveCredentials } from '../pve/http/login.ts';
@@ -25,7 +26,7 @@ export async function connectClusters(
   const unreadable: { readonly cluster: Cluster; readonly why: InputError }[] = [];
   for (const cluster of Object.values(inventory.clusters)) {
     try {
-      apis.set(cluster.name, (await connectCluster(cluster, { runtime })).api);
+      apis.set(cluster.name, withPresentNames((await connectCluster(cluster, { runtime })).api, inventory));
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
       unreadable.push({ cluster, why: error });

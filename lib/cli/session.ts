@@ -1,5 +1,6 @@
 /** Opens what a command works with: inventory, state, API clients and the reporter. */
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
@@ -26,7 +27,7 @@ import { noticeOf } from '../tell/notify/notices.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
 import { createReporter } from '../tell/progress/reporter.ts';
-import { InputError, StateError } from '../util/errors.ts';
+import { InputError, rethrowUnlessExpected, StateError } from '../util/errors.ts';
 import { getOwn } from '../util/lists.ts';
 import { plainText } from '../util/text.ts';
 import type { Invocation } from './command.ts';
@@ -35,13 +36,14 @@ import { inventoryDir, stateDir, type CommonArgs } from './directories.ts';
 import { recordEvents, toEventRecord } from './event-log.ts';
 import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
 import { rejoin, updateRecord } from './local-record.ts';
+import { aliasesOf, followRenames, whileNamesApply, withNamesIn, withStoredNames } from './renames.ts';
 import { printWarnings } from './terminal/print.ts';
 
 /** Loads the inventory, from the cache if possible. Rejects with InventoryError. */
 export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
   const { inventory, saveCache } = await openInventoryFromArgs(args, invocation);
   saveCache();
-  return onThisHost(inventory, invocation);
+  return onThisHost(withNamesIn(stateDir(args, invocation), inventory, invocation), invocation);
 }
 
 /** This is not part of loading, since the cached inventory and its digest are the same on every host. */
@@ -84,6 +86,11 @@ export async function openEffectiveInventory(
   args: CommonArgs,
   invocation: Invocation,
 ): Promise<EffectiveInventory> {
+  const found = await openValidInventory(args, invocation);
+  return { ...found, inventory: withNamesIn(stateDir(args, invocation), found.inventory, invocation) };
+}
+
+async function openValidInventory(args: CommonArgs, invocation: Invocation): Promise<EffectiveInventory> {
   try {
     const opened = await openInventoryFromArgs(args, invocation);
     return { ...opened, broken: null, opened };
@@ -98,6 +105,29 @@ export async function openEffectiveInventory(
     );
     if (last === null || last.withdrawn) throw error;
     return { inventory: last.inventory, saveCache: () => undefined, broken: error, opened: null };
+  }
+}
+
+/** The other names by which a command line may refer to guests. Renames are followed first, so that new names apply. */
+export async function openAliases(args: CommonArgs, invocation: Invocation): Promise<Map<string, string>> {
+  const { runtime, signal } = invocation;
+  try {
+    const dir = stateDir(args, invocation);
+    if (!existsSync(dir)) return new Map();
+    const { inventory } = await openInventoryFromArgs(args, invocation);
+    const state = openState(dir, runtime);
+    const operations = openOperations(dir, { clock: runtime.clock, ...runtime.runner });
+    if (args.dryRun !== true && findWorldWritable(inventory.dir) === null)
+      await followRenames(
+        inventory,
+        { state, operations },
+        { ...invocation, runtime: withPinnedFiles(runtime, inventory) },
+      );
+    return aliasesOf(inventory, state.read());
+  } catch (error) {
+    // A command that needs the inventory or the state reports this itself.
+    rethrowUnlessExpected(error, signal);
+    return new Map();
   }
 }
 
@@ -171,14 +201,14 @@ export async function openSession(
   const { io, signal } = invocation;
   const { saveCache, broken, opened, ...loaded } =
     options.despiteBroken === true
-      ? await openEffectiveInventory(args, invocation)
+      ? await openValidInventory(args, invocation)
       : { ...(await openInventoryFromArgs(args, invocation)), broken: null, opened: null };
-  const inventory = await onThisHost(loaded.inventory, invocation);
-  const runtime = withPinnedFiles(invocation.runtime, inventory);
+  const written = await onThisHost(loaded.inventory, invocation);
+  const runtime = withPinnedFiles(invocation.runtime, written);
   // Runs report the whole problem at their end.
   if (options.steps !== true) warnIfBroken(broken, invocation);
   // This is not in openInventory, since a checkout that is only validated may belong to anybody.
-  const worldWritable = findWorldWritable(inventory.dir);
+  const worldWritable = findWorldWritable(written.dir);
   if (worldWritable !== null)
     throw new InputError(
       `${worldWritable.path} is world-writable, so any local user could make ProxWarden run commands or send the API token elsewhere`,
@@ -190,14 +220,20 @@ export async function openSession(
       : lastValidSaver(opened, runDirsOf(args, invocation));
   const dir = stateDir(args, invocation);
   const isolation = options.despiteIsolation === true ? isolationOf(dir) : null;
-  const state = isolation === null ? openState(dir, runtime) : await forkState(dir, isolation, runtime);
-  state.assertSupported();
-  state.read();
+  const store = isolation === null ? openState(dir, runtime) : await forkState(dir, isolation, runtime);
+  store.assertSupported();
+  store.read();
   if (args.dryRun !== true) saveCache();
-  const operations = openOperations(isolation === 'no-cluster-fs' ? state.dir : dir, {
+  const journals = openOperations(isolation === 'no-cluster-fs' ? store.dir : dir, {
     clock: runtime.clock,
     ...runtime.runner,
   });
+  const stores = { state: store, operations: journals };
+  const mayWrite = isolation === null && args.dryRun !== true;
+  const renameNotes = mayWrite ? await followRenames(written, stores, { ...invocation, runtime }) : [];
+  const stored = store.read();
+  const inventory = withStoredNames(written, stored);
+  const { state, operations } = whileNamesApply(stores, stored);
   const screen = createReporter({
     io,
     clock: runtime.clock,
@@ -261,6 +297,7 @@ export async function openSession(
   const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)
     reporter.report({ kind: 'note', level: 'warn', container: null, text });
+  for (const note of renameNotes) reporter.report(note);
   const keepsRecord = options.steps === true && args.dryRun !== true;
   const session: Session = {
     isolation,

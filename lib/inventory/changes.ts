@@ -1,7 +1,9 @@
 /** Describes, for a reviewer, how an inventory change affects each guest's protection. Pure. */
 
 import { nodeKey } from '../model/cluster/node-key.ts';
+import { vmidKey } from '../model/copies/identity-note.ts';
 import type { Cluster, ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import { withNames } from '../model/inventory/with-names.ts';
 import { getOwn } from '../util/lists.ts';
 import { formatDuration } from '../util/units.ts';
 import { differences } from './differences.ts';
@@ -48,7 +50,10 @@ function levelOf(guest: ProtectedGuest | undefined): number {
 }
 
 /** Lists all differences. Those that reduce the protection come first. */
-export function protectionChanges(before: InventoryVersion, after: InventoryVersion): InventoryChange[] {
+export function protectionChanges(earlier: InventoryVersion, after: InventoryVersion): InventoryChange[] {
+  const renames = renamesBetween(earlier.inventory, after.inventory);
+  const before = { ...earlier, inventory: withNames(earlier.inventory, renames) };
+  const oldNames = new Map([...renames].map(([from, to]) => [to, from]));
   const names = new Set([...Object.keys(before.inventory.guests), ...Object.keys(after.inventory.guests)]);
   const changes = [...names].toSorted().flatMap((name) => {
     const [old, now] = [getOwn(before.inventory.guests, name), getOwn(after.inventory.guests, name)];
@@ -56,6 +61,7 @@ export function protectionChanges(before: InventoryVersion, after: InventoryVers
       withoutLocations(asWritten(old), before),
       withoutLocations(asWritten(now), after),
     );
+    if (oldNames.has(name)) details.unshift(`name: ${oldNames.get(name)} → ${name}`);
     const [from, to] = [levelOf(old), levelOf(now)];
     if (from === to && details.length === 0) return [];
     const kind = to < from ? 'loses' : to > from ? 'gains' : 'changes';
@@ -75,6 +81,18 @@ export function protectionChanges(before: InventoryVersion, after: InventoryVers
   const order: readonly ChangeKind[] = ['loses', 'everything', 'changes', 'gains'];
   return [...changes, ...globalChanges(before, after)].toSorted(
     (a, b) => order.indexOf(a.kind) - order.indexOf(b.kind),
+  );
+}
+
+/** The new names, by the old ones. An entry that takes the name of a removed guest counts as a change of that guest. */
+function renamesBetween(before: Inventory, after: Inventory): Map<string, string> {
+  const names = new Map(Object.values(after.guests).map((guest) => [vmidKey(guest), guest.name]));
+  return new Map(
+    Object.values(before.guests).flatMap((guest) => {
+      const to = names.get(vmidKey(guest)) ?? guest.name;
+      const displaced = getOwn(before.guests, to) ?? guest;
+      return to === guest.name || !names.has(vmidKey(displaced)) ? [] : [[guest.name, to]];
+    }),
   );
 }
 

@@ -90,6 +90,11 @@ export async function mergeRecord(shared: StateStore, deps: Deps): Promise<numbe
   return lostMs;
 }
 
+/** Whether this node's record has yet to be merged into the shared state. */
+export function hasUnmergedRecord(shared: StateStore, deps: Deps): boolean {
+  return isSharedByNodes(shared) && isAhead(openRecord(shared.dir, deps).read(), shared.read());
+}
+
 /** Replaces the record with the shared state, unless it has to be merged first. `bootedAt`: of this node. */
 export async function saveRecord(shared: StateStore, bootedAt: number, deps: Deps): Promise<void> {
   await openRecord(shared.dir, deps).update(

@@ -245,7 +245,8 @@ function configMismatches(
   const line = parseLineage(facts.description);
   // A lineage line for another location came from a manually restored archive, and does not describe this guest.
   const own = line !== null && lineageMatchesGuest(line, from) ? line : null;
-  const fits = from.epoch === 0 ? own === null : own?.container === name && own.epoch === from.epoch;
+  // The file may have an earlier name of the guest.
+  const fits = from.epoch === 0 ? own === null : own?.epoch === from.epoch;
   return [
     ...(other === null ? [] : [other]),
     ...(fits ? [] : [`its notes do not identify it as generation ${from.epoch} of ${name}`]),

@@ -1,4 +1,4 @@
-/** Replaces the vmids in a command line by the names of their guests, so that commands see only names. */
+/** Replaces the vmids and earlier names in a command line by the names that their guests have now. */
 
 import { storedGuests } from '../../decide/copies/removed-guests.ts';
 import { InventoryError } from '../../inventory/problems.ts';
@@ -8,12 +8,15 @@ import { InputError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { directoryArgs, stateDir } from '../directories.ts';
-import { openEffectiveInventory } from '../session.ts';
+import { openEffectiveInventory, openAliases } from '../session.ts';
 
 type Flags = Readonly<Record<string, unknown>>;
 
 /** `action` may be the first guest, as in `backup db`, and the `--yes` of `cleanup` repeats the guests. */
 const GUEST_ARGS = ['name', 'names', 'action', 'yes'];
+
+/** Their arguments are actions, nodes or hostnames, which may equal an earlier name of a guest. */
+const WITHOUT_ALIASES = new Set(['fence', 'lab', 'ci', 'script', 'rehearse', 'init']);
 
 /** The arguments to replace. A guest's name wins over a vmid, and over the optional `trigger` of `failover`. */
 export async function resolveGuestArgs(
@@ -24,8 +27,13 @@ export async function resolveGuestArgs(
   // The names of `notify` are its targets.
   if (command === 'notify') return {};
   const hasTrigger = command === 'failover' && [flags['names']].flat()[0] === 'trigger';
-  if (!hasTrigger && !GUEST_ARGS.flatMap((key) => flags[key]).some(isVmid)) return {};
+  const words = GUEST_ARGS.flatMap((key) => flags[key]).filter((word) => typeof word === 'string');
+  if (words.length === 0) return {};
   const args = directoryArgs(flags);
+  const aliases = WITHOUT_ALIASES.has(command)
+    ? new Map<string, string>()
+    : await openAliases({ ...args, dryRun: flags['dryRun'] === true }, invocation);
+  if (!hasTrigger && !words.some((word) => isVmid(word) || aliases.has(word))) return {};
   const state = openState(stateDir(args, invocation), invocation.runtime).read();
   const guests: Record<string, ProtectedGuest> = Object.fromEntries(
     storedGuests({ guests: {} }, state).map((guest) => [guest.name, guest]),
@@ -39,6 +47,7 @@ export async function resolveGuestArgs(
   // The `--cluster` of `adopt` is that of the copy.
   const cluster = command === 'adopt' ? undefined : flags['cluster'];
   const nameOf = (word: unknown): unknown => {
+    if (typeof word === 'string' && aliases.has(word)) return aliases.get(word);
     if (!isVmid(word) || Object.hasOwn(guests, word)) return word;
     const names = Object.values(guests)
       .filter((guest) => cluster === undefined || guest.cluster === cluster)

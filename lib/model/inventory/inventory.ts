@@ -258,6 +258,8 @@ export interface Inventory {
   readonly digest: string;
   readonly clusters: Readonly<Record<string, Cluster>>;
   readonly guests: Readonly<Record<string, ProtectedGuest>>;
+  /** From the state: the last entries of removed guests whose copies are still tracked. */
+  readonly unlisted?: readonly ProtectedGuest[] | undefined;
   /** If set, the inventory has no other clusters. */
   readonly mutual?: MutualPair | undefined;
   readonly limits: Limits;

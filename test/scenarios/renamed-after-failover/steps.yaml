@@ -5,7 +5,7 @@
 - expect running web on pve2
 - inventory renamed.yaml
 - cron 4
-- expect exit 4
+- expect exit 0
 - expect running web on pve2
 - expect 1 calls of /status.start/
 - kill pve2

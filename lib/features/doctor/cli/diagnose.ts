@@ -6,6 +6,7 @@ import { clustersOf } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import { dataOf } from '../../../model/operation.ts';
 import { emptyState } from '../../../model/state/empty-state.ts';
+import { withPresentNames } from '../../../observe/present-names.ts';
 import { readDrillResults } from '../../../state/drill-results.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { readStandbys } from '../../../state/standbys.ts';
@@ -45,7 +46,7 @@ export async function runDiagnosis(
   const access = new Map<string, ClusterAccess>();
   for (const config of Object.values(inventory.clusters))
     if (wanted.has(config.name) || wanted.has(config.pair?.peer.cluster ?? ''))
-      access.set(config.name, await openAccess(config, invocation));
+      access.set(config.name, await openAccess(config, inventory, invocation));
   let runner = await runnerFacts(stateDir, runtime);
   let state = emptyState();
   let drilled: DoctorFacts['drilled'];
@@ -93,9 +94,14 @@ export async function runDiagnosis(
   }
 }
 
-async function openAccess(cluster: Cluster, invocation: Invocation): Promise<ClusterAccess> {
+async function openAccess(
+  cluster: Cluster,
+  inventory: Inventory,
+  invocation: Invocation,
+): Promise<ClusterAccess> {
   try {
-    return await connectCluster(cluster, invocation);
+    const { api, tokenId } = await connectCluster(cluster, invocation);
+    return { api: withPresentNames(api, inventory), tokenId };
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
     return { problem: { text: messageOf(error), fix: error.hint ?? null } };

@@ -18,7 +18,7 @@ import { remoteOf } from '../git.ts';
 
 /** The next poll writes these again. */
 const REBUILT = /^(inventory|last-valid|observation|partial-polls|checks)\.json$/;
-const HOST_LOCAL = /^(configs|days|heartbeat\.json|events.*\.ndjson)$/;
+const HOST_LOCAL = /^(configs|days|renamed|heartbeat\.json|events.*\.ndjson)$/;
 const COMPRESSED = new Set(['state.json', 'outbox.json']);
 
 /** Throws BlockedError. */

@@ -1,0 +1,116 @@
+/** Moves everything that is stored under a guest's name to another name. Call these under the lock. */
+
+import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { State } from '../model/state/state.ts';
+import { errnoOf } from '../util/errors.ts';
+import { getOwn } from '../util/lists.ts';
+import { fileFailure, readText, writeDurable } from './durable.ts';
+import { journalNames } from './journals.ts';
+
+type Renames = NonNullable<State['renames']>;
+type Rename = Omit<Renames[number], 'at'>;
+
+/** Enough for a node that was off while a whole inventory was renamed. */
+const RENAMES_KEPT = 200;
+/** In all stored files, the fields that contain names of guests, and the tables that are keyed by them. */
+const NAME_FIELDS = new Set(['container', 'guests', 'needs', 'parts']);
+const TABLES = new Set(
+  'containers followed forgotten maintenance keptArchives ifNodeDies probes untested newest writes'.split(
+    ' ',
+  ),
+);
+/** The start of the keys in `told` and `needs` that end with a guest's name. */
+const SUBJECT = /^(decision|container|down|jobs|stopped-by-hand|maintenance) $/;
+
+/** Changes the shared files first. If the process is killed, the state still has the old name and this is repeated. */
+export function renameInState(state: State, dir: string, rename: Rename, now: number): void {
+  for (const folder of ['operations', 'drills', 'rehearsals', 'standbys'])
+    for (const name of journalNames(join(dir, folder))) renameInFile(join(dir, folder, name), rename);
+  for (const name of ['drilled.json', 'standbys.json']) renameInFile(join(dir, name), rename);
+  // An earlier release starts a second record under the new name. The one with the later copy applies.
+  const epochOf = (name: string): number => getOwn(state.containers, name)?.current?.epoch ?? -1;
+  const outdated = epochOf(rename.to) >= epochOf(rename.from) ? rename.from : rename.to;
+  delete state.containers[outdated];
+  const { renames = [] } = state;
+  Object.assign(state, renamed(state, rename));
+  const at = Math.max(now, lastRenameAt(state) + 1);
+  state.renames = [...renames, { ...rename, at }].slice(-RENAMES_KEPT);
+}
+
+export function lastRenameAt({ renames }: State): number {
+  return renames?.at(-1)?.at ?? 0;
+}
+
+/** The renames that this host's own files lack. Each node of a shared state has such files. */
+export function missedRenames(local: string, { renames }: State): Renames {
+  if (renames === undefined) return [];
+  const doneAt = Number(readText(join(local, 'renamed')));
+  return renames.filter(({ at }) => at > doneAt);
+}
+
+/** Throws StateError. */
+export function renameInLocalFiles(local: string, state: State): void {
+  for (const rename of missedRenames(local, state)) {
+    const paths = [
+      ...filesIn(local).filter((name) => /^(events.*\.ndjson|observation\.json)$/.test(name)),
+      ...filesIn(join(local, 'days')).map((name) => join('days', name)),
+    ];
+    for (const path of paths) renameInFile(join(local, path), rename);
+    const configs = join(local, 'configs');
+    try {
+      for (const name of filesIn(configs).filter((file) => file.startsWith(`${rename.from}@`)))
+        renameSync(join(configs, name), join(configs, name.replace(rename.from, rename.to)));
+      for (const cache of ['checks.json', 'partial-polls.json']) rmSync(join(local, cache), { force: true });
+    } catch (error) {
+      throw fileFailure(local, `rename the files of ${rename.from} in ${local}`, error);
+    }
+    writeDurable(join(local, 'renamed'), `${rename.at}\n`);
+  }
+}
+
+function filesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder);
+  } catch (error) {
+    if (errnoOf(error) === 'ENOENT') return [];
+    throw fileFailure(folder, `read ${folder}`, error);
+  }
+}
+
+/** Uses no schema, so that the fields of other releases survive. */
+function renameInFile(path: string, rename: Rename): void {
+  const text = readText(path);
+  if (text?.includes(`"${rename.from}"`) !== true) return;
+  const isIndented = text.startsWith('{\n');
+  const documents = (isIndented ? [text, ''] : text.split('\n')).map((json) => {
+    try {
+      return JSON.stringify(renamed(JSON.parse(json), rename), null, isIndented ? 2 : 0);
+    } catch (error) {
+      // The readers of a damaged file report it.
+      if (error instanceof SyntaxError) return json;
+      throw error;
+    }
+  });
+  writeDurable(path, documents.join('\n'));
+}
+
+/** `field`: the key under which the value is stored. Sentences keep the name that the guest had at the time. */
+function renamed(value: unknown, rename: Rename, field = ''): unknown {
+  const { from, to } = rename;
+  if (Array.isArray(value)) return value.map((item) => renamed(item, rename, field));
+  if (typeof value !== 'object' || value === null)
+    return value === from && NAME_FIELDS.has(field) ? to : value;
+  const isTable = TABLES.has(field);
+  const isInventoryEntry = 'failover' in value && 'checks' in value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => {
+      if (isTable) return [key === from ? to : key, renamed(item, rename)];
+      const start = key.slice(0, -from.length);
+      return [
+        key.endsWith(from) && SUBJECT.test(start) ? start + to : key,
+        renamed(item, rename, isInventoryEntry && key === 'name' ? 'container' : key),
+      ];
+    }),
+  );
+}
