@@ -131,7 +131,9 @@ async function isOtherGuest(
   const apis = await connectClusters(inventory, invocation, { lenient: true });
   try {
     const api = apis.get(guest.cluster);
-    const listed = (await api?.resources(options))?.guests.find(({ vmid }) => vmid === guest.vmid);
+    const listed = (await api?.resources(options))?.guests.find(
+      ({ vmid, status }) => vmid === guest.vmid && status !== 'unknown',
+    );
     const found = listed && (await api?.guestDetail(listed.node, listed.vmid, options));
     const known = recordedIdentifiers({ guest: { ...guest, macs: [] }, record });
     if (found === undefined || matchesIdentifiers(found, known)) return false;

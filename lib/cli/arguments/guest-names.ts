@@ -16,7 +16,7 @@ type Flags = Readonly<Record<string, unknown>>;
 const GUEST_ARGS = ['name', 'names', 'action', 'yes'];
 
 /** Their arguments are actions, nodes or hostnames, which may equal an earlier name of a guest. */
-const WITHOUT_ALIASES = new Set(['fence', 'lab', 'ci', 'script', 'rehearse', 'init']);
+const WITHOUT_ALIASES = new Set(['fence', 'lab']);
 
 /** The arguments to replace. A guest's name wins over a vmid, and over the optional `trigger` of `failover`. */
 export async function resolveGuestArgs(

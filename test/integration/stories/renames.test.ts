@@ -98,6 +98,18 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     'cron 4',
     ({ labs }) => assert.ok(labs.running().some(({ vmid }) => vmid === 999_100_101)),
   ],
+  'commands accept the new name at once, and still the old one': [
+    rename('web', 'site'),
+    'run maintenance site --for 2h',
+    'expect exit 0',
+    'run maintenance end web',
+    (stage) => assert.deepEqual(stage.state().maintenance, {}),
+  ],
+  'a vmid means the same guest just after a swap': [
+    ...SWAP,
+    'run failover 101 --planned --to pve2',
+    'expect running web on pve2',
+  ],
   'maintenance and statistics follow the guest': [
     'run maintenance web --for 2h',
     rename('web', 'site'),

@@ -10,4 +10,5 @@
 - expect 1 calls of /status.start/
 - kill pve2
 - cron 4
-- expect 1 calls of /status.start/
+- expect running web on pve3
+- expect restored BACKUP(1000101,1)
