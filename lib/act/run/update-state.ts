@@ -33,6 +33,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import { toStoredGuest } from '../../model/inventory/protected-guest-schema.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
@@ -289,9 +290,10 @@ function trackFailedOverGuests(
   for (const { guest, copies } of assessments) {
     // The guest is in the inventory, so an earlier `forget` of that name no longer applies.
     delete state.forgotten[guest.name];
-    if ((copies.current?.epoch ?? 0) > 0) state.followed[guest.name] = guest;
+    if ((copies.current?.epoch ?? 0) > 0) state.followed[guest.name] = toStoredGuest(guest);
   }
-  for (const { guest } of trackedGuests(inventory, observation, state)) state.followed[guest.name] ??= guest;
+  for (const { guest } of trackedGuests(inventory, observation, state))
+    state.followed[guest.name] ??= toStoredGuest(guest);
   for (const gone of vanishedGuests(inventory, observation, state)) {
     if (outdatedCopy(observation, state.containers[gone]?.current ?? null) !== undefined) continue;
     delete state.followed[gone];
