@@ -33,8 +33,9 @@ export const allNodes = new Sequence('all-nodes', { ...DEFAULT_SETUP, topologies
   const failback = await failOver(t, web);
   assert.equal(received().match(new RegExp(`^${home} is down`, 'gm'))?.length, 1);
 
-  await step('the command in the notification moves web back, on the node that had failed', async () => {
-    await run(t, home, failback, { answers: [[/Continue\?/, 'yes']] });
+  await step('web is renamed, and the command in the notification moves it back', async () => {
+    await paste(t, second, "sed -i 's/^  web:/  site:/' /etc/pve/priv/proxwarden/inventory/*.yaml");
+    await run(t, home, failback.replace('web', 'site'), { answers: [[/Continue\?/, 'yes']] });
     await web.expect({ node: home, vmid: web.vmid, marker: 'on the copy' });
   });
 
@@ -42,7 +43,7 @@ export const allNodes = new Sequence('all-nodes', { ...DEFAULT_SETUP, topologies
     const remove = (node: string): Promise<string> => paste(t, node, 'apt-get remove -y proxwarden');
     for (const node of [home, second]) assert.match(await remove(node), /still protects the cluster/);
     await run(t, last, 'check');
-    assert.match(await remove(last), /last node[^]*stay protected[^]*web: \S+vzdump/);
+    assert.match(await remove(last), /last node[^]*stay protected[^]*site: \S+vzdump/);
     for (const node of nodes)
       assert.equal(await paste(t, node, "find /etc/systemd /usr/bin -name 'proxwarden*'"), '');
   });
