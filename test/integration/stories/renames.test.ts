@@ -110,6 +110,18 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     'run failover 101 --planned --to pve2',
     'expect running web on pve2',
   ],
+  'a retired original is not to be started, even if its copy is not recognized': [
+    MOVE,
+    edit('cluster: home', 'cluster: attic'),
+    rename('web', 'site'),
+    'wipe state',
+    'run doctor',
+    'expect said /do not start it/',
+    'expect not said /pct start/',
+    'break web',
+    'cron 4',
+    'expect 0 mails of /pct start/',
+  ],
   'maintenance and statistics follow the guest': [
     'run maintenance web --for 2h',
     rename('web', 'site'),
