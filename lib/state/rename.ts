@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { State } from '../model/state/state.ts';
 import { errnoOf } from '../util/errors.ts';
 import { getOwn } from '../util/lists.ts';
+import { JOURNAL_FOLDERS } from './directory/location.ts';
 import { fileFailure, readText, writeDurable } from './durable.ts';
 import { journalNames } from './journals.ts';
 
@@ -21,11 +22,11 @@ const TABLES = new Set(
   ),
 );
 /** The start of the keys in `told` and `needs` that end with a guest's name. */
-const SUBJECT = /^(decision|container|down|jobs|stopped-by-hand|maintenance) $/;
+const SUBJECT = /^(again|decision|container|down|jobs|stopped-by-hand|maintenance) $/;
 
 /** Changes the shared files first. If the process is killed, the state still has the old name and this is repeated. */
 export function renameInState(state: State, dir: string, rename: Rename, now: number): void {
-  for (const folder of ['operations', 'drills', 'rehearsals', 'standbys'])
+  for (const folder of JOURNAL_FOLDERS)
     for (const name of journalNames(join(dir, folder))) renameInFile(join(dir, folder, name), rename);
   for (const name of ['drilled.json', 'standbys.json']) renameInFile(join(dir, name), rename);
   // An earlier release starts a second record under the new name. The one with the later copy applies.

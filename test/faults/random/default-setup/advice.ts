@@ -116,6 +116,7 @@ export class Owner {
       ],
       () => home.tick(),
     );
+    if (/renamed[^]*→ run the command again/.test(output)) return this.#run({ line, on });
     const next = adviceIn(output, home.nodes.includes(host) ? host : undefined).filter(
       (advice) => advice.line !== line,
     );
