@@ -8,7 +8,7 @@ import { variablesToPass } from '../system/as-user.ts';
 import { installedDirs } from '../system/service-paths.ts';
 import type { ExitCode } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
-import { directoryArgs, inventoryDir, stateDir } from './directories.ts';
+import { directoryArgs, inventoryPath, stateDir } from './directories.ts';
 
 /** These commands must see what the service sees, also if it is not yet installed as root for `shell: local`. */
 const PREDICTIONS: ReadonlySet<string> = new Set(['doctor', 'audit', 'report']);
@@ -24,7 +24,7 @@ export async function delegateToOwner(
   const args = directoryArgs(flags);
   // The defaults depend on what a user can read, so the owner could arrive at other directories.
   const dirs = {
-    PROXWARDEN_INVENTORY: inventoryDir(args, invocation),
+    PROXWARDEN_INVENTORY: inventoryPath(args, invocation),
     PROXWARDEN_STATE: stateDir(args, invocation),
   };
   const owner = directoryOwner(dirs.PROXWARDEN_STATE);

@@ -1,7 +1,8 @@
 /** Locates the inventory and state directories. */
 
 import { realpathSync, existsSync, readdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { isInventoryFile, isSingleFile } from '../inventory/read/files.ts';
 import {
   hasSharedInventory,
   INCOMPLETE_MARK,
@@ -10,6 +11,8 @@ import {
 } from '../inventory/read/shared-inventory.ts';
 import { installedDirs } from '../system/service-paths.ts';
 import { ALL_NODES_DIRS } from '../system/shared-files.ts';
+import { InputError, trySyscall } from '../util/errors.ts';
+import { shellWord } from '../util/text.ts';
 import type { LogLevel } from './arguments/options.ts';
 import type { Invocation } from './command.ts';
 import { findLabDir } from './lab-directory.ts';
@@ -27,17 +30,35 @@ export const SYSTEM_DIRS = { inventory: '/etc/proxwarden/inventory', state: '/va
 
 export type DirectoryPair = typeof SYSTEM_DIRS;
 
-/** The inventory directory: from the flags or environment, else `./inventory`, else the system's. */
-export function inventoryDir(
+/** The inventory's directory or single file: from the flags or environment, else `./inventory`, else the system's. */
+export function inventoryPath(
   args: Pick<CommonArgs, 'inventory'>,
   invocation: Invocation,
   system?: DirectoryPair,
 ): string {
   const { runtime, cwd } = invocation;
-  return (
+  const path =
     systemDirs(args, invocation, system)?.inventory ??
-    resolve(cwd, args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'] ?? 'inventory')
-  );
+    resolve(cwd, args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'] ?? 'inventory');
+  if (!isSingleFile(path)) return path;
+  const dir = dirname(path);
+  // These inventories have a state, in which the guests of their other files would count as removed.
+  const isInUse =
+    isSharedInventory(dir) ||
+    findLabDir(dir) !== null ||
+    [(system ?? installedDirs() ?? SYSTEM_DIRS).inventory, resolve(cwd, 'inventory')].some((known) =>
+      isSameDir(dir, known),
+    );
+  return isInUse || trySyscall(() => readdirSync(dir).filter(isInventoryFile).length) === 1 ? dir : path;
+}
+
+/** The same for commands that work on the whole directory. Throws InputError for one file among several. */
+export function inventoryDir(...given: Parameters<typeof inventoryPath>): string {
+  const path = inventoryPath(...given);
+  if (!isSingleFile(path)) return path;
+  throw new InputError(`this command uses all YAML files in a directory, and ${path} is one of several`, {
+    hint: `move it to a separate directory, or use all of them with --inventory ${shellWord(dirname(path))}`,
+  });
 }
 
 /** The state directory: from the flags or environment, else the one that belongs to the inventory. */
@@ -47,7 +68,7 @@ export function stateDir(args: CommonArgs, invocation: Invocation, system?: Dire
   if (explicit !== undefined) return resolve(cwd, explicit);
   const dirs = systemDirs(args, invocation, system);
   if (dirs !== null) return dirs.state;
-  const inventory = inventoryDir(args, invocation, system);
+  const inventory = inventoryPath(args, invocation, system);
   if (isSharedInventory(inventory)) return ALL_NODES_DIRS.state;
   const service = system ?? installedDirs();
   if (service !== null && isSameDir(inventory, service.inventory)) return service.state;
@@ -69,7 +90,7 @@ export function directoryArgs(flags: Readonly<Record<string, unknown>>): CommonA
 
 /** The flags that make another process use the same directories. */
 export function directoryFlags(args: CommonArgs, invocation: Invocation): string[] {
-  return ['--inventory', inventoryDir(args, invocation), '--state', stateDir(args, invocation)];
+  return ['--inventory', inventoryPath(args, invocation), '--state', stateDir(args, invocation)];
 }
 
 /**

@@ -10,7 +10,7 @@ import type { Invocation } from './command.ts';
 import {
   isInventoryChosen,
   directoryArgs,
-  inventoryDir,
+  inventoryPath,
   isSameDir,
   stateDir,
   type DirectoryPair,
@@ -41,7 +41,7 @@ export function stateOfOpenOperations(
     const resumes = open.some(({ id }) => command === 'check-and-failover' || flags['resume'] === id);
     const next = resumes
       ? 'this command uses that directory'
-      : `to finish it, run \`proxwarden check-and-failover --inventory ${shellWord(inventoryDir(args, invocation, service))} --state ${shellWord(local)}\``;
+      : `to finish it, run \`proxwarden check-and-failover --inventory ${shellWord(inventoryPath(args, invocation, service))} --state ${shellWord(local)}\``;
     printWarnings(
       io,
       open.map(

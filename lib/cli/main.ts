@@ -15,6 +15,7 @@ import { keepLastValue } from './arguments/repeated-flags.ts';
 import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
 import { delegateToOwner } from './as-owner.ts';
 import type { CommandHelp, Invocation, RegisteredCommand } from './command.ts';
+import { withDebug } from './debug.ts';
 import { stateOfOpenOperations } from './local-state.ts';
 import { isDebug, reportError } from './report-error.ts';
 import { openInventory } from './session.ts';
@@ -81,7 +82,8 @@ export async function main(
       io.out(matches.join('\n'));
       return EXIT.ok;
     }
-    const { code, printed } = await parseAndRun(words, commandName, commands, invocation);
+    const run = (given: Invocation) => parseAndRun(words, commandName, commands, given);
+    const { code, printed } = await (isDebug(argv) ? withDebug(invocation, run) : run(invocation));
     if (printed !== '') io.out(formatHelp(printed, widthOf(io)));
     return code;
   } catch (error) {

@@ -32,7 +32,7 @@ import { getOwn } from '../util/lists.ts';
 import { plainText } from '../util/text.ts';
 import type { Invocation } from './command.ts';
 import { connectClusters } from './connect.ts';
-import { inventoryDir, stateDir, type CommonArgs } from './directories.ts';
+import { inventoryPath, stateDir, type CommonArgs } from './directories.ts';
 import { recordEvents, toEventRecord } from './event-log.ts';
 import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
 import { rejoin, updateRecord } from './local-record.ts';
@@ -132,7 +132,7 @@ export async function openAliases(args: CommonArgs, invocation: Invocation): Pro
 }
 
 export function runDirsOf(args: CommonArgs, invocation: Invocation): RunDirs {
-  return { inventory: inventoryDir(args, invocation), state: stateDir(args, invocation) };
+  return { inventory: inventoryPath(args, invocation), state: stateDir(args, invocation) };
 }
 
 /** The bundler fills this in. Sources that Node runs directly have none, and use no inventory cache. */
@@ -140,7 +140,7 @@ declare const PROXWARDEN_BUILD: string | undefined;
 const BUILD = typeof PROXWARDEN_BUILD === 'string' ? PROXWARDEN_BUILD : null;
 
 function openInventoryFromArgs(args: CommonArgs, invocation: Invocation): Promise<OpenedInventory> {
-  return openCachedInventory(readablePath(inventoryDir(args, invocation)), {
+  return openCachedInventory(readablePath(inventoryPath(args, invocation)), {
     env: invocation.runtime.env,
     file: join(stateLocation(stateDir(args, invocation)).local, 'inventory.json'),
     build: BUILD,

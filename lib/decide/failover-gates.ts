@@ -13,6 +13,7 @@ import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
 import {
+  LATEST_BACKUP,
   acceptedBackup,
   backupAgeText,
   chooseBackup,
@@ -270,7 +271,7 @@ function noBackupGate(
         : `the newest usable backup belongs to an earlier copy, and is ${backupAgeText(tooOld, rules)}`,
       `${newer}to accept the data loss, run ${accepting(tooOld)}`,
     );
-  const named = rules.named?.volid;
+  const named = rules.named?.volid === LATEST_BACKUP ? undefined : rules.named?.volid;
   if (named !== undefined && !backups.some((b) => archiveOf(b.volid) === archiveOf(named)))
     return fail(
       'backup',

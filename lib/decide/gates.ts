@@ -249,7 +249,7 @@ function haGate(input: GuestCase): Gate | null {
     : fail(
         'ha',
         `cannot determine whether Proxmox VE HA manages the guest (${view.haProblem})`,
-        'grant the token Sys.Audit on /',
+        'run `ha-manager config` on a node, and fix the error that it or the API reports',
       );
 }
 

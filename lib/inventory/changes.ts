@@ -18,8 +18,6 @@ export interface InventoryChange {
   readonly subject: string;
   /** The old and the new state in one sentence. */
   readonly text: string;
-  /** `text` for a list of several guests, if it has a shorter form. */
-  readonly short?: string;
   /** Every setting that differs, `failover.proof: stopped → offline-accepted`. */
   readonly details: readonly string[];
   /** Risks that a reviewer should consider; empty if there are none. */
@@ -69,14 +67,10 @@ export function protectionChanges(earlier: InventoryVersion, after: InventoryVer
       from === to
         ? `stays ${PROTECTION_LEVELS[to]}, with changed settings`
         : old === undefined
-          ? `new, will be ${PROTECTION_LEVELS[to]}`
-          : `was ${PROTECTION_LEVELS[from]}, ${now === undefined ? 'is removed from the inventory' : `will be ${PROTECTION_LEVELS[to]}`}`;
+          ? `is new, and will be ${PROTECTION_LEVELS[to]}`
+          : `was ${PROTECTION_LEVELS[from]}, and ${now === undefined ? 'is removed from the inventory' : `will be ${PROTECTION_LEVELS[to]}`}`;
     const shown = old === undefined || now === undefined ? [] : details;
-    const short =
-      from === to || old === undefined || now === undefined
-        ? {}
-        : { short: `${PROTECTION_LEVELS[from]} → ${PROTECTION_LEVELS[to]}` };
-    return [{ kind, subject: name, text, ...short, details: shown, risks: risksOf(old, now) } as const];
+    return [{ kind, subject: name, text, details: shown, risks: risksOf(old, now) } as const];
   });
   const order: readonly ChangeKind[] = ['loses', 'everything', 'changes', 'gains'];
   return [...changes, ...globalChanges(before, after)].toSorted(

@@ -3,6 +3,7 @@
 import { guestLabel, type GuestKind } from '../model/cluster/guest-kind.ts';
 import { abortReason, type Clock } from '../util/clock.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { formatDuration } from '../util/units.ts';
 import { waitingFor } from '../util/waits.ts';
 import type { PveApi, TaskStatus } from './api.ts';
 import { explainPveError } from './http/error-explanations.ts';
@@ -33,6 +34,8 @@ export interface TaskWait {
   readonly clock: Clock;
   /** The wait ends after this many milliseconds; the task itself continues. */
   readonly limitMs: number;
+  /** The inventory key that sets the limit, for the error. */
+  readonly limitKey?: string;
   /** The kind of guest, for messages. The UPID of a vzdump or an HA task does not show it. */
   readonly guest?: GuestKind | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -125,7 +128,7 @@ async function followTask(
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
     if (elapsedMs >= limitMs)
       throw unknownEnd(
-        `${name} did not finish within ${Math.round(limitMs / 1000)} s and may still be running`,
+        `${name} did not finish within ${formatDuration(limitMs)}${wait.limitKey === undefined ? '' : ` (${wait.limitKey})`} and may still be running`,
       );
     const pauseMs = Math.min(Math.max(elapsedMs * POLL_SHARE, POLL_MIN_MS), POLL_MAX_MS, limitMs - elapsedMs);
     try {

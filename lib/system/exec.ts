@@ -10,6 +10,7 @@ import type { ExecRequest, ExecResult } from '../model/runtime.ts';
 import { abortReason } from '../util/clock.ts';
 import { errnoOf, messageOf } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
+import { traced } from '../util/trace.ts';
 import { formatDuration } from '../util/units.ts';
 
 const OUTPUT_LIMIT_BYTES = 4096;
@@ -66,7 +67,16 @@ export function killGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
  * its parent after an ordinary exit is left alone.
  * Rejects only when `request.signal` aborts, with its reason, after the group was killed.
  */
-export async function execFile(request: ExecRequest, options: ExecOptions = {}): Promise<ExecResult> {
+export function execFile(request: ExecRequest, options: ExecOptions = {}): Promise<ExecResult> {
+  // The arguments come from the inventory, and may contain a password.
+  return traced(
+    `run ${request.file}`,
+    runToEnd(request, options),
+    (end) => end.failure ?? `exit ${end.exitCode}`,
+  );
+}
+
+async function runToEnd(request: ExecRequest, options: ExecOptions): Promise<ExecResult> {
   if (request.signal?.aborted === true) throw abortReason(request.signal);
   let child: ChildProcess;
   try {

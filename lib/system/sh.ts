@@ -5,6 +5,7 @@
 
 import { createInterface } from 'node:readline';
 import { plainText } from '../util/text.ts';
+import { beginTrace } from '../util/trace.ts';
 import { formatDuration } from '../util/units.ts';
 import { waitingFor } from '../util/waits.ts';
 import { killGroup, releasePipes, trackProcessGroup, untrackProcessGroup } from './exec.ts';
@@ -58,6 +59,7 @@ export function sh({ env, timeoutMs, signal, onLine }: ShOptions): Sh {
       prefix: '',
       quote: shellQuote,
     })(pieces, ...words);
+    const endTrace = beginTrace(`run ${commandName(run.cmd)}`);
     if (onLine !== undefined)
       for (const input of [run.stdout, run.stderr]) createInterface({ input }).on('line', onLine);
     releasePipes(run.child);
@@ -76,6 +78,7 @@ export function sh({ env, timeoutMs, signal, onLine }: ShOptions): Sh {
         `${run.cmd.split(' ', 1)[0]} to finish`,
         run,
       );
+      endTrace(timedOut ? 'timed out' : `exit ${exitCode ?? 'by signal'}`);
       signal?.throwIfAborted();
       const ended = timedOut
         ? `timed out after ${formatDuration(timeoutMs)}`
@@ -88,6 +91,12 @@ export function sh({ env, timeoutMs, signal, onLine }: ShOptions): Sh {
       signal?.removeEventListener('abort', kill);
     }
   };
+}
+
+/** The program and its subcommand, `git fetch`. Other words may be URLs with credentials. */
+function commandName(line: string): string {
+  const [program = '', ...words] = line.replaceAll("'", '').split(' ');
+  return `${program} ${words.find((word) => /^[a-z][a-z-]*$/.test(word)) ?? ''}`.trim();
 }
 
 /** Quotes a word for any POSIX shell, here or on another machine, whatever is in it. */

@@ -38,6 +38,8 @@ interface PowerRequest {
   readonly place: NodeRef;
   /** The argument of --yes. */
   readonly yes: string | undefined;
+  /** Asks the operator instead of requiring --yes; undefined: there is no terminal. */
+  readonly ask?: ((consequences: readonly string[]) => Promise<boolean>) | undefined;
   /** Uses only this driver. */
   readonly driver: string | undefined;
   /** Only reports what would be done. */
@@ -53,7 +55,7 @@ interface Candidate extends PowerSwitch {
 }
 
 /**
- * Powers a node off with the first driver that succeeds. Unless --yes repeats the node's name, throws an InputError
+ * Powers a node off with the first driver that succeeds. Without a confirmation, throws an InputError
  * that lists what would go down. Throws FailedError if no driver succeeds.
  */
 export async function powerOffManually(context: ActContext, request: PowerRequest): Promise<string> {
@@ -68,7 +70,7 @@ export async function powerOffManually(context: ActContext, request: PowerReques
   const view = await viewOf(context, cluster);
   const consequences = consequencesOf(view, node);
   if (request.dryRun) return preview(request, 'off', consequences, selectDrivers(context, request, view));
-  assertNameConfirmed(request, 'off', consequences);
+  await requireConfirmation(request, 'off', consequences);
   const candidates = selectDrivers(context, request, view);
   const wasOnline = view !== null && apiResponds(view, node);
   const config = context.inventory.clusters[cluster];
@@ -103,7 +105,7 @@ export async function powerOffManually(context: ActContext, request: PowerReques
  */
 export async function powerOnManually(context: ActContext, request: PowerRequest): Promise<string> {
   const { node } = request.place;
-  if (!request.dryRun) assertNameConfirmed(request, 'on', []);
+  if (!request.dryRun) await requireConfirmation(request, 'on', []);
   if (request.force !== true) await refuseOutdatedBoot(context, request.place);
   const waiting = await operationsToCancel(context, request.place);
   const failures: string[] = [];
@@ -155,13 +157,17 @@ function preview(
   return [`would power ${turn} ${node} using ${means}`, ...consequences].join('; ');
 }
 
-function assertNameConfirmed(
-  { place, yes }: PowerRequest,
+async function requireConfirmation(
+  { place, yes, ask }: PowerRequest,
   turn: 'off' | 'on',
   consequences: readonly string[],
-): void {
+): Promise<void> {
   const { cluster, node } = place;
   if (yes === node || yes === nodeKey({ cluster, node })) return;
+  if (yes === undefined && ask !== undefined) {
+    if (await ask(consequences)) return;
+    throw new InputError(`${node} was not powered ${turn}`);
+  }
   throw new InputError(
     [`this command powers ${turn} ${node}`, ...consequences].join('; ') +
       (yes === undefined ? '' : `; --yes names ${yes}, not ${node}`),

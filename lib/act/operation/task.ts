@@ -44,7 +44,6 @@ export interface TaskRequest {
   readonly mustRepeat?: (api: PveApi, task: TaskRecord & { readonly upid: string }) => Promise<boolean>;
   /** The task's user, if it comes from a shell (`root@pam`); undefined: the token's own. */
   readonly owner?: string | undefined;
-  readonly limitMs?: number;
   /** The storages that a restore writes to; undefined: those of the inventory. */
   readonly writesTo?: readonly string[] | undefined;
   /** Stops waiting for the task as soon as the cluster reports its node offline, because only the result is needed. */
@@ -110,9 +109,10 @@ export async function adoptTask(
 export async function awaitTask(
   context: OperationContext,
   record: StepRecord,
-  request: Pick<TaskRequest, 'cluster' | 'limitMs' | 'work' | 'endsWithNode' | 'writesTo'> & {
+  request: Pick<TaskRequest, 'cluster' | 'work' | 'endsWithNode' | 'writesTo'> & {
     /** When the task was first requested, if that first task was refused. */
     readonly askedAt?: number;
+    readonly limitMs?: number;
   },
 ): Promise<void> {
   const { op, operations } = context;
@@ -135,7 +135,7 @@ export async function awaitTask(
   const ended = waitForTask(api, task.upid, {
     clock,
     signal: context.signal,
-    limitMs: request.limitMs ?? TASK_LIMIT_MS,
+    ...(request.limitMs === undefined ? timeoutOf(context, task) : { limitMs: request.limitMs }),
     guest: task.guest ?? 'lxc',
     ...(request.endsWithNode === true
       ? { isDown: () => isOffline(context, request.cluster, task.node) }
@@ -170,6 +170,15 @@ export async function awaitTask(
   if (request.work?.bytes != null) task.bytes = request.work.bytes;
   task.exitstatus = result.exitstatus;
   operations.save(op);
+}
+
+/** How long to wait for a task, and the inventory key that sets it. */
+function timeoutOf({ guest }: OperationContext, task: TaskRecord): { limitMs: number; limitKey?: string } {
+  if (task.type === 'vzdump')
+    return { limitMs: guest.backup.timeoutMs ?? TASK_LIMIT_MS, limitKey: 'backup.timeout' };
+  if (isTask(task, 'restore'))
+    return { limitMs: guest.failover.restoreTimeoutMs ?? TASK_LIMIT_MS, limitKey: 'failover.restoreTimeout' };
+  return { limitMs: TASK_LIMIT_MS };
 }
 
 /** Whether the quorate endpoints report the node as offline. */

@@ -20,6 +20,7 @@ import { formatDuration } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import { CredentialsError } from '../connect.ts';
 import type { CommonArgs } from '../directories.ts';
+import { ChangeLog } from '../run/change-log.ts';
 import { runWorker } from '../run/handover.ts';
 import type { HousekeepingTask } from '../run/housekeeping.ts';
 import { notifyNotPolling } from '../run/notify-not-polling.ts';
@@ -78,15 +79,19 @@ async function pollAndReport(
       ? scheduleFromIntervals(args.for, (await openEffectiveInventory(args, given)).inventory)
       : parseSchedule(args);
   const log: string[] = [];
-  const invocation = listenIn(given, log);
+  const folder = stateLocation(runDirsOf(args, given).state).local;
+  const changes = logsChangesOnly(args, given)
+    ? new ChangeLog(given.runtime.clock, given.io.tty ? null : folder)
+    : null;
+  const invocation = listenIn(given, log, changes);
   const { runtime, signal, io } = invocation;
   const heartbeat: { begun?: Heartbeat } = {};
   const last: { broken: InventoryError | null } = { broken: null };
-  const folder = stateLocation(runDirsOf(args, given).state).local;
   const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
   const look = async (): Promise<IterationResult> => {
     const still = await quickPolls?.pollIfUnchanged();
     if (still != null) return still;
+    changes?.beginPoll();
     const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };
     return withSession(args, invocation, options, async (session) => {
       last.broken = session.broken;
@@ -95,7 +100,7 @@ async function pollAndReport(
         heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
-      const run = runAndPrint(session, args, tasks, { pace, quickPolls });
+      const run = runAndPrint(session, args, tasks, { pace, quickPolls, changes });
       if (session.broken === null) return run;
       log.push(session.broken.message);
       const over = await run.catch((error: unknown): IterationResult => {
@@ -130,6 +135,7 @@ async function pollAndReport(
     if (last.broken !== null) throw last.broken;
     return code;
   } finally {
+    changes?.save();
     const unheard = await heartbeat.begun?.end();
     if (unheard != null) printWarnings(given.io, [unheard]);
   }
@@ -138,6 +144,16 @@ async function pollAndReport(
 /** Quick polls are used only for plain runs. Selecting guests or asking for details forces full runs. */
 function isPlain({ names, cluster, dryRun, explain, json }: RunArgs): boolean {
   return names.length === 0 && cluster === undefined && !dryRun && !explain && !json;
+}
+
+/** Whether the command runs as the service does. A CI job has a separate log, which must be complete. */
+function logsChangesOnly(args: RunArgs, { io }: Invocation): boolean {
+  return (
+    (args.for !== undefined || args.detach) &&
+    isPlain(args) &&
+    io.verbose !== true &&
+    io.workflow === undefined
+  );
 }
 
 /** Warns when runs are so close together that many of them can't change a count. */
@@ -155,7 +171,15 @@ async function runAndPrint(
   session: Session,
   args: RunArgs,
   tasks: readonly HousekeepingTask[],
-  { pace, quickPolls }: { readonly pace: RepeatSchedule | null; readonly quickPolls: QuickPoller | null },
+  {
+    pace,
+    quickPolls,
+    changes,
+  }: {
+    readonly pace: RepeatSchedule | null;
+    readonly quickPolls: QuickPoller | null;
+    readonly changes: ChangeLog | null;
+  },
 ): Promise<IterationResult> {
   const { invocation } = session;
   const begun = session.runtime.clock.now();
@@ -167,6 +191,8 @@ async function runAndPrint(
     (r) => only?.has(r.container) ?? true,
   );
   await session.reporter.end();
+  // The steps of the next operation are news, even if they read the same.
+  if (result.outcomes.length > 0) changes?.forget();
   const rare = Object.values(session.inventory.guests)
     .filter((c) => c.mode === 'protect' && c.failover.auto)
     .flatMap((c) => rarePollingProblem(c, result.state.recentRuns) ?? []);
@@ -238,8 +264,8 @@ async function runAndPrint(
   return run;
 }
 
-/** Also captures the printed lines for the heartbeat. */
-function listenIn(invocation: Invocation, log: string[]): Invocation {
+/** Captures all lines for the heartbeat, and prints those that are not repeats. */
+function listenIn(invocation: Invocation, log: string[], changes: ChangeLog | null): Invocation {
   const { io } = invocation;
   const keep = (text: string): void => {
     log.push(text);
@@ -253,16 +279,17 @@ function listenIn(invocation: Invocation, log: string[]): Invocation {
       ascii: io.ascii,
       json: io.json,
       verbose: io.verbose,
+      changesOnly: changes !== null,
       get columns() {
         return io.columns;
       },
       out: (text) => {
         keep(text);
-        io.out(text);
+        if (changes?.isNew(text) ?? true) io.out(text);
       },
       err: (text) => {
         keep(text);
-        io.err(text);
+        if (changes?.isNew(text) ?? true) io.err(text);
       },
     },
   };

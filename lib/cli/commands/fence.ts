@@ -11,7 +11,8 @@ import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
 import { withSession, type Session } from '../session.ts';
-import { printOut } from '../terminal/print.ts';
+import { printErr, printOut } from '../terminal/print.ts';
+import { prompterFor } from '../terminal/prompt.ts';
 import { operatorName } from '../user-name.ts';
 import { setWatchdogs } from './fence-arm.ts';
 
@@ -49,7 +50,15 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
         hint: `to see the power state, run \`proxwarden fence status ${node}\``,
       });
     if (action === 'confirm') return confirm(session, place, args);
-    const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun, force: args.force };
+    const asker = args.json ? null : prompterFor(invocation);
+    const ask =
+      asker === null
+        ? undefined
+        : (consequences: readonly string[]): Promise<boolean> => {
+            for (const line of consequences) printErr(invocation.io, line);
+            return asker.confirm(`Power ${action} ${place.node}?`);
+          };
+    const wanted = { place, yes: args.yes, ask, driver: args.with, dryRun: args.dryRun, force: args.force };
     const watch =
       action === 'on' && !args.dryRun ? await planBootWatch(session, place, args.keepPower) : null;
     const switched = await (action === 'off' ? powerOffManually : powerOnManually)(session, wanted);

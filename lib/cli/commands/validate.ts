@@ -17,7 +17,7 @@ import { changesMarkdown, changesText } from '../../tell/views/inventory-changes
 import { EXIT, InputError, ProxwardenError, type ExitCode } from '../../util/errors.ts';
 import { counted, listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
-import { inventoryDir, stateDir, type CommonArgs } from '../directories.ts';
+import { inventoryDir, inventoryPath, stateDir, type CommonArgs } from '../directories.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
 
 interface ValidateArgs extends CommonArgs {
@@ -33,7 +33,10 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
   }
   if (args.markdown && args.against === undefined) throw new InputError('--markdown requires --against');
   const { env } = invocation.runtime;
-  const inventory = loadInventory(inventoryDir(args, invocation), { env });
+  const inventory = loadInventory(
+    (args.against === undefined ? inventoryPath : inventoryDir)(args, invocation),
+    { env },
+  );
   if (args.against !== undefined) {
     const { io, runtime, signal, cwd } = invocation;
     const side = (version: Inventory) => ({ inventory: version, programs: programDigests(version) });

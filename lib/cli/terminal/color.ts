@@ -2,7 +2,7 @@
 
 const RED =
   /\b(?:FAILS?|FAILED|unhealthy|blocked|error|ERROR STATE|requires? action|[Aa]ction required|split-brain)\b|(?<= {2})offline(?= {2})|(?<=^|\n)proxwarden:/g;
-const YELLOW = /\b(?:WARN|inconclusive|unknown)\b|\bwarning:|(?<=^|\n)weaker: .*|\bREVIEW:|^Dry run:/g;
+const YELLOW = /\b(?:WARN|inconclusive|unknown)\b|\bwarning:|\bREVIEW:|^Dry run:/g;
 
 /** Whether a terminal accepts colors (https://no-color.org). */
 export function supportsColor(

@@ -15,6 +15,8 @@ export interface Io {
   readonly ascii?: boolean | undefined;
   /** `--json`: warnings and errors are machine-readable too. */
   readonly json?: boolean | undefined;
+  /** The output is the log of repeated polls, which omits what has not changed. */
+  readonly changesOnly?: boolean | undefined;
   /** Also shows what went as expected: passed preconditions and checks, and operation ids. */
   readonly verbose?: boolean | undefined;
 }

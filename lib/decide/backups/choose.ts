@@ -24,6 +24,9 @@ export const CLOCK_SLACK_MS = 60_000;
 const MENTION_SILENCE_AFTER_MS = HOUR_MS;
 const REJECTIONS_SHOWN = 3;
 
+/** `--backup latest`: the newest backup that a failover could use, if its data loss is accepted. */
+export const LATEST_BACKUP = 'latest';
+
 export interface BackupRules {
   readonly guest: ProtectedGuest;
   readonly current: Copy;
@@ -66,6 +69,11 @@ export interface BackupChoice {
  * none, falls back to the backup that it was restored from; older backups need an operator's acceptance.
  */
 export function chooseBackup(backups: readonly BackupView[], rules: BackupRules): BackupChoice {
+  if (rules.named?.volid === LATEST_BACKUP) {
+    const usual = chooseBackup(backups, { ...rules, named: undefined });
+    if (usual.chosen !== null || usual.tooOld === null) return usual;
+    return chooseBackup(backups, { ...rules, named: { ...rules.named, volid: usual.tooOld.volid } });
+  }
   const own = chooseFrom(backupsOfCurrentCopy(backups, rules), rules, currentCopyProblem);
   if (own.chosen !== null || own.tooOld !== null || own.isClockWrong === true || rules.ownOnly === true)
     return own;

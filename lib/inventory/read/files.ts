@@ -1,7 +1,7 @@
 /** Finds and reads the inventory's files: only small, regular files directly in the directory. */
 
 import { readdirSync, realpathSync, statSync } from 'node:fs';
-import { basename, resolve, join } from 'node:path';
+import { basename, dirname, resolve, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Checkout } from '../../model/inventory/checkout.ts';
 import { realPath } from '../../util/directory.ts';
@@ -36,8 +36,9 @@ export interface InventoryDirectory {
   readonly checkout?: Checkout;
 }
 
-/** Reads the directory's files. Never throws for errors that a user can cause. */
+/** Reads the directory's files, or a single file. Never throws for errors that a user can cause. */
 export function readInventoryDirectory(dir: string): InventoryDirectory {
+  if (isSingleFile(dir)) return readFiles(dirname(dir), dirname(dir), basename(dir));
   const root = realPath(resolve(dir));
   if (isSharedInventory(root)) return withNodeCheckout(readFiles(dir), localPartOf(root));
   const clone = findClone(root);
@@ -79,7 +80,7 @@ export function readSnapshot(dir: string, snapshot: string): InventoryDirectory 
   return { ...readFiles(dir, snapshot), root: realPath(resolve(dir)), snapshot };
 }
 
-function readFiles(dir: string, from = dir): InventoryDirectory {
+function readFiles(dir: string, from = dir, only?: string): InventoryDirectory {
   const problems: InventoryProblem[] = [];
   const sources: SourceFile[] = [];
   const add = (file: string, message: string, fix: string): void => {
@@ -93,15 +94,18 @@ function readFiles(dir: string, from = dir): InventoryDirectory {
   let names: string[];
   try {
     if (!statSync(from).isDirectory())
-      return fail('is not a directory', 'specify the directory that contains the inventory files');
+      return fail(
+        'is not a directory or a *.yaml file',
+        'specify the directory that contains the inventory files',
+      );
     root = realpathSync(from);
-    names = readdirSync(from).filter(isInventoryFile).toSorted();
+    names = only === undefined ? readdirSync(from).filter(isInventoryFile).toSorted() : [only];
   } catch (error) {
     const missing = errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR';
     return missing
       ? {
           ...fail(
-            'the inventory directory does not exist',
+            `the inventory ${isInventoryFile(basename(dir)) ? 'file' : 'directory'} does not exist`,
             'specify it with --inventory DIR or PROXWARDEN_INVENTORY, or run `proxwarden init` to create one',
           ),
           withdrawn: true,
@@ -147,6 +151,11 @@ export function findWorldWritable(root: string): { readonly path: string; readon
       return { path: printable(path), fix: `chmod o-w ${shellWord(printable(path))}` };
   }
   return null;
+}
+
+/** Whether the path names an inventory file, instead of a directory. */
+export function isSingleFile(path: string): boolean {
+  return isInventoryFile(basename(path)) && trySyscall(() => statSync(path).isFile()) === true;
 }
 
 export function isInventoryFile(name: string): boolean {

@@ -34,6 +34,27 @@ const MISPLACED_KEY_HINTS: Readonly<Record<string, string>> = {
   keepApart: TOP_LEVEL_HINT,
 };
 
+/** Our keys for the top-level sections that other programs have. */
+const SECTION_HINTS: Readonly<Record<string, string>> = {
+  proxmox: 'use api, with api.endpoints, api.token and api.tls',
+  backup: 'use defaults.backup, with the keys storage, maxAge, keep and timeout',
+  monitoring:
+    'use defaults.interval and defaults.failureThreshold, and list each guest with its checks under containers',
+  failover:
+    'use defaults.failover, with the keys auto, maxAttempts and restoreTimeout, and list the targets in defaults.nodes',
+};
+
+/** Our keys for words that other programs use, also as part of a key such as `retention_days`. */
+const EQUIVALENT_KEY_HINTS: readonly (readonly [RegExp, string])[] = [
+  [/threshold/i, 'use failureThreshold or recoveryThreshold, in a guest or under defaults'],
+  [/retention/i, 'use backup.keep, in a guest or under defaults, as in keep: { daily: 7 }'],
+  [
+    /retries|retry/i,
+    'use attempts in a check, failureThreshold for failed polls, or failover.maxAttempts for target nodes',
+  ],
+  [/icmp/i, 'use ping, as in `- ping: 10.0.0.53` under checks'],
+];
+
 /** Turns issues into problems with file, line and column. */
 export function toProblems(
   file: string,
@@ -110,11 +131,12 @@ function splitMessage(text: string): { message: string; fix: string } {
 }
 
 function unknownKey(path: YamlPath, key: string, known: readonly string[]): SchemaFinding {
-  const suggestion = closestMatch(key, known);
+  const section = path.length === 1 ? getOwn(SECTION_HINTS, key) : undefined;
+  const suggestion = section === undefined ? closestMatch(key, known) : undefined;
+  const hint =
+    section ?? getOwn(MISPLACED_KEY_HINTS, key) ?? EQUIVALENT_KEY_HINTS.find(([word]) => word.test(key))?.[1];
   const fix =
-    suggestion === undefined
-      ? (getOwn(MISPLACED_KEY_HINTS, key) ?? `valid keys are ${known.join(', ')}`)
-      : `did you mean ${suggestion}?`;
+    suggestion === undefined ? (hint ?? `valid keys are ${known.join(', ')}`) : `did you mean ${suggestion}?`;
   return { path, message: 'is an unknown key', fix, isKey: true, suggestion };
 }
 

@@ -135,6 +135,8 @@ function resolveGuest(
   );
   // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const hasShortInterval = intervalMs < MINUTE_MS;
+  const timeoutMs = get((s) => s.backup?.timeout);
+  const restoreTimeoutMs = get((s) => s.failover?.restoreTimeout);
   const shares = get((s) => s.failover?.shares);
   const runWithout = get((s) => s.failover?.runWithout);
   // For these, both keys mean the same.
@@ -176,6 +178,7 @@ function resolveGuest(
       beforeFailover: get((s) => s.backup?.beforeFailover) ?? 'when-source-alive',
       requireVerified: get((s) => s.backup?.requireVerified) ?? false,
       mode: get((s) => s.backup?.mode) ?? 'auto',
+      ...(timeoutMs === undefined ? {} : { timeoutMs }),
       keep: get((s) => s.backup?.keep) ?? null,
     },
     failover: {
@@ -195,6 +198,7 @@ function resolveGuest(
       ),
       mountStorage: get((s) => s.failover?.restoreStorage)?.mounts ?? {},
       ...resolveNodeStorages(cluster, layers, shared),
+      ...(restoreTimeoutMs === undefined ? {} : { restoreTimeoutMs }),
       restoreVia: get((s) => s.failover?.restoreVia) ?? 'api',
       acceptLoss: [...new Set([...(get((s) => s.failover?.acceptLoss) ?? []), ...vmDevices])],
       ...(shares === undefined ? {} : { shares }),

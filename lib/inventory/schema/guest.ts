@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
-import { DAY_MS, HOUR_MS } from '../../util/units.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { backupStorages } from './backup-storages.ts';
 import { check, hook } from './checks.ts';
 import { drillAndStandbyShape } from './drill-standby.ts';
@@ -57,6 +57,8 @@ function keepPolicy(given: { readonly [K in keyof RetentionPolicy]?: number | un
   return { last, hourly, daily, weekly, monthly, yearly };
 }
 
+const taskTimeout = f.duration({ minMs: MINUTE_MS, maxMs: 7 * DAY_MS });
+
 const backup = f.strict({
   storage: backupStorages
     .optional()
@@ -90,6 +92,10 @@ const backup = f.strict({
     .describe(
       'Mode for `proxwarden backup`. auto: snapshot if all volumes support it, otherwise suspend. Default auto.',
     ),
+  timeout: taskTimeout
+    .optional()
+    .describe('How long ProxWarden waits for a backup that it has started. Default 4h.')
+    .meta({ written: ['4h'] }),
   keep: keep
     .optional()
     .describe(
@@ -146,6 +152,12 @@ const failoverShape = {
     .optional()
     .describe('Maximum automatic failovers in 24 hours. Another one requires `proxwarden ack`. Default 2.'),
   ...restoreShape,
+  restoreTimeout: taskTimeout
+    .optional()
+    .describe(
+      'How long ProxWarden waits for a restore, including that of a test copy or a standby. Default 4h.',
+    )
+    .meta({ written: ['4h'] }),
   placement: z
     .enum(['order', 'spread'])
     .optional()

@@ -177,6 +177,8 @@ export interface ProtectedGuest {
     /** All storages in order of preference; undefined: there is only one. */
     readonly storages?: readonly string[] | undefined;
     readonly maxAgeMs: number;
+    /** Undefined: the default for all tasks. */
+    readonly timeoutMs?: number | undefined;
     readonly beforeFailover: 'when-source-alive' | 'never';
     readonly requireVerified: boolean;
     /** `auto`: snapshot if all of the container's volumes support it, otherwise suspend. */
@@ -226,6 +228,8 @@ export interface ProtectedGuest {
     readonly maxAttempts: number;
     /** How long a started copy has to pass its checks. */
     readonly verifyMs: number;
+    /** Undefined: the default for all tasks. */
+    readonly restoreTimeoutMs?: number | undefined;
     /** How often a failing guest on an online node is restarted in place before it is moved: 0 or 1. */
     readonly restart: number;
   };

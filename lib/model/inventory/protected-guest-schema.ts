@@ -104,6 +104,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     storage: z.string(),
     storages: z.array(z.string()).optional(),
     maxAgeMs: z.number(),
+    timeoutMs: z.number().optional(),
     beforeFailover: z.enum(['when-source-alive', 'never']),
     requireVerified: z.boolean(),
     mode: z.enum(['auto', 'snapshot', 'suspend', 'stop']),
@@ -141,6 +142,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
       placement: z.enum(['order', 'spread']).default('order'),
       maxAttempts: z.int(),
       verifyMs: z.number(),
+      restoreTimeoutMs: z.number().optional(),
       restart: z.int(),
     })
     .transform(({ isShellAuto, ...failover }) =>

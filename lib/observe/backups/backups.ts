@@ -194,7 +194,9 @@ export async function listBackupsViaNodes(
   const [failure] = failures.values();
   if (failure === undefined) throw new Error(`bug: no node to list ${storage} through`);
   if (failures.size === 1) throw failure;
-  const reasons = groupBy(failures, ([, error]) => messageOf(error));
+  const reasons = groupBy(failures, ([node, error]) =>
+    messageOf(error).replace(`/nodes/${node}/`, '/nodes/NODE/'),
+  );
   const text = [...reasons]
     .map(([reason, group]) => `${reason} (through ${inWords(group.map(([node]) => node))})`)
     .join('; ');

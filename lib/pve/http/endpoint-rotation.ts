@@ -134,7 +134,7 @@ function combined(cluster: string, call: Call, failures: readonly RequestError[]
   const [only, second] = failures;
   if (only === undefined) throw new Error(`no endpoint${clusterSuffix(cluster)} was asked`);
   if (second === undefined) return only;
-  const reasons = failures.map((failure) => failure.message.slice(`${call.what}: `.length));
+  const reasons = failures.map(({ message }) => message.slice(message.indexOf(': ', call.what.length) + 2));
   return new RequestError(
     `${call.what}: no endpoint${clusterSuffix(cluster)} responds — ${reasons.join('; ')}`,
     {

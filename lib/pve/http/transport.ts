@@ -13,6 +13,7 @@ import { ProxwardenError, PveError } from '../../util/errors.ts';
 import { MAX_RESPONSE_MIB, readBody } from '../../util/read-body.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
+import { beginTrace } from '../../util/trace.ts';
 import { formatDuration } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { readReply } from '../replies/reply.ts';
@@ -135,6 +136,7 @@ export function createTransport(options: TransportOptions): Transport {
     callOptions: SendOptions = {},
   ): Promise<T> {
     const timeoutMs = callOptions.timeoutMs ?? options.timeoutMs;
+    const endTrace = beginTrace(`${call.method} ${new URL(endpoint).origin}/api2/json${call.path}`);
     let sent = false;
     let answer: RawResponse;
     try {
@@ -147,6 +149,8 @@ export function createTransport(options: TransportOptions): Transport {
         ),
       );
     } catch (error) {
+      const trouble = describeNetworkError(error);
+      endTrace(trouble.text);
       // Set-up errors already have clear messages: an unreadable CA file, a certificate other than the pinned one.
       if (error instanceof ProxwardenError && !(error instanceof PveError)) throw error;
       const outcome = sent && !neverConnected(error) ? 'unknown' : 'not-sent';
@@ -158,7 +162,6 @@ export function createTransport(options: TransportOptions): Transport {
           cause: error,
         });
       }
-      const trouble = describeNetworkError(error);
       const text = redact(
         error instanceof DeadlineError && !sent
           ? `no connection within ${formatDuration(timeoutMs)}`
@@ -174,17 +177,22 @@ export function createTransport(options: TransportOptions): Transport {
         cause: error,
       });
     }
+    endTrace(`${answer.status} ${answer.reason}`);
     return parseResponse(endpoint, call, schema, answer);
   }
 
   function parseResponse<T>(endpoint: string, call: Call, schema: z.ZodType<T>, answer: RawResponse): T {
+    // 595 and 596 are about an unreachable node, whatever the request was.
+    const what = [595, 596].includes(answer.status)
+      ? call.what
+      : `${call.what} (${call.method} ${call.path})`;
     if (answer.status < 200 || answer.status >= 300) {
       const raw = sanitize(serverMessage(answer));
       const { message, ...rest } = explainResponse({
         cluster,
         endpoint,
         who,
-        what: call.what,
+        what,
         node: call.node,
         status: answer.status,
         raw,
@@ -192,7 +200,7 @@ export function createTransport(options: TransportOptions): Transport {
       throw new RequestError(message, { ...rest, raw, status: answer.status });
     }
     const unusable = (why: string): RequestError =>
-      new RequestError(`${call.what}: the response from ${endpoint}${clusterSuffix(cluster)} ${why}`, {
+      new RequestError(`${what}: the response from ${endpoint}${clusterSuffix(cluster)} ${why}`, {
         failure: 'answer',
         // The server returned 200, so the call may well have been carried out.
         outcome: 'unknown',

@@ -47,7 +47,8 @@ const briefFormatters: Formatters = {
   ...formatters,
   decision: (e) => decisionLine(e.decision, e.dryRun === true),
   'operation-started': (e) => `${e.container}: ${kindLabel(e)} started${purposeOf(e)}`,
-  'operation-resumed': (e) => `${e.container}: resumed after ${stepLabel(e.after)}`,
+  'operation-resumed': (e) =>
+    `${e.container}: ${e.steps.includes(e.after) ? `resumed after ${stepLabel(e.after)}` : 'continuing the operation'}`,
   'operation-ended': (e) =>
     `${e.container}: ${kindLabel(e)} ${e[INTERNAL]?.statusLabel ?? e.status}: ${e.text}`,
 };

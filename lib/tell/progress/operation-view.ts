@@ -20,6 +20,8 @@ export interface OperationView {
   /** Shows what the current step waits for, unless the step reports its own progress. */
   hint(text: string): void;
   finish(step: string, result: Result): void;
+  /** Removes the steps that have succeeded without a warning or a command for the operator. */
+  collapse(): void;
   /** Ends the rendering. Steps that have not started are omitted. */
   end(rest: 'skipped' | 'cut'): void;
   /** Draws the operation as this task of a list. */
@@ -53,6 +55,8 @@ export function createOperationView(
   const first = [...slots.values()];
   const places = Array.from({ length: EXTRA }, () => createTaskSlot<Slot>());
   let used = 0;
+  let collapse: () => void = () => undefined;
+  const collapsed = new Promise<void>((resolve) => (collapse = resolve));
 
   function extra(name: string): Slot {
     skip([...slots.keys()], 'skipped');
@@ -68,7 +72,7 @@ export function createOperationView(
       const slot = slots.get(name);
       slot?.settle({
         kind: rest === 'skipped' ? rest : slot.begun ? 'cut' : 'unstarted',
-        note: rest === 'cut' ? 'not started' : 'not needed',
+        note: 'not started',
       });
     }
   }
@@ -92,6 +96,7 @@ export function createOperationView(
       if (slot?.progresses === false) slot.show(text);
     },
     finish: (step, result) => (slots.get(step) ?? extra(step)).settle(result),
+    collapse,
     end(rest) {
       skip([...slots.keys()], rest);
       for (const { take } of places) take(null);
@@ -102,14 +107,14 @@ export function createOperationView(
         [
           ...first.map((slot): ListrTask<unknown, typeof DefaultRenderer> => ({
             title: fitToWidth(slot.label, terminal),
-            task: (_, step) => drawStep(slot, step, terminal),
+            task: (_, step) => drawStep(slot, step, terminal, collapsed),
           })),
           ...places.map(({ taken }): ListrTask<unknown, typeof DefaultRenderer> => ({
             async task(_, step) {
               const slot = await taken;
               if (slot === null) return;
               step.title = fitToWidth(slot.label, terminal);
-              await drawStep(slot, step, terminal);
+              await drawStep(slot, step, terminal, collapsed);
             },
           })),
         ],
@@ -120,16 +125,19 @@ export function createOperationView(
 }
 
 /** Rejects if the step failed, so that Listr2 draws it in red. This does not affect the operation. */
-async function drawStep(slot: Slot, task: Task, terminal: TerminalInfo): Promise<void> {
+async function drawStep(
+  slot: Slot,
+  task: Task,
+  terminal: TerminalInfo,
+  collapsed: Promise<void>,
+): Promise<void> {
   slot.show = (text) => (task.title = fitToWidth(`${slot.label} ${text}`.trimEnd(), terminal));
   if (slot.text !== '') slot.show(slot.text);
   const { kind, note } = await slot.result;
-  if (kind === 'skipped' && !terminal.showSkipped) {
-    // Listr2 does not draw a task without a title.
-    delete task.task.title;
-    return;
-  }
-  if (kind === 'skipped' || kind === 'unstarted') {
+  // Listr2 does not draw a task without a title.
+  const hide = (): void => void delete task.task.title;
+  if (kind === 'skipped') return hide();
+  if (kind === 'unstarted') {
     task.skip(fitToWidth(`${slot.label} (${note})`, terminal));
     return;
   }
@@ -138,6 +146,7 @@ async function drawStep(slot: Slot, task: Task, terminal: TerminalInfo): Promise
     terminal,
   );
   if (kind !== 'done') throw new Error(task.title);
+  if (!/warning:|`/.test(note)) void collapsed.then(hide);
 }
 
 function createSlot(name: string): Slot {
@@ -194,8 +203,6 @@ export interface TerminalInfo {
   readonly columns: () => number;
   /** The terminal does not support UTF-8. */
   readonly ascii: boolean;
-  /** Steps that had nothing to do stay in the list. */
-  readonly showSkipped: boolean;
 }
 
 /** A spare slot in a list. Listr2 needs all tasks up front, and hides those without a title. */

@@ -20,6 +20,7 @@ export interface ReporterOptions {
     readonly tty: boolean;
     readonly columns: number;
     readonly ascii?: boolean | undefined;
+    readonly changesOnly?: boolean | undefined;
   };
   readonly clock: Clock;
   readonly level: 'error' | 'warn' | 'info' | 'debug';
@@ -56,23 +57,27 @@ export function createReporter(options: ReporterOptions): Reporter {
   const plain = plainReporter(options);
   const { workflow } = options.io;
   if (workflow !== undefined && !options.json) return githubActionsReporter(plain, workflow);
-  if (!options.steps || !options.io.tty || options.json) return plain;
+  // Redrawing the list would overwrite the lines of --debug.
+  if (!options.steps || !options.io.tty || options.json || options.level === 'debug') return plain;
   return lazySteps(options, plain);
 }
 
 interface PlainReporter extends Reporter {
   /** `at`: when it happened, if that was earlier. */
   report(event: Event, at?: number): void;
+  /** The errors of failed steps, by operation, since the operation's end need not repeat them. */
+  readonly failed: Map<string, string[]>;
 }
 
 function plainReporter({ io, clock, level, json, brief }: ReporterOptions): PlainReporter {
   const next = new Map<string, { at: number; pauseMs: number }>();
-  /** The errors of failed steps, by operation, since the operation's end need not repeat them. */
   const failed = new Map<string, string[]>();
   return {
+    failed,
     report(event, now = clock.now()) {
       if (event.kind === 'step-failed') addTo(failed, event.operation, event.note);
       if (RANK[levelOf(event, json)] > RANK[level]) return;
+      if (io.changesOnly === true && event.kind === 'counted' && event.failures > 1) return;
       if (event.kind === 'step-progress') {
         const key = `${event.operation} ${event.step}`;
         const due = next.get(key);
@@ -106,17 +111,17 @@ function withoutRepeats(text: string, failed: readonly string[]): string {
 }
 
 /** Loads Listr2 only when the first operation starts. */
-function lazySteps({ io, clock, level, brief = false }: ReporterOptions, plain: PlainReporter): Reporter {
+function lazySteps({ io, clock, brief = false }: ReporterOptions, plain: PlainReporter): Reporter {
   let chain: Promise<Reporter> | null = null;
   return {
     report(event) {
       const stepwise = event.kind.startsWith('step-') || event.kind.startsWith('operation-');
       if (!stepwise && chain === null) return plain.report(event);
+      if (event.kind === 'step-failed' && brief) addTo(plain.failed, event.operation, event.note);
       chain ??= import('./steps-reporter.ts').then(({ stepsReporter }) =>
         stepsReporter({
           columns: () => io.columns,
           ascii: io.ascii ?? false,
-          showSkipped: level === 'debug',
           brief,
           now: () => clock.now(),
           line: (e, at) => plain.report(e, at),

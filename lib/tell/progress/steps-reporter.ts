@@ -102,6 +102,7 @@ export function stepsReporter({
         return;
       case 'operation-ended':
         hold(event);
+        if (brief && event.status === 'done') drawings.get(event.operation)?.collapse();
         end(event.operation, 'skipped');
         return;
       case 'answers':

@@ -10,6 +10,7 @@ const MAX_DETAILS = 12;
 const MAX_NAMES = 50;
 /** GitHub accepts 65,536 characters in a comment. */
 const MAX_COMMENT_LENGTH = 60_000;
+const PLURALS: Readonly<Record<string, string>> = { is: 'are', was: 'were', stays: 'stay' };
 
 /** One line that counts the guests that lose, gain or change protection. */
 export function changesSummary(changes: readonly InventoryChange[]): string {
@@ -48,19 +49,18 @@ function groupChanges(changes: readonly InventoryChange[]): ChangeGroup[] {
   return all.toSorted((a, b) => Number(b.isWeaker) - Number(a.isWeaker));
 }
 
-/** The heading: `NAME TEXT` for one guest, `COUNT: SHORT TEXT: NAMES` for several. */
-function headOf({ subjects, text, short = text }: ChangeGroup, name: (text: string) => string): string {
-  const [first = '', ...more] = subjects;
-  if (more.length === 0) return `${name(first)} ${text}`;
-  return `${subjects.length}: ${short}: ${listed(subjects.map(name), MAX_NAMES)}`;
+/** The heading: `dns and web were off, and will be monitored only`. */
+function headOf({ subjects, text }: ChangeGroup, name: (text: string) => string): string {
+  const plural = text.replaceAll(/\b(?:is|was|stays)\b/g, (verb) => PLURALS[verb] ?? verb);
+  return `${listed(subjects.map(name), MAX_NAMES)} ${subjects.length > 1 ? plural : text}`;
 }
 
-/** The changes for a terminal, which shows the lines about lost protection in yellow. */
+/** The changes for a terminal. */
 export function changesText(changes: readonly InventoryChange[]): string[] {
   return [
     changesSummary(changes),
     ...groupChanges(changes).flatMap((group) => [
-      `${group.isWeaker ? 'weaker: ' : ''}${headOf(group, (text) => text)}`,
+      `${group.isWeaker ? 'warning: ' : ''}${headOf(group, (text) => text)}`,
       ...group.risks.map((risk) => `  REVIEW: ${risk}`),
       ...shown(group.details).map((detail) => `  ${detail}`),
     ]),

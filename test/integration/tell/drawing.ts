@@ -13,6 +13,7 @@ interface Story {
   readonly events: readonly Event[];
   readonly columns: number;
   readonly ascii: boolean;
+  readonly brief: boolean;
   /** How long the drawing stays on the screen. Its cost is printed on stderr, in ms of CPU time. */
   readonly staysMs?: number;
 }
@@ -20,7 +21,7 @@ interface Story {
 for await (const text of createInterface({ input: process.stdin })) {
   const input: unknown = JSON.parse(text);
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- written by the test beside it
-  const { events, columns, ascii, staysMs } = input as Story;
+  const { events, columns, ascii, brief, staysMs } = input as Story;
   Object.assign(process.stdout, { isTTY: true, columns, rows: 24 });
   // Each event comes a second after the one before.
   let now = 0;
@@ -30,6 +31,7 @@ for await (const text of createInterface({ input: process.stdin })) {
     level: 'info',
     json: false,
     steps: true,
+    brief,
   });
   for (const event of events) {
     // JSON has no symbol keys.

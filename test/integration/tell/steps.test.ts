@@ -36,10 +36,15 @@ after(() => {
 /** The printed lines, the seconds in front of them, and the text on the screen. The events come a second apart. */
 async function draw(
   events: readonly Event[],
-  { columns = 80, ascii = false, staysMs }: { columns?: number; ascii?: boolean; staysMs?: number } = {},
+  {
+    columns = 80,
+    ascii = false,
+    brief = false,
+    staysMs,
+  }: { brief?: boolean; columns?: number; ascii?: boolean; staysMs?: number } = {},
 ): Promise<{ lines: string[]; seconds: number[]; screen: string }> {
   const said = [untilZero(child.stdout), untilZero(child.stderr)] as const;
-  child.stdin.write(`${JSON.stringify({ events, columns, ascii, staysMs })}\n`);
+  child.stdin.write(`${JSON.stringify({ events, columns, ascii, brief, staysMs })}\n`);
   const [screen, printed] = await Promise.all(said);
   const lines = printed.trimEnd().split('\n');
   return {
@@ -116,10 +121,10 @@ test('marks an interrupted operation, and does not hang', async () => {
 });
 
 /** The last frame, which stays on the screen. */
-function lastFrame(screen: string): string[] {
+function lastFrame(screen: string, title = 'dns: op-1'): string[] {
   // oxlint-disable-next-line no-control-regex -- removes cursor movements
   const plain = screen.replaceAll(/\u001b\[[0-9;?]*[A-Za-z]/g, '\n');
-  const from = plain.lastIndexOf('dns: op-1');
+  const from = plain.lastIndexOf(title);
   return plain
     .slice(plain.lastIndexOf('\n', from) + 1)
     .split('\n')
@@ -157,6 +162,19 @@ test('operations of a batch are drawn in one list, the steps of each below it', 
     screen.indexOf('web: op-2') < screen.indexOf('start: restored'),
     'drawn while the other operation runs',
   );
+});
+
+test('without --verbose, a finished operation keeps only its warnings, and a failed one all its steps', async () => {
+  const warned = { ...EVENTS['step-done'], step: 'backup', note: 'warning: no space' };
+  const { lines, screen } = await draw(BATCH.toSpliced(-1, 0, warned), { brief: true });
+  assert.deepEqual(lastFrame(screen, 'dns: failover'), [
+    '✔ dns: failover',
+    '  ✔ backup: warning: no space',
+    '⚠ web: failover',
+    '  ✖ restore: disk full',
+    '  ✔ roll back copy: restored',
+  ]);
+  assert.deepEqual(lines, ['web: failover failed: see above', 'dns: failover done: it runs']);
 });
 
 test('an operation that starts after all others have ended gets a new list', async () => {

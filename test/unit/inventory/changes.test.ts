@@ -55,10 +55,10 @@ test('lists guests that lose protection first, with every changed setting', (t) 
       .replace(/ {2}old: .*\n/, '  new: { vmid: 104, checks: [ping: 10.0.0.9] }\n'),
   );
   assert.deepEqual(brief(list), [
-    'loses | old | was monitored only, is removed from the inventory | the guest is no longer monitored or protected',
-    'loses | web | was protected automatically, will be monitored only | mode: protect → observe',
+    'loses | old | was monitored only, and is removed from the inventory | the guest is no longer monitored or protected',
+    'loses | web | was protected automatically, and will be monitored only | mode: protect → observe',
     'changes | dns | stays protected automatically, with changed settings | failureThreshold: 3 → 5 | nodes: pve2 → pve3, pve2',
-    'gains | new | new, will be protected automatically',
+    'gains | new | is new, and will be protected automatically',
   ]);
   assert.equal(changesSummary(list), '2 lose protection, 1 gains protection, 1 has changed settings');
 });
@@ -82,12 +82,12 @@ test('groups identical changes, and lists weakened protection first', (t) => {
   );
   assert.deepEqual(lines, [
     '9 gain protection, 2 have changed settings',
-    'weaker: web stays protected manually, with changed settings',
+    'warning: web stays protected manually, with changed settings',
     '  REVIEW: proof: offline-accepted risks split-brain, because an unreachable node may still run the original',
     '  failover.proof: stopped → offline-accepted',
     'old stays monitored only, with changed settings',
     '  failover.auto: false → true',
-    '9: protected manually → protected automatically: app0, app1, app2, app3, app4, app5, app6, app7 and dns',
+    'app0, app1, app2, app3, app4, app5, app6, app7 and dns were protected manually, and will be protected automatically',
     '  failover.auto: false → true',
   ]);
 });

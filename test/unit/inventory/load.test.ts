@@ -406,6 +406,23 @@ test('quoted numbers are read as numbers, with the same limits', (t) => {
   assert.match(linesOf(t, quoted.replace('"101"', '"99"')).join(), /at least 100/);
 });
 
+test('the keys of other programs name their equivalents', (t) => {
+  for (const [yaml, expected] of [
+    ['proxmox: { host: a }', /api\.endpoints/],
+    ['backup: { storage: a }', /defaults\.backup/],
+    ['monitoring: { interval: 1m }', /defaults\.interval/],
+    ['failover: { auto: true }', /defaults\.failover/],
+    ['containers: { a: { vmid: 101, threshold: 3 } }', /use failureThreshold/],
+    ['containers: { a: { vmid: 101, backup: { retention_days: 3 } } }', /backup\.keep/],
+    ['containers: { a: { vmid: 101, failover: { retries: 3 } } }', /failover\.maxAttempts/],
+    ['containers: { a: { vmid: 101, checks: [{ ping: 10.0.0.1, retries: 3 }] } }', /use attempts/],
+    ['containers: { a: { vmid: 101, checks: [icmp: 10.0.0.1] } }', /use ping/],
+    ['canaries: [icmp: 10.0.0.1]', /use ping/],
+    ['canaries: [icmp:10.0.0.1]', /ping/],
+  ] as const)
+    assert.match(linesOf(t, `${HEAD}${yaml}\n`).join(), expected);
+});
+
 test('logging names its equivalent, and a canary takes no interval', (t) => {
   const lines = linesOf(
     t,

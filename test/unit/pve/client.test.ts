@@ -298,7 +298,7 @@ test('guestDetail has no status if the node does not respond, and fails for a mi
   const error = await failure(api.guestDetail('pve1', 101));
   assert.match(
     error.message,
-    /^reading the configuration of CT 101 on pve1: there is no CT 101 on pve1 \(Configuration file /,
+    /^reading the configuration of CT 101 on pve1 \(GET \/nodes\/pve1\/lxc\/101\/config\): there is no CT 101 on pve1 \(Configuration file /,
   );
 });
 
@@ -383,7 +383,7 @@ test('endpointView does not report quorum if the member cannot confirm it, and g
   t.after(() => api.close());
   const { ok, quorate, error } = await api.endpointView(member.endpoint);
   assert.deepEqual([ok, quorate], [true, false]);
-  assert.match(error ?? '', /reading whether the node has quorum: .*got timeout/);
+  assert.match(error ?? '', /reading whether the node has quorum \(GET \S+\): .*got timeout/);
 });
 
 test('privileges count whether they propagate or not', async (t) => {
@@ -404,7 +404,7 @@ test('the error for a missing privilege names the privilege, its path and the co
   const { message } = await failure(api.stop('pve1', 101));
   assert.match(
     message,
-    /^stop of CT 101 on pve1: token proxwarden@pve!cli lacks VM.PowerMgmt on \/vms\/101 — pveum acl modify \/vms --users proxwarden@pve --tokens 'proxwarden@pve!cli' --roles ProxWarden /,
+    /^stop of CT 101 on pve1 \(POST \S+\): token proxwarden@pve!cli lacks VM.PowerMgmt on \/vms\/101 — pveum acl modify \/vms --users proxwarden@pve --tokens 'proxwarden@pve!cli' --roles ProxWarden /,
   );
 });
 
@@ -447,7 +447,7 @@ test('a vmid in use can be distinguished from other errors', async (t) => {
   assert(isAlreadyExists(error));
   assert.equal(
     error.message,
-    "restore of CT 201 on pve1: vmid 201 is already in use on pve1 (CT 201 already exists on node 'pve1')",
+    "restore of CT 201 on pve1 (POST /nodes/pve1/lxc): vmid 201 is already in use on pve1 (CT 201 already exists on node 'pve1')",
   );
 });
 

@@ -108,7 +108,7 @@ export async function restoreByPct(
     `pct restore of ${guestLabel(request)} on ${node} was started, but the node lists no task for it`,
     {
       outcome: 'unknown',
-      hint: 'grant the token Sys.Audit on /, which it needs to see tasks of root@pam',
+      hint: `check the task list of ${node}, and run \`proxwarden doctor\``,
     },
   );
 }

@@ -44,7 +44,7 @@ export async function fitCopy(
   const place = await readPlace(context, api, detail, { settings, from: nodeKey(action.from) });
   const fits = fitSettings(settings, failover, place);
   const obstacle = fits.find(({ issue }) => issue?.severity === 'blocks')?.issue;
-  if (obstacle !== undefined) throw notReady(context, detail, obstacle.what, obstacle.fix ?? undefined);
+  if (obstacle !== undefined) throw notReady(detail, obstacle.what, obstacle.fix ?? undefined);
   const { config } = await applyFits(context, api, detail, { fits, isRoot: hasShell(failover, place) });
   const lacking = fits.filter(({ setting, isKept }) => !isKept || !hasSetting(config, setting));
   return recordLeftOut(
@@ -67,7 +67,7 @@ export async function applyFits(
   await (isRoot ? editByShell(context, api, copy, edit) : editByToken(context, api, copy, fits));
   const after = await api.guestDetail(copy.node, copy.vmid, { signal: context.signal });
   if (configEdit(after.config, isRoot ? fits : ofKind(fits, 'cores')) !== null)
-    throw notReady(context, after, 'the change of its config has not taken effect');
+    throw notReady(after, 'the change of its config has not taken effect');
   return after;
 }
 
@@ -75,12 +75,7 @@ function ofKind(fits: readonly Fit[], ...kinds: readonly HostSetting['kind'][]):
   return fits.filter(({ setting }) => kinds.includes(setting.kind));
 }
 
-function notReady(
-  { op }: OperationContext,
-  copy: GuestDetail,
-  why: string,
-  hint?: string,
-): MissingEvidenceError {
+function notReady(copy: GuestDetail, why: string, hint?: string): MissingEvidenceError {
   return new MissingEvidenceError(
     `refusing to start ${guestLabel(copy)} on ${copy.node}: ${why}`,
     true,
@@ -127,7 +122,7 @@ async function editByShell(
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     // The next try reads the config again, so it also settles a lost response.
-    throw notReady(context, copy, messageOf(error));
+    throw notReady(copy, messageOf(error));
   }
 }
 

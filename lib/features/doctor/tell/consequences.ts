@@ -3,6 +3,7 @@
 import { targetLabel } from '../../../decide/copies/clusters-and-vmids.ts';
 import { stoppingGate } from '../../../decide/gate.ts';
 import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
+import { reasonOf } from '../../../decide/refusal.ts';
 import { recoveryEstimateText } from '../../../decide/times/estimates.ts';
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
@@ -173,7 +174,7 @@ function outcomeText(group: readonly Consequence[], now: number): string {
       if (isGuestStoppedManually(consequence.decision.verdict))
         return `would stay stopped: ${consequence.decision.verdict.reason}`;
       // The failed checks differ between guests, but the reason for doubting the failure is the same for all.
-      return `no action would be taken: ${doubtOf(consequence) ?? consequence.decision.why}`;
+      return `no action would be taken: ${doubtOf(consequence) ?? reasonOf(consequence.decision)}`;
   }
 }
 

@@ -11,7 +11,7 @@ import { container, folder, HEAD, linesIn, linesOf, problemsIn } from '../folder
 test('reports a missing directory, a file in its place, and an empty directory', (t) => {
   const dir = folder(t, { 'a.yaml': HEAD, 'empty/README.md': 'nothing' });
   assert.match(linesIn(join(dir, 'none')).join(), /does not exist {2}specify it with --inventory DIR/);
-  assert.match(linesIn(join(dir, 'a.yaml')).join(), /is not a directory/);
+  assert.match(linesIn(join(dir, 'empty/README.md')).join(), /is not a directory/);
   assert.match(linesIn(join(dir, 'a.yaml', 'x')).join(), /does not exist/);
   assert.match(linesIn(join(dir, 'empty')).join(), /contains no \*\.yaml file/);
   assert.match(linesIn('a\u0000b').join(), /cannot be read/);

@@ -1,0 +1,118 @@
+/** Tests flags, prompts and the service's log against a simulated cluster. */
+
+import { test } from 'node:test';
+import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
+
+const DB = "vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432']";
+
+for (const flags of ['--for 55s --every 20s', '--detach'])
+  test(`check-and-failover ${flags} logs a lasting outage once an hour, and its end`, () =>
+    playHome({}, [
+      'default output',
+      'cron',
+      'kill pve1',
+      `cron 1 ${flags}`,
+      'expect said /web: unhealthy/',
+      'cron',
+      `cron 2 ${flags}`,
+      'expect not said /web|guest/',
+      'expect exit 4',
+      'cron',
+      'expect said /web is blocked: automatic failover is off/',
+      'wait 1h',
+      `cron 1 ${flags}`,
+      'expect said /web/',
+      'revive pve1',
+      'wait 2m',
+      `cron 1 ${flags}`,
+      'expect said /→ healthy/',
+    ]));
+
+test('--debug shows each request and check with its result and time, and only the host of a plug', () =>
+  playHome(AUTOMATIC, [
+    'kill pve1',
+    'run check --debug',
+    String.raw`expect said /debug: GET https:\S+12:8006.api2.json.cluster.status: 200.* \(\d+ m?s\)/`,
+    String.raw`expect said /debug: GET https:\S+11:8006\S+: no .* \(\d/`,
+    String.raw`expect said /debug: check http:\S+ failed, .* \(\d/`,
+    'run fence status pve1 --debug --json',
+    String.raw`expect said /"level":"debug".*"GET http:..[\w.:-]+: 200 \(/`,
+    'run check',
+    'expect not said /debug/',
+  ]));
+
+for (const [status, advice] of [
+  [500, 'not said'],
+  [403, 'said'],
+])
+  test(`a response with status ${status} names the request, and only 403 advises a privilege`, () =>
+    playHome({}, [
+      `always /GET .cluster.ha.resources/ answers ${status} refused`,
+      'run failover web --planned --dry-run',
+      String.raw`expect said /\(GET .cluster.ha.resources\)/`,
+      `expect ${advice} /grant|privilege/`,
+    ]));
+
+for (const kind of KINDS) {
+  test(`--backup latest restores the newest backup, once its data loss is accepted (${kind})`, () =>
+    playHome({ kind, world: { backups: ['30h', '50h'].map((age) => ({ vmid: 101, age })) } }, [
+      'cron',
+      'run drill web --backup latest --dry-run',
+      String.raw`expect said /backup-of-101\(-30h/`,
+      'run restore web --vmid 901 --backup latest --dry-run',
+      String.raw`expect said /backup-of-101\(-30h/`,
+      'kill pve1',
+      'cron 3',
+      'run failover web --confirm-off pve1 --backup latest',
+      'expect exit 4',
+      'run failover web --confirm-off pve1 --backup latest --accept-data-loss 60h',
+      'expect running web on pve2',
+      String.raw`expect said /backup-of-101\(-30h\S+ restored/`,
+    ]));
+}
+
+for (const [key, command, home] of [
+  ['backup.timeout', 'backup db', { more: `  db: { ${DB}, backup: { timeout: 1m } }` }],
+  [
+    'failover.restoreTimeout',
+    'restore db --vmid 901',
+    { more: `  db: { ${DB} }`, failover: 'restoreTimeout: 1m' },
+  ],
+] as const)
+  test(`${key} limits the wait for the task`, () =>
+    playHome(
+      {
+        ...home,
+        world: {
+          throughputMiB: 20,
+          containers: [
+            { vmid: 102, name: 'db', node: 'pve1', diskMiB: 6000, serves: ['tcp 10.0.0.102:5432'] },
+          ],
+          backups: [{ vmid: 102, age: '4h' }],
+        },
+      },
+      [
+        `run ${command}`,
+        `expect said /did not finish within 1 min .${key}/`,
+        'expect exit 1',
+        'wait 10m',
+        'cron',
+        'expect running db on pve1',
+      ],
+    ));
+
+test('fence off and fence on ask at a terminal, and require --yes elsewhere', () =>
+  playHome(AUTOMATIC, [
+    'run fence off pve1',
+    'expect exit 2',
+    'answer no',
+    'run fence off pve1',
+    'expect said /runs CT 101/',
+    'expect power pve1 on',
+    'answer yes',
+    'run fence off pve1',
+    'expect power pve1 off',
+    'answer yes',
+    'run fence on pve1',
+    'expect said /Power on pve1/',
+  ]));
