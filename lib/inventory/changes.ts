@@ -18,6 +18,8 @@ export interface InventoryChange {
   readonly subject: string;
   /** The old and the new state in one sentence. */
   readonly text: string;
+  /** A shorter form of `text`, if there is one. */
+  readonly short?: string;
   /** Every setting that differs, `failover.proof: stopped → offline-accepted`. */
   readonly details: readonly string[];
   /** Risks that a reviewer should consider; empty if there are none. */
@@ -70,7 +72,11 @@ export function protectionChanges(earlier: InventoryVersion, after: InventoryVer
           ? `is new, and will be ${PROTECTION_LEVELS[to]}`
           : `was ${PROTECTION_LEVELS[from]}, and ${now === undefined ? 'is removed from the inventory' : `will be ${PROTECTION_LEVELS[to]}`}`;
     const shown = old === undefined || now === undefined ? [] : details;
-    return [{ kind, subject: name, text, details: shown, risks: risksOf(old, now) } as const];
+    const short =
+      from === to || old === undefined || now === undefined
+        ? {}
+        : { short: `${PROTECTION_LEVELS[from]} → ${PROTECTION_LEVELS[to]}` };
+    return [{ kind, subject: name, text, ...short, details: shown, risks: risksOf(old, now) } as const];
   });
   const order: readonly ChangeKind[] = ['loses', 'everything', 'changes', 'gains'];
   return [...changes, ...globalChanges(before, after)].toSorted(

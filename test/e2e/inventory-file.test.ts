@@ -1,7 +1,6 @@
 /** Tests `--inventory FILE`. */
 
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { container, folder, HEAD } from '../unit/inventory/folder.ts';
 import { inProcess } from './in-process.ts';
