@@ -19,10 +19,13 @@ export const ack = defineCommand({
       .option('forget-copy', {
         type: 'boolean',
         default: false,
-        describe: 'forget the recorded copy, after you have deleted it and the guest runs elsewhere',
+        describe:
+          'forget the copy that ProxWarden has on record. Use this if you have deleted that copy, and the guest runs elsewhere',
       })
       .example('$0 ack dns', 'after you have fixed the problem that `status` shows')
       .example('$0 ack --fenced pve1', 'confirm that pve1 is off and will stay off')
-      .epilogue('The counts of failures and failovers are reset. After an error, no cooldown applies.'),
+      .epilogue(
+        'This resets the counts of failed polls and of failovers. A guest that was in the error state can fail over again at once, without a cooldown.',
+      ),
   run: (args, invocation) => runAck(args, invocation),
 });

@@ -6,7 +6,11 @@ export const adopt = defineCommand({
   flags: (y) =>
     dryRunFlag(commonFlags(y))
       .positional('name', { type: 'string', demandOption: true, describe: 'the guest in the inventory' })
-      .positional('vmid', { type: 'string', demandOption: true, describe: 'the vmid that is this guest now' })
+      .positional('vmid', {
+        type: 'string',
+        demandOption: true,
+        describe: 'the vmid of the container or VM to protect under this name',
+      })
       .option('cluster', {
         type: 'string',
         requiresArg: true,
@@ -17,7 +21,10 @@ export const adopt = defineCommand({
         default: false,
         describe: 'adopt the guest even if its name, addresses and MAC addresses all differ',
       })
-      .example('$0 adopt dns 101', 'after you have replaced its network card, or gone back to the original')
+      .example(
+        '$0 adopt dns 101',
+        'protect 101 as dns, after you have replaced its network card, or gone back to the original',
+      )
       .epilogue('Nothing is started, stopped or deleted. The other copies are kept stopped from then on.'),
   run: (args, invocation) => runAdopt(args, invocation),
 });

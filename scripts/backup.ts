@@ -16,10 +16,10 @@ export const backup = defineCommand({
         type: 'boolean',
         default: false,
         describe:
-          'with list: inspect and show all backups; with prune: apply the policy to the backups of your own jobs too',
+          'with list: inspect and show all backups. With prune: also apply `backup.keep` to the backups that your own jobs have made',
       })
       .example('$0 backup dns', 'run vzdump, and verify that the archive exists')
-      .example('$0 backup list dns', 'show which backup a failover would use, and why not the others')
+      .example('$0 backup list dns', 'show which backup a failover would use, and why it rejects the others')
       .example('$0 backup prune --dry-run', 'show which backups `backup.keep` would remove')
       .example(
         '$0 backup protect dns --volid nas:backup/vzdump-lxc-101-….tar.zst',

@@ -15,7 +15,8 @@ export const checkAndFailover = defineCommand({
       .option('for', {
         type: 'string',
         requiresArg: true,
-        describe: 'keep polling for this long, for example 55s when cron runs it every minute',
+        describe:
+          'keep polling for this long, and print only changes. Use 55s if cron runs the command every minute',
       })
       .option('every', {
         type: 'string',

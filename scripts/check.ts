@@ -8,7 +8,8 @@ export const check = defineCommand({
       .option('count', {
         type: 'boolean',
         default: false,
-        describe: 'add failures to the stored counts, at most once per half `interval`',
+        describe:
+          'count a failed check towards `failureThreshold`, as the service does. Failures less than half an `interval` apart count once',
       })
       .example('$0 check', 'check all guests without counting failures')
       .example('$0 check dns --json', 'check one guest, and print JSON'),

@@ -14,30 +14,37 @@ export const cleanup = defineCommand({
       .option('node', {
         type: 'string',
         requiresArg: true,
-        describe: 'the old copies on this node, and those of the guests whose home it is',
+        describe:
+          'delete the old copies on this node, and all old copies of the guests that have it as their home node',
       })
       .option('vmid', {
         type: 'number',
         array: true,
         describe: 'delete only the copies with these vmids',
       })
-      .option('now', { type: 'boolean', default: false, describe: 'skip the seven-day wait' })
+      .option('now', {
+        type: 'boolean',
+        default: false,
+        describe: 'do not wait until the current copy is seven days old',
+      })
       .option('backups', {
         type: 'boolean',
         default: false,
-        describe: "also delete ProxWarden's backups of deleted temporary vmids",
+        describe: 'also delete the backups that ProxWarden made of failover copies that no longer exist',
       })
       .option('accept-loss', {
         type: 'string',
         requiresArg: true,
         coerce: toList,
-        describe: 'the unique data that may be deleted, by name and separated by commas',
+        describe:
+          'also delete data that exists only on an old copy. List the names that the refusal shows, separated by commas',
       })
       .option('yes', {
         type: 'string',
         requiresArg: true,
         coerce: toList,
-        describe: 'repeat the names (db,web) or the node to skip the confirmation prompt',
+        describe:
+          'do not ask for confirmation. The value must repeat the names of the guests (db,web) or of the node',
       })
       .example('$0 cleanup dns --dry-run', 'show what would be deleted, and how to inspect it first')
       .example('$0 cleanup dns --yes dns', 'delete the old copies, including the original')

@@ -108,7 +108,7 @@ export const COMMANDS: Commands = {
   reconcile: {
     group: 'act',
     usage: 'reconcile',
-    describe: 'keep old originals stopped, and remove leftovers',
+    describe: 'keep replaced guests stopped, and remove leftovers',
     load: async () => (await import('./reconcile.ts')).reconcileCommand,
   },
   cleanup: {
@@ -200,13 +200,13 @@ export const COMMANDS: Commands = {
   ci: {
     group: 'setup',
     usage: 'ci <job>',
-    describe: 'run the job of a workflow; the runner calls this',
+    describe: 'run the job of a workflow; a CI runner calls this',
     load: async () => (await import('./ci/main.ts')).ci,
   },
   script: {
     group: 'setup',
     usage: 'script <file> [words..]',
-    describe: 'run your own zx script that chains the steps',
+    describe: 'run your own zx script of ProxWarden commands',
     load: async () => (await import('./script.ts')).script,
   },
   completion: {

@@ -13,11 +13,12 @@ export const drift = defineCommand({
       .option('originals', {
         type: 'boolean',
         default: false,
-        describe: 'instead, list the guests whose original is not the current copy, or is in an operation',
+        describe:
+          'list the guests whose original vmid must not be changed now, because a copy has replaced it or an operation is running',
       })
       .example(
         '$0 check; $0 drift --originals && terraform apply',
-        'apply only if that changes the current copies',
+        'run Terraform only while all guests have their original vmids',
       )
       .example('$0 check; $0 drift', 'list the guests that have moved; exit with 3 if there are any')
       .epilogue(

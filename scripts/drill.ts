@@ -24,7 +24,7 @@ export const drill = defineCommand({
       .option('backup', {
         type: 'string',
         requiresArg: true,
-        describe: 'the volid of the backup [the one that a failover would use]',
+        describe: 'the volid of the backup, or `latest` [the one that a failover would use]',
       })
       .option('keep', {
         type: 'string',

@@ -31,27 +31,30 @@ export const failover = defineCommand({
         type: 'string',
         requiresArg: true,
         describe:
-          'execute exactly this plan (of `decide`, or of a --dry-run), or refuse; with --planned, only a planned move',
+          'execute the plan with this id, which `decide` or --dry-run prints. It is refused if its actions would differ now. With --planned, it must be a planned move',
       })
       .option('resume', {
         type: 'string',
         requiresArg: true,
-        describe: 'resume an interrupted operation',
+        describe: 'resume the interrupted operation with this id',
       })
       .option('backup', {
         type: 'string',
         requiresArg: true,
-        describe: 'restore this backup (`backup list NAME` shows them)',
+        describe:
+          'the backup to restore: a volid from `backup list NAME`, or `latest` for the newest usable one',
       })
       .option('accept-data-loss', {
         type: 'string',
         requiresArg: true,
-        describe: 'the maximum age of that backup, for example 26h',
+        describe:
+          'with --backup: accept losing up to this much data, for example 26h, although `backup.maxAge` allows less',
       })
       .option('approve-settings', {
         type: 'string',
         requiresArg: true,
-        describe: "approve the backup's root-only settings, with the code that the refusal shows",
+        describe:
+          'allow settings in the backup that only root may set, such as bind mounts. Run the command without this flag to see them and the code to enter',
       })
       .option('despite-pause', {
         type: 'boolean',
@@ -61,26 +64,27 @@ export const failover = defineCommand({
       .option('confirm-off', {
         type: 'string',
         requiresArg: true,
-        describe: 'confirm without a prompt that this node is powered off; a --dry-run only assumes it',
+        describe:
+          'confirm without a prompt that this node is powered off. With --dry-run, the confirmation is not recorded',
       })
       .option('despite-power', {
         type: 'boolean',
         default: false,
-        describe: 'accept that confirmation although its plug or BMC reports on',
+        describe: 'accept your confirmation that the node is off, although its plug or BMC reports power on',
       })
       .conflicts('confirm-off', ['planned', 'resume'])
       .conflicts('plan', ['to', 'resume', 'backup'])
       .conflicts('resume', ['to', 'planned', 'backup'])
       .conflicts('node', ['planned', ...FOR_ONE])
-      .example('$0 failover dns --dry-run', 'show each precondition and the id of the plan')
+      .example('$0 failover dns --dry-run', 'show what would be done, and the id of that plan')
       .example('$0 failover dns --planned --to pve2', 'move dns from an online node, without data loss')
       .example('$0 failover db web', 'move both in order of priority, in parallel as `limits` allows')
       .example(
         '$0 failover --node pve1',
-        'all guests of a failed node; asks whether it is powered off, if nothing proves that',
+        'recover all guests of pve1; without fencing, you confirm that it is off',
       )
       .example(
-        '$0 failover dns --backup nas:backup/vzdump-lxc-101-….tar.zst --accept-data-loss 26h',
+        '$0 failover dns --backup latest --accept-data-loss 26h',
         'use a backup that is older than `maxAge` allows',
       ),
   run: (args, invocation) => runFailover(args, invocation),

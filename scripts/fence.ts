@@ -9,7 +9,7 @@ export const fence = defineCommand({
         choices: ['status', 'test', 'confirm', 'off', 'on', 'disarm', 'arm'] as const,
         demandOption: true,
         describe:
-          'status and test only read; confirm records that you verified the node is off; off and on switch its power; disarm and arm switch the HA watchdogs',
+          '`status` and `test` read the fence devices. `confirm` records that you have verified that the node is off. `off` and `on` switch its power. `disarm` and `arm` switch the HA watchdogs',
       })
       .positional('node', {
         type: 'string',
@@ -18,7 +18,8 @@ export const fence = defineCommand({
       .option('yes', {
         type: 'string',
         requiresArg: true,
-        describe: 'with off or on: repeat the name of the node to confirm; with disarm: that of the cluster',
+        describe:
+          'do not ask for confirmation. The value must repeat the name of the node (off, on) or of the cluster (disarm)',
       })
       .option('with', {
         type: 'string',
@@ -33,12 +34,14 @@ export const fence = defineCommand({
       .option('force', {
         type: 'boolean',
         default: false,
-        describe: 'with on: proceed even if the node would get quorum alone with outdated configs',
+        describe:
+          'with on: proceed even if the node has missed a failover and would get quorum alone, so that it could start old copies',
       })
       .option('keep-power', {
         type: 'boolean',
         default: false,
-        describe: 'with on, for repairs: keep the power on even if a node of a pair would start old copies',
+        describe:
+          'with on: do not cut the power again if a stand-alone node is about to start old copies. Unplug its network cable first',
       })
       .example('$0 fence status', 'show the power state that each fence device reports')
       .example('$0 fence test pve1', 'test the fence devices of pve1 without switching them')
@@ -48,6 +51,6 @@ export const fence = defineCommand({
         '$0 fence off pve1 --dry-run',
         'show which guests would go down, and which drivers would be tried',
       )
-      .example('$0 fence off pve1 --yes pve1', 'power off pve1, even if guests are running on it'),
+      .example('$0 fence off pve1', 'list the guests that run on pve1, ask, and power it off'),
   run: (args, invocation) => runFence(args, invocation),
 });

@@ -69,13 +69,17 @@ export const init = defineCommand({
       .option('boot-hold', {
         type: 'boolean',
         default: false,
-        describe: 'only install the boot hold through the root shell, or print the command for it',
+        describe:
+          'only install the boot hold, which delays guests after a boot until the node has current configs. Without a root shell, print the command for it',
       })
-      .option('frequent-backups', { type: 'boolean', describe: 'only set up the five-minute backup job' })
+      .option('frequent-backups', {
+        type: 'boolean',
+        describe: 'only set up a job that backs up the guests every five minutes',
+      })
       .option('pair', {
         choices: ['automatic', 'manual', 'mutual'] as const,
         describe:
-          'only set up a pair of stand-alone nodes. automatic needs plugs, delays each boot by 120 s, and accepts the risk unseen-power-on. manual turns onboot off. mutual does too, except for routers and name servers, and runs ProxWarden on both nodes',
+          'only set up a pair of stand-alone nodes. `automatic` needs smart plugs, delays the guests by 120 s at each boot, and accepts that a node which is powered on unnoticed may start old copies. `manual` turns onboot off, so that ProxWarden starts the guests. `mutual` runs ProxWarden on both nodes, and turns onboot off except for routers and name servers',
       })
       .option('print', {
         type: 'boolean',

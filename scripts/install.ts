@@ -21,12 +21,12 @@ export const install = defineCommand({
       .option('sync', {
         type: 'boolean',
         describe:
-          "also run `sync` every minute; whoever can push to the branch gets the service's privileges (--sync=false ends it)",
+          "also run `sync` every minute. Anyone who can push to the branch then has the service's privileges. Turn it off with --sync=false",
       })
       .option('all-nodes', {
         type: 'boolean',
         describe:
-          'after `init --all-nodes`: also give the other nodes this version, the hooks and the service [with --sync]',
+          'after `init --all-nodes`: also install this version, the hooks and the service on the other nodes [on if --sync is given]',
       })
       .option('print', {
         type: 'boolean',

@@ -9,7 +9,7 @@ export const notify = defineCommand({
         choices: ['test', 'status', 'resume'] as const,
         demandOption: true,
         describe:
-          'test sends a message to each target; status lists undelivered messages and their errors; resume carries out a request from a phone, which runs do automatically',
+          '`test` sends a message to each target. `status` lists undelivered messages and their errors. `resume` carries out the request of a button in an alert; the service does that automatically',
       })
       .positional('names', {
         type: 'string',

@@ -19,12 +19,14 @@ export const restore = defineCommand({
       .option('backup', {
         type: 'string',
         requiresArg: true,
-        describe: 'the backup (a volid) [the newest usable one]',
+        describe:
+          'the volid of the backup, or `latest` for the newest usable one of any age [the one that a failover would use]',
       })
       .option('approve-settings', {
         type: 'string',
         requiresArg: true,
-        describe: "approve the backup's root-only settings, with the code that the refusal shows",
+        describe:
+          'allow settings in the backup that only root may set, such as bind mounts. Run the command without this flag to see them and the code to enter',
       })
       .option('start', {
         type: 'boolean',

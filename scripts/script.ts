@@ -14,7 +14,7 @@ export const script = defineCommand({
       })
       .example('$0 script steps.mjs db', 'run your copy of docs/examples/steps.mjs')
       .epilogue(
-        "The script gets zx's `$`, and its arguments in `argv._`. Its steps inherit --inventory and --state.",
+        "The script gets zx's `$`, and its arguments in `argv._`. The ProxWarden commands that it runs inherit --inventory and --state.",
       ),
   run: (args, invocation) => runScript(args, invocation),
 });

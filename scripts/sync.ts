@@ -13,14 +13,15 @@ export const sync = defineCommand({
       .option('from', {
         type: 'string',
         requiresArg: true,
-        describe: 'without git: merge PATH.incoming, a copy from the other node of a mutual pair, into PATH',
+        describe:
+          'for a mutual pair without git: update the inventory at this PATH from PATH.incoming, which was copied from the other node',
       })
       .option('quiet', {
         type: 'boolean',
         default: false,
         describe: 'print nothing if there is no new commit',
       })
-      .example('$0 sync', 'fetch, validate and fast-forward')
+      .example('$0 sync', 'fetch the newest commit, and use it if it is valid')
       .example('$0 sync --dry-run', 'fetch and validate only'),
   run: (args, invocation) => runSync(args, invocation),
 });

@@ -11,7 +11,11 @@ export const uninstall = defineCommand({
         describe:
           'remove what `init` created in this cluster instead (user, token, roles, pool, boot hold, start delay)',
       })
-      .option('watchdog', { type: 'boolean', describe: 'only remove watchdog fencing, with its sentinels' })
+      .option('watchdog', {
+        type: 'boolean',
+        describe:
+          'only remove watchdog fencing, and the placeholder VMs (sentinels) that keep the watchdogs armed',
+      })
       .option('password-file', {
         type: 'string',
         requiresArg: true,
@@ -27,7 +31,7 @@ export const uninstall = defineCommand({
         default: false,
         describe: 'remove the service even if onboot cannot be restored, or an operation is unfinished',
       })
-      .example('$0 uninstall', 'restore onboot, then remove the service')
+      .example('$0 uninstall', 'let Proxmox VE start the guests at boot again, then remove the service')
       .example('$0 uninstall --cluster home', 'then remove the API user and token from the cluster'),
   run: (args, invocation) => runUninstall(args, invocation),
 });

@@ -9,12 +9,12 @@ export const workflows = defineCommand({
         type: 'string',
         array: true,
         default: [] as string[],
-        describe: `any of ${WORKFLOWS.join(', ')} (default: all but the last, which the service replaces)`,
+        describe: `any of ${WORKFLOWS.join(', ')} [all except check-and-failover, which is only needed without the service]`,
       })
       .option('review-runner', {
         type: 'string',
         requiresArg: true,
-        describe: 'the label of the runner without secrets that validates pull requests',
+        describe: 'the label of the CI runner that validates pull requests. That runner must have no secrets',
         default: 'ubuntu-latest',
       })
       .option('force', { type: 'boolean', default: false, describe: 'replace workflow files that differ' })

@@ -13,13 +13,13 @@ export function commonFlags<T>(yargs: Argv<T>) {
       type: 'string',
       requiresArg: true,
       describe:
-        'inventory directory [$PROXWARDEN_INVENTORY, else ./inventory, else /etc/proxwarden/inventory]',
+        'inventory directory or file [$PROXWARDEN_INVENTORY, else ./inventory, else /etc/proxwarden/inventory]',
     })
     .option('state', {
       type: 'string',
       requiresArg: true,
       describe:
-        "state directory [$PROXWARDEN_STATE, else the service's or the lab's for its inventory, else ./state]",
+        'state directory [$PROXWARDEN_STATE, else that of the service or lab that uses the inventory, else ./state]',
     })
     .option('json', {
       type: 'boolean',
@@ -36,7 +36,11 @@ export function commonFlags<T>(yargs: Argv<T>) {
       default: 'info' as const,
       describe: 'the level of detail on stderr',
     })
-    .option('debug', { type: 'boolean', describe: 'the same as --log-level debug' })
+    .option('debug', {
+      type: 'boolean',
+      describe:
+        'print each request, check and child process, with its result and duration (the same as --log-level debug)',
+    })
     .middleware((args) => {
       if (args.debug === true) Object.assign(args, { logLevel: 'debug' });
     })
