@@ -114,7 +114,7 @@ export async function failOver(scene: Scene): Promise<void> {
   scene.copy = runningCopies(scene)[0] ?? scene.copy;
 }
 
-/** Follows each part of the advice, by its first alternative that the owner can. Then repeats the command, unless the advice has replaced it. */
+/** Follows each part of the advice. Then repeats the command, unless the advice has replaced it. */
 async function follow(
   scene: Scene,
   { manual = [] }: Obstacle,
@@ -138,7 +138,7 @@ async function follow(
   }
   await scene.do('wait 15s');
   for (const move of moves.length > 0 ? moves : [command])
-    assert.equal((await scene.run(move)).code, 0, `9: an obstacle remains for \`${move}\``);
+    assert.equal((await scene.request(move)).code, 0, `9: an obstacle remains for \`${move}\``);
 }
 
 async function play(scene: Scene, obstacle: Obstacle): Promise<void> {
@@ -156,7 +156,7 @@ async function play(scene: Scene, obstacle: Obstacle): Promise<void> {
     ? (await scene.run('status')).output
     : output.slice(Math.max(output.lastIndexOf('proxwarden: '), 0));
   // A failback that keeps the original has its advice in the result.
-  const advice = /(?<=→ ).*/.exec(refusal)?.[0] ?? refusal.slice(refusal.lastIndexOf('\n'));
+  const advice = /(?<=→ ).*/.exec(refusal)?.[0] ?? refusal.slice(refusal.lastIndexOf('\n') + 1);
   scene.host = /run proxwarden on (pve\d)/.exec(advice)?.[1] ?? scene.host;
   assert.match(refusal, says);
   await follow(scene, obstacle, advice, command);
