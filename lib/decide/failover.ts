@@ -22,7 +22,7 @@ import type { GuestCase } from './decision-input.ts';
 import { unobservedClusterGate, returnGate, restoreGates, targetGate, proofGate } from './failover-gates.ts';
 import { fail } from './gate.ts';
 import { abandonedCopies } from './gates.ts';
-import { failoverCommand } from './refusal.ts';
+import { earlierBackupAdvice, failoverCommand } from './refusal.ts';
 import { sourceGate, sourceStoppedBy } from './source-gate.ts';
 import { standbyName, usableStandbys, type StandbyChoice } from './standby/choose.ts';
 import { nodesOccupiedByGroup } from './target/anti-affinity.ts';
@@ -145,16 +145,13 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
     ...savedRootSettings(guest, input.record, detailOf(view, current)?.config),
     approval: input.request?.approveSettings,
   };
+  const failedNode = source.alive || input.isPrediction === true ? undefined : current.node;
+  const instead = failedNode && earlierBackupAdvice(input, backup.choice?.chosen, failedNode);
   const issues =
     config === null
       ? []
       : [
-          ...rootSettingIssues(
-            guest,
-            config,
-            trust,
-            input.isPrediction === true ? undefined : failoverCommand(guest, input.request),
-          ),
+          ...rootSettingIssues(guest, config, trust, failoverCommand(guest, input.request), instead),
           ...guestIssues({ ...guest, vmid: current.vmid }, config, here ? view : UNKNOWN_PRIVILEGES),
         ];
   const known = [current, ...copies.superseded, ...left];
@@ -173,7 +170,6 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? [], outside(cluster));
   const home = homeOf(guest, copies, observation);
   const former = formerDisks(home, copies.superseded, observation);
-  const failedNode = source.alive || input.isPrediction === true ? undefined : current.node;
   const where: PlacementInput = {
     failedNode,
     former,

@@ -1,12 +1,15 @@
 /** What the refusal of an operator's request says. Pure. */
 
 import { nodeKey } from '../model/cluster/node-key.ts';
+import type { BackupView } from '../model/cluster/storage.ts';
 import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
 import type { GateName } from '../model/gate-rules.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { shellWord } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
+import { acceptedBackup } from './backups/choose.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
+import type { GuestCase } from './decision-input.ts';
 import { plainEvidence, stoppingGate } from './gate.ts';
 
 /** The gate that fails for the same cause, and whose advice would repeat or contradict that of the first. */
@@ -45,6 +48,24 @@ export function refusalOf(decision: Decision): { readonly text: string; readonly
     text: obstacles.map(plainEvidence).join('. Also, ') || decision.why,
     ...(steps.size === 0 ? {} : { next: [...steps].join('. Also, ') }),
   };
+}
+
+/** How to recover from a failed node without the `refused` backup. The command checks the earlier one like any other. */
+export function earlierBackupAdvice(
+  { guest, observation, request, now }: GuestCase,
+  refused: BackupView | null | undefined,
+  node: string,
+): string {
+  const [earlier] = observation.backups
+    .filter(
+      ({ vmid, storage, at }) => vmid === refused?.vmid && storage === refused.storage && at < refused.at,
+    )
+    .filter(({ unfinished, verification }) => unfinished === null && verification !== 'failed')
+    .toSorted((a, b) => b.at - a.at);
+  if (earlier === undefined)
+    return `bring ${node} back online, or choose another backup from \`proxwarden backup list ${guest.name}\` for --backup`;
+  const backup = acceptedBackup(earlier, { now, wroteUntil: now });
+  return `bring ${node} back online, or restore the previous backup with \`${failoverCommand(guest, { ...request, backup })}\``;
 }
 
 /** The command for a request. Advice that adds a flag keeps the others, or the previous refusal would return. */

@@ -84,36 +84,39 @@ export function savedRootSettings(
 export interface Trust extends Pick<GuestState, 'rootSettings'> {
   /** The digests that the decision on this operation has accepted. */
   readonly accepted?: readonly string[] | undefined;
-  /** The operator's `--approve-settings`. */
+  /** The operator's `--approve-settings`. It counts only if no settings are saved. */
   readonly approval?: string | undefined;
 }
 
-/** Empty: the config may be restored and started. `command`: the one that takes the approval. */
+/**
+ * Empty: the config may be restored and started. `command`: the one that takes the approval. `instead`: how to recover
+ * without this backup.
+ */
 export function rootSettingIssues(
   { name, failover }: Guest,
   config: ArchivedConfig,
   { rootSettings: saved, accepted = [], approval }: Trust,
-  command?: string,
+  command = `proxwarden failover ${name}`,
+  instead = `then create a new one, or choose one from \`proxwarden backup list ${name}\` for --backup`,
 ): RestoreIssue[] {
   if (failover.restoreVia === 'api') return [];
   const known = new Set([...(saved ?? []), ...accepted]);
   const unknown = rootLines(config).filter((line) => !known.has(lineDigest(line)));
-  const code = approvalCode(rootDigests(config));
-  if (unknown.length === 0 || approval === code) return [];
-  const approve = `run \`${command ?? `proxwarden failover ${name}`} --approve-settings ${code}\``;
+  if (unknown.length === 0) return [];
   const shown = unknown.map(lineText).join(', ');
   if (saved !== undefined)
     return [
       blockingIssue(
         `the backup has root-only settings that ${name} was never seen with (${shown})`,
-        `${command === undefined ? 'find out who wrote that backup; then create a new one, or' : `if you added them yourself, ${approve}; otherwise find out who wrote that backup, and`} choose one from \`proxwarden backup list ${name}\` for --backup`,
+        `find out who wrote that backup; ${instead}`,
       ),
     ];
-  if (!restoresAsRoot(failover, config)) return [];
+  const code = approvalCode(rootDigests(config));
+  if (approval === code || !restoresAsRoot(failover, config)) return [];
   return [
     blockingIssue(
       `no config of ${name} is saved, so the backup's root-only settings need your approval (${shown})`,
-      `if ${name} had all of them, ${approve}`,
+      `if ${name} had all of them, run \`${command} --approve-settings ${code}\``,
     ),
   ];
 }

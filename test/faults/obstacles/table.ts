@@ -259,7 +259,7 @@ export const OBSTACLES: Readonly<Record<GateName, string | readonly [Obstacle, .
       blocks: 'failover',
       traits: TUNNEL,
       before: [addLine('features: mknod=1'), backUp],
-      says: /never seen with/,
+      says: /never seen with(?!.*--approve-settings)/s,
     },
     {
       title: 'a new bind mount',

@@ -330,6 +330,7 @@ test('an older backup recovers a guest whose newest one has an unknown setting',
     ...DOWN,
     FAIL_OVER,
     'expect said /never seen with/',
+    'expect not said /--approve-settings/',
     `${FAIL_OVER} --backup BACKUP(101,2)`,
     runsWith('pve2/1000101', { ...TUNNEL, dev0: '' }),
   ]);
