@@ -173,8 +173,10 @@ test('a manual `pvecm expected 1` on the outdated node is detected, and a named 
     WITHOUT_PVE2,
     'expect exit 4',
     'expect said /power on pve2/',
-    1,
+    // The alert waits 30 s for the other guests of the node.
+    2,
     'expect mail /old data/',
+    'expect 0 mails of /no backup job/',
   );
   await play('run failover web --confirm-off pve2', 'expect exit 0', 'expect running web on pve1');
   await play(1, WITHOUT_PVE2, 'expect running db on pve1');
