@@ -26,13 +26,13 @@ type Stores = Pick<ActContext, 'state' | 'operations'>;
 export function withStoredNames(inventory: Inventory, state: State): Inventory {
   const pending = pendingRenames(inventory, state);
   const named = withNames(inventory, new Map(pending.map(({ from, to }) => [to, from])));
-  const unlisted = storedGuests(named, state).filter(
+  const removed = storedGuests(named, state).filter(
     ({ name }) => !Object.hasOwn(named.guests, name) && state.containers[name]?.current != null,
   );
   const warnings = pending.map(
     ({ from, to }) => `${from} gets its new name ${to} at the next poll without a running operation`,
   );
-  return { ...named, unlisted, warnings: [...named.warnings, ...warnings] };
+  return { ...named, removed, warnings: [...named.warnings, ...warnings] };
 }
 
 /** The same for a command without a session. One that needs the state reports its problems itself. */
@@ -103,18 +103,18 @@ async function renameRecords(
   const others: Rename[] = [];
   for (const rename of pending)
     if (await isOtherGuest(inventory, before, rename, invocation)) others.push(rename);
-  const taken = new Set<string>();
-  for (let hasMore = true; hasMore;)
+  const taken: string[] = [];
+  // Each step is stored before the next one, until an update finds none.
+  for (let steps = 0; steps === taken.length; steps += 1)
     await state.update((s) => {
       for (const { from, to } of lastRenameAt(s) === lastRenameAt(before) ? others : [])
         Object.assign(s.containers[from] ?? {}, { notRenamedTo: to });
       const next = isBusy() ? undefined : nextRename(inventory, s);
-      hasMore = next !== undefined;
       if (next === undefined) return;
       renameInState(s, state.dir, next, runtime.clock.now());
-      taken.add(next.to);
+      taken.push(next.to);
     });
-  return pending.filter(({ to }) => taken.has(to));
+  return pending.filter(({ to }) => taken.includes(to));
 }
 
 /** Whether the new entry is for a new guest, to which Proxmox VE has given the vmid of a deleted one. */

@@ -21,18 +21,18 @@ export interface Rename {
   readonly to: string;
 }
 
-type Entries = Pick<Inventory, 'guests' | 'unlisted'>;
+type Entries = Pick<Inventory, 'guests' | 'removed'>;
 
 /** The present name of a mark's guest. The stored name stays unless it does not fit and exactly one entry does. */
-export function presentName({ guests, unlisted = [] }: Entries, mark: Mark): string {
+export function presentName({ guests, removed = [] }: Entries, mark: Mark): string {
   const { container, cluster, vmid } = mark;
-  const named = [getOwn(guests, container) ?? [], unlisted.filter(({ name }) => name === container)].flat();
+  const named = [getOwn(guests, container) ?? [], removed.filter(({ name }) => name === container)].flat();
   // An operator may have put the vmid of a copy into the entry.
   const isRelated = (guest: ProtectedGuest): boolean =>
     guest.cluster === cluster && guest.vmid >= POOL_STEP && guest.vmid % POOL_STEP === vmid % POOL_STEP;
   if (container === REHEARSAL_GUEST_NAME || named.some((guest) => fits(guest, mark) || isRelated(guest)))
     return container;
-  const all = [...Object.values(guests), ...unlisted].filter((guest) => fits(guest, mark));
+  const all = [...Object.values(guests), ...removed].filter((guest) => fits(guest, mark));
   // Guests of two stand-alone nodes may have the same vmid, and so have the same vmids for their standbys.
   const [only, second] =
     all.length > 1

@@ -263,7 +263,7 @@ export interface Inventory {
   readonly clusters: Readonly<Record<string, Cluster>>;
   readonly guests: Readonly<Record<string, ProtectedGuest>>;
   /** From the state: the last entries of removed guests whose copies are still tracked. */
-  readonly unlisted?: readonly ProtectedGuest[] | undefined;
+  readonly removed?: readonly ProtectedGuest[] | undefined;
   /** If set, the inventory has no other clusters. */
   readonly mutual?: MutualPair | undefined;
   readonly limits: Limits;

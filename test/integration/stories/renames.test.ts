@@ -12,6 +12,7 @@ const HOME: Home = {
   ...AUTOMATIC,
   failover: 'auto: true, cooldown: 1m',
   world: {
+    drills: true,
     containers: [{ vmid: 102, name: 'db', node: 'pve3', serves: ['tcp 10.0.0.102:80'] }],
     backups: [101, 102].map((vmid) => ({ vmid, age: '4h' })),
   },
@@ -92,6 +93,7 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
   'a renamed guest starts its standby': [
     edit('vmid: 101,', 'vmid: 101, standby: { node: pve2 },'),
     'run standby refresh web',
+    'expect exit 0',
     ...SWAP,
     'cron',
     'kill pve1',

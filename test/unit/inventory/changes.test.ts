@@ -143,3 +143,9 @@ test('the digest of a program changes with its content', (t) => {
   appendFileSync(join(dir, 'hooks/check'), '# more\n');
   assert.notEqual(programDigests(loadInventory(dir))['hooks/check'], before['hooks/check']);
 });
+
+test('a renamed entry loses no protection', (t) => {
+  assert.deepEqual(brief(changes(t, (yaml) => yaml.replace('web:', 'site:'))), [
+    'changes | site | stays protected automatically, with changed settings | name: web → site',
+  ]);
+});
