@@ -267,6 +267,7 @@ async function runAndPrint(
 /** Captures all lines for the heartbeat, and prints those that are not repeats. */
 function listenIn(invocation: Invocation, log: string[], changes: ChangeLog | null): Invocation {
   const { io } = invocation;
+  let hasResult = false;
   const keep = (text: string): void => {
     log.push(text);
     if (log.length > LOG_LINES) log.shift();
@@ -285,7 +286,9 @@ function listenIn(invocation: Invocation, log: string[], changes: ChangeLog | nu
       },
       out: (text) => {
         keep(text);
-        if (changes?.isNew(text) ?? true) io.out(text);
+        // Every command prints a result, which also shows that the service is running.
+        if ((changes?.isNew(text) ?? true) || !hasResult) io.out(text);
+        hasResult = true;
       },
       err: (text) => {
         keep(text);

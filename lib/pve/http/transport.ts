@@ -150,7 +150,7 @@ export function createTransport(options: TransportOptions): Transport {
       );
     } catch (error) {
       const trouble = describeNetworkError(error);
-      endTrace(trouble.text);
+      endTrace(callOptions.signal?.aborted === true ? 'cancelled' : trouble.text);
       // Set-up errors already have clear messages: an unreadable CA file, a certificate other than the pinned one.
       if (error instanceof ProxwardenError && !(error instanceof PveError)) throw error;
       const outcome = sent && !neverConnected(error) ? 'unknown' : 'not-sent';
