@@ -82,13 +82,14 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const busy = new Set(cut.map(({ container }) => container));
   const ended = operations.list().operations.filter((o) => o.status !== 'running' && isSelected(o.container));
   const assessments = observation === null ? [] : assess(inventory, observation, state);
+  const needs = requiredActions(state, busy, only);
   const twice = observation === null ? [] : runningTwice({ inventory, observation, state }, ended);
   return {
     at: now,
     lastRunAt: state.lastRunAt,
     lookedAt,
     stale,
-    needs: requiredActions(state, busy, only),
+    needs,
     nodes,
     containers: statusRows(inventory, state, observation, cut, now)
       .filter((r) => isSelected(r.container))
@@ -143,6 +144,10 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     problems: [...[...twice].flatMap(([name, text]) => (isSelected(name) ? [text] : [])), ...problems],
     ...revisionOf(inventory),
     [INTERNAL]: {
+      hasConflict: assessments.some(
+        ({ guest: { name }, copies }) =>
+          copies.problems.length > 0 && needs.some(({ container }) => container === name),
+      ),
       isBlind: assessments.some(
         ({ guest, copies }) =>
           isSelected(guest.name) && observation?.clusters[(copies.current ?? guest).cluster]?.via === null,
@@ -170,5 +175,6 @@ export function statusExitCode({
   if (left.length > 0 || paused?.by === SYSTEM_AUTHOR || hasErrorState) return EXIT.blocked;
   if (containers.some((r) => r.verdict === 'unhealthy' && r.maintenance === null)) return EXIT.unhealthy;
   const isInDoubt = containers.some((r) => r.verdict === 'inconclusive' && r.maintenance === null);
-  return stale || isInDoubt || internal?.isBlind === true ? EXIT.inconclusive : EXIT.ok;
+  if (stale || isInDoubt || internal?.isBlind === true) return EXIT.inconclusive;
+  return internal?.hasConflict === true ? EXIT.blocked : EXIT.ok;
 }

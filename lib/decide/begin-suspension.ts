@@ -24,7 +24,11 @@ function knownNodes(inventory: Inventory, state: State): string[] {
     Object.keys(nodes).map((node) => nodeKey({ cluster: name, node })),
   );
   const targets = Object.values(inventory.guests).flatMap(({ nodes }) => nodes.map(nodeKey));
-  return [...new Set([...named, ...targets, ...Object.keys(state.lastSeenOnline)])].toSorted();
+  // The state also remembers clusters that were renamed or removed.
+  const seen = Object.keys(state.lastSeenOnline).filter((place) =>
+    Object.hasOwn(inventory.clusters, parseNodeKey(place).cluster),
+  );
+  return [...new Set([...named, ...targets, ...seen])].toSorted();
 }
 
 /**

@@ -77,7 +77,7 @@ export function driftProblems(
   const type = copies[0]?.type;
   if (copies.length > 0 && !ours)
     problems.push(
-      `the inventory lists ${name} as ${guestLabel({ ...guest, type })}, but the notes of its copies refer to ${message.map((vmid) => guestLabel({ vmid, type })).join(', ')}`,
+      `the inventory lists ${name} as ${guestLabel({ ...guest, type })}, but the notes of its copies refer to ${message.map((vmid) => guestLabel({ vmid, type })).join(', ')}; correct its vmid in the inventory`,
     );
   return problems;
 }
@@ -194,6 +194,14 @@ export function missingLineageProblems(
     const what = home
       ? `has a vmid that is reserved for copies of ${guest.name}`
       : `in cluster ${cluster} may be a copy of ${guest.name}`;
+    if (
+      line?.container === guest.name &&
+      line.vmid === vmid &&
+      observation.clusters[line.cluster] === undefined
+    )
+      return [
+        `${guestLabel({ vmid, type })} on ${node} ${what}, but its lineage line names the cluster ${line.cluster}; if you renamed that cluster in the inventory, change its name back; otherwise, ${next}`,
+      ];
     return [
       `${guestLabel({ vmid, type })} on ${node} ${what}, but its notes have no valid lineage line; ${next}`,
     ];

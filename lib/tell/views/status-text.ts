@@ -62,6 +62,8 @@ export interface Status {
   readonly [INTERNAL]?: {
     /** The last poll could not read the cluster of a listed guest. */
     readonly isBlind?: boolean;
+    /** The inventory and the copies of a listed guest disagree, so that it is not protected. */
+    readonly hasConflict?: boolean;
     readonly syncWarnings?: readonly string[];
     readonly graceLines: readonly string[];
     readonly unprotected?: readonly string[];

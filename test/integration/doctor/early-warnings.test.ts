@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { needsAlert } from '../../../lib/features/doctor/decide/alerted-findings.ts';
 import { earlyWarnings } from '../../../lib/features/doctor/decide/early-warnings.ts';
 import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts';
 
@@ -26,4 +27,22 @@ test('an early warning names its subject and the command, and groups certificate
       },
     ],
   );
+});
+
+test('a failure alerts unless it is excluded, or a prediction reports it', () => {
+  const alerts = (
+    id: DoctorFinding['id'],
+    blocked: Parameters<typeof needsAlert>[1] = [],
+    hours: number[] = [],
+  ): boolean =>
+    needsAlert({ ...certificate('pve1'), id, level: 'fail' }, blocked, {
+      containers: {},
+      recentRuns: hours.map((hour) => hour * 3_600_000),
+    });
+  assert.ok(alerts('clock-off'));
+  assert.ok(!alerts('token-refused'));
+  assert.ok(alerts('storage-full', [{ container: 'web', key: 'proof' }]));
+  assert.ok(!alerts('storage-full', [{ container: 'web', key: 'backup' }]));
+  assert.ok(alerts('cron-rare', [], [1, 2, 3, 4, 5]));
+  assert.ok(!alerts('cron-rare', [], [1, 2, 30]));
 });

@@ -19,7 +19,7 @@
 - cron on pve1 pve2, 4 times
 - join
 - expect running web on pve1
-- expect 2 mails of /proxwarden adopt web 101/
+- expect 1 mails of /proxwarden adopt web 101/
 - as pve2
 - run cleanup web --yes web
 - expect copies web 2

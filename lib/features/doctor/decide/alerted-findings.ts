@@ -9,7 +9,7 @@ import type { DoctorFinding, FindingId } from './facts.ts';
 export type Cause = 'dependency' | GateName | Verdict['kind'];
 
 /** The failures that never alert here, each with its reason. */
-export const EXCLUDED: Partial<Record<FindingId, string>> = {
+const EXCLUDED: Partial<Record<FindingId, string>> = {
   'credential-unusable': 'the polls alert that they cannot monitor',
   'token-refused': 'the polls alert that they cannot monitor',
   'endpoint-silent': 'it fails only if no endpoint responds, and then the polls alert',
@@ -38,6 +38,7 @@ const WARNINGS: readonly FindingId[] = [
   'backup-job-costly',
   'backup-job-disabled',
   'backup-job-elsewhere',
+  'backup-job-rare',
   'backup-history-short',
   'instance-silent',
   'inventory-differs',

@@ -72,6 +72,8 @@ export function earlyWarnings(
     const obstacles = new Map<Cause, Gate | undefined>();
     for (const gate of gatesInTheWay(consequence, expectsAutomatic))
       obstacles.set(cause?.kind ?? gate?.gate ?? decision.verdict.kind, gate);
+    // The polls alert for a conflict that exists now.
+    if (findings.some(({ id, name }) => id === 'drift' && name === container)) obstacles.delete('lineage');
     const backup = findings.find(({ id, name }) => name === container && BACKUP_FINDINGS.includes(id));
     if (backup !== undefined && !obstacles.has('backup'))
       obstacles.set('backup', fail('backup', backup.text, null));
@@ -177,7 +179,7 @@ function groupText(
       text:
         storage === undefined
           ? backupReason(ones, findings)
-          : `${storage.name}: ${storage.text} → ${storage.fix ?? 'run `proxwarden doctor`'}`,
+          : `${storage.name}: ${storage.text} → ${fixText(storage)}`,
     };
   if (unreachable.length > 0 && ones.every(({ standalone }) => standalone))
     return { title, text: `another node is down → bring ${listed(unreachable)} back online` };

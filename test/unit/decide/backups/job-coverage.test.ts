@@ -89,3 +89,13 @@ test('advises a separate job if the existing one is limited to another node', ()
     );
   assert.equal(said(job({ node: 'pve2', vmids: [1_000_101] })), null);
 });
+
+test('a job replaces another only if it runs as often, and writes to an equivalent storage', () => {
+  const adding = (id: string): string => `pvesh set /cluster/backup/${id} --vmid 101,300,1000101`;
+  const offsite = job({ id: 'offsite', storage: 'cloud', schedule: 'sun 01:00' });
+  assert.equal(said(job(), job({ id: 'weekly', ...ALL, schedule: 'sun 01:00' }))?.command, adding('nightly'));
+  assert.equal(said(job(), job({ id: 'hourly', ...ALL, schedule: 'hourly' })), null);
+  assert.equal(said(job(ALL), offsite)?.command, adding('offsite'));
+  assert.equal(said(offsite, job())?.command, `${adding('nightly')} && ${adding('offsite')}`);
+  assert.equal(said(job({ node: 'pve1' }), job({ id: 'b', ...ALL, node: 'pve2', storage: 'other' })), null);
+});

@@ -279,7 +279,7 @@ const unlined: readonly (readonly [string, RegExp, () => World])[] = [
   ],
   [
     'with a line from before the cluster was renamed',
-    /its notes have no valid lineage line/,
+    /its lineage line names the cluster house/,
     () => world().copy({ cluster: 'house' }, 'running', false),
   ],
 ];

@@ -200,15 +200,17 @@ function checkBackupJobs(
         ];
   const onStorage = enabled.filter((job) => writesToBackupStorage(job, guest, at.cluster));
   const intervalMs = Math.min(...onStorage.map(jobIntervalMs));
+  // The token usually cannot see `local`, which every node has.
+  const isLocal = ({ storage }: BackupJob): boolean =>
+    storage === null ||
+    storage === 'local' ||
+    view?.storages.some((s) => s.storage === storage && !s.shared) === true;
   // A more frequent job has newer backups, unless they fail together with the node.
   const unread = enabled.filter(
-    (job) =>
-      onStorage.length === 0 ||
-      (jobIntervalMs(job) < intervalMs &&
-        view?.storages.some(({ storage, shared }) => storage === job.storage && !shared) !== true),
+    (job) => onStorage.length === 0 || (jobIntervalMs(job) < intervalMs && !isLocal(job)),
   );
   if (unread.length > 0) {
-    const ids = [...new Set(unread.flatMap(({ storage }) => storage ?? []))];
+    const ids = [...new Set(unread.filter((job) => !isLocal(job)).flatMap(({ storage }) => storage ?? []))];
     const add = `add ${listed(ids)} to backup.storage and run \`proxwarden init --rights\`, or `;
     return [
       finding(

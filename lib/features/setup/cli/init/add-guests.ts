@@ -55,7 +55,7 @@ export async function addNewGuests(
     if (lacksPrivileges(granted, storagesUsedIn(inventory, cluster.name), before9))
       await offerPrivileges({ ...context, flags: { ...flags, cluster: cluster.name } });
     const names = await api.survey.names({ signal });
-    const hasNewNodes = await offerJoinedNodes({ cluster, inventory, api, names, guests: seen }, context);
+    const hasNewNodes = await offerJoinedNodes({ cluster, inventory, api, names, state }, context);
     const surveyed = await surveyCluster(names, {
       api,
       runtime,

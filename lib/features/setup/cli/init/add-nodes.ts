@@ -2,8 +2,8 @@
 
 import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
-import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import type { State } from '../../../../model/state/state.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import type { ClusterNames } from '../../../../pve/resources/survey.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
@@ -19,7 +19,7 @@ interface KnownCluster {
   readonly inventory: Inventory;
   readonly api: PveApi;
   readonly names: ClusterNames;
-  readonly guests: readonly GuestView[];
+  readonly state: State | null;
 }
 
 interface Edit {
@@ -48,10 +48,22 @@ export async function offerJoinedNodes(known: KnownCluster, context: InitContext
     log('To change that, run `proxwarden init` at a terminal, or with --yes.');
     return false;
   }
-  const edits = [
-    ...(await accessEdits(known, joined, context)),
-    ...nodes.flatMap((node) => nodeEdits(known, node)),
-  ];
+  const fences = nodes.map((node) => ({
+    file: cluster.file,
+    what: `\`${node}: { fence: [manual] }\` to nodes`,
+    apply: (text: string) => withValue(text, ['nodes', node], '{ fence: [ manual ] }', cluster.name),
+  }));
+  const access = await accessEdits(known, joined, context);
+  const files = applyEdits([...access, ...fences, ...targetEdits(known, names.nodes)], context);
+  if (files.length > 0)
+    log(
+      `Added ${listed(nodes)} to ${listed(files)}, with manual fencing. Run \`proxwarden doctor\` to see what is left.`,
+    );
+  return files.length > 0;
+}
+
+/** Returns the files that it has written. */
+export function applyEdits(edits: readonly Edit[], { log }: InitContext): string[] {
   const texts = new Map<string, string>();
   for (const { file, what, apply } of edits) {
     const text = apply(texts.get(file) ?? readRegularText(file));
@@ -59,11 +71,7 @@ export async function offerJoinedNodes(known: KnownCluster, context: InitContext
     else texts.set(file, text);
   }
   for (const [file, text] of texts) writeOutputFile(file, text, 'the file is unchanged');
-  if (texts.size > 0)
-    log(
-      `Added ${listed(nodes)} to ${listed([...texts.keys()])}, with manual fencing. Run \`proxwarden doctor\` to see what is left.`,
-    );
-  return texts.size > 0;
+  return [...texts.keys()];
 }
 
 /** The trusted nodes vouch for the certificate of a new one. */
@@ -93,29 +101,22 @@ async function accessEdits(
   });
 }
 
-/** A guest that is limited to some of the nodes keeps its list. */
-function nodeEdits({ cluster, inventory, names, guests }: KnownCluster, node: string): Edit[] {
-  const earlier = names.nodes.filter(({ name }) => !isUnlistedNode(inventory, cluster.name, name));
-  const unlimited = Object.values(inventory.guests).filter(
-    (guest) =>
-      guest.cluster === cluster.name &&
-      guest.nodes.length > 0 &&
-      earlier.every(({ name }) =>
-        [...guest.nodes, ...guests.filter(({ vmid }) => vmid === guest.vmid)].some((at) => at.node === name),
-      ),
-  );
-  return [
-    {
-      file: cluster.file,
-      what: `\`${node}: { fence: [manual] }\` to nodes`,
-      apply: (text) => withValue(text, ['nodes', node], '{ fence: [ manual ] }', cluster.name),
-    },
-    ...unlimited.map(({ name, file }) => ({
+/** Makes the new ones among `members` target nodes. A guest that is limited to some of the nodes keeps its list. */
+export function targetEdits(
+  { cluster: { name: cluster }, inventory, state }: Pick<KnownCluster, 'cluster' | 'inventory' | 'state'>,
+  members: readonly { readonly name: string }[],
+): Edit[] {
+  const all = members.map(({ name }) => name).filter((name) => isValidName('node', name));
+  const joined = all.filter((node) => isUnlistedNode(inventory, cluster, node));
+  return Object.values(inventory.guests).flatMap(({ name, file, nodes, cluster: home }) => {
+    const used = [...joined, ...nodes.map(({ node }) => node), state?.containers[name]?.current?.node];
+    if (home !== cluster || nodes.length === 0 || !all.every((node) => used.includes(node))) return [];
+    return joined.map((node) => ({
       file,
       what: `${node} to the nodes of ${name}`,
       apply: (text: string) =>
-        withListItem(text, ['guests', name, 'nodes'], node, cluster.name) ??
-        withListItem(text, ['containers', name, 'nodes'], node, cluster.name),
-    })),
-  ];
+        withListItem(text, ['guests', name, 'nodes'], node, cluster) ??
+        withListItem(text, ['containers', name, 'nodes'], node, cluster),
+    }));
+  });
 }

@@ -23,6 +23,7 @@ import { checkRootOwns, repairOwners } from '../../install/root-owned.ts';
 import { serviceEnvironment, whileStopped } from '../../install/service-runs.ts';
 import { SERVICE_USER } from '../../install/users.ts';
 import { ROOT_SHELL_WARNING } from '../root-shell-warning.ts';
+import { applyEdits, targetEdits } from './add-nodes.ts';
 import { askOrDecline } from './ask.ts';
 import { existingInventory, writeSchemaFile } from './inventory-file.ts';
 import { shellUseValues } from './obstacles/root-shell.ts';
@@ -109,9 +110,9 @@ export async function extendToAllNodes(
   const edited = withMembers(text, cluster, local);
   if (edited !== text) {
     writeOutputFile(cluster.file, edited, 'check that this node has quorum');
-    context.log(
-      `Updated the nodes in ${cluster.file}. To make a new node a target, add it to the \`nodes\` of your guests.`,
-    );
+    const state = openState(context.stateDir, context.invocation.runtime).read();
+    const files = applyEdits(targetEdits({ cluster, inventory, state }, local.members), context);
+    context.log(`Updated the nodes in ${listed([...new Set([cluster.file, ...files])])}.`);
   }
   return run(INSTALL_ON_ALL_NODES);
 }
