@@ -4,6 +4,7 @@ import { healthyInventory, healthyWorld } from './clinic.ts';
 import { onBackupServer, withFrequentJob } from './frequent.ts';
 import { GUESTS } from './guests.ts';
 import {
+  container,
   dead,
   entry,
   extra,

@@ -81,7 +81,7 @@ test('the jobs of a node with outdated configs cause no alert', () =>
     // The check of the jobs is still due.
     (stage) =>
       openState(stage.stateOf(stage.who), stage)
-        .update(({ containers }) => void delete containers['web']?.coverage)
+        .update(({ containers }) => void Object.assign(containers['web'] ?? {}, { coverage: null }))
         .then(() => undefined),
     'plug pve1 on',
     'wait 1m',

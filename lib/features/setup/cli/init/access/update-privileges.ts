@@ -151,6 +151,7 @@ export async function withRootClient<T>(
       runtime: invocation.runtime,
     });
     try {
+      await useQuorateEndpoint(api, invocation.signal);
       return await work(api, password);
     } catch (error) {
       if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
@@ -165,4 +166,15 @@ export async function withRootClient<T>(
       await api.close();
     }
   }
+}
+
+/** Writes go to one endpoint only, and the first node may be the one that has failed. */
+async function useQuorateEndpoint(
+  api: ReturnType<typeof createPveClient>,
+  signal: AbortSignal,
+): Promise<void> {
+  // Unlike a view, this throws for a wrong password.
+  await api.version({ signal });
+  for (const endpoint of api.endpoints)
+    if ((await api.endpointView(endpoint, { signal })).quorate) return api.useEndpoint(endpoint);
 }
