@@ -48,7 +48,7 @@ for (const [order, waits] of [
         'shutdown pve1',
         'wait 5m',
         ({ lab, clock }) =>
-          void lab.onChange(() => {
+          lab.onChange(() => {
             for (const { hostname } of lab.running()) started[hostname] ??= clock.now();
           }),
         'revive pve1',

@@ -175,6 +175,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/setup/cli/init/backups/list-storages.ts': regular,
   'lib/features/setup/cli/init/pair/mutual.ts': regular,
   'lib/features/setup/cli/init/connect/local-node.ts': ofRoot,
+  'lib/features/setup/cli/init/add-nodes.ts': regular,
   'lib/features/setup/cli/init/enable-auto.ts': regular,
   'lib/features/setup/cli/init/connect/trust.ts': regular,
   'lib/features/setup/cli/workflows.ts': regular,
