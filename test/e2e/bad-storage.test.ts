@@ -28,7 +28,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(target.code, 4, told(target));
     assert.match(
       target.stderr,
-      /backup: the backup storage nowhere is not available on pve1.*\n {2}→ compare backup\.storage/,
+      /over: the backup storage nowhere is not available on pve1.*\n {2}→ compare backup\.storage/,
     );
     const backup = await run(nowhere, 'backup', 'web');
     assert.equal(backup.code, 1, told(backup));
@@ -55,7 +55,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     const accept = /`proxwarden failover dns --backup (\S+) --accept-data-loss (\d+h)`/.exec(old.stderr);
     assert.match(
       old.stderr,
-      /backup: the newest usable backup is 4 h old, but backup.maxAge is 1 h\n/,
+      /over: the newest usable backup is 4 h old, but backup.maxAge is 1 h\n/,
       told(old),
     );
     const [, volid = '', age = ''] = accept ?? [];
