@@ -128,7 +128,7 @@ test('passes on the outcomes not-sent and unknown', async (t) => {
 test('the outcome is unknown if pct started but no task is listed', async (t) => {
   const error = await failed(restore(t, { result: { kind: 'begun' } }).run);
   assert.equal(error.outcome, 'unknown');
-  assert.match(error.hint ?? '', /Sys\.Audit/);
+  assert.match(error.hint ?? '', /task list of pve2/);
 });
 
 test('fails if the inventory configures no root shell', async (t) => {
