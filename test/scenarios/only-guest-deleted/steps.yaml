@@ -3,5 +3,5 @@
 - wait 10s
 - destroy 101 by hand
 - cron 12
-- expect mail /web may be down.*vmid 101 was not found/
+- expect mail /web is not protected.*vmid 101 was not found/
 - expect 0 mails of /check the network/
