@@ -39,7 +39,7 @@ const SECTION_HINTS: Readonly<Record<string, string>> = {
   proxmox: 'use api, with api.endpoints, api.token and api.tls',
   backup: 'use defaults.backup, with the keys storage, maxAge, keep and timeout',
   monitoring:
-    'use defaults.interval and defaults.failureThreshold, and list each guest with its checks under containers',
+    'use defaults.interval and defaults.failureThreshold, and list each guest with its checks under guests',
   failover:
     'use defaults.failover, with the keys auto, maxAttempts and restoreTimeout, and list the targets in defaults.nodes',
 };

@@ -122,7 +122,9 @@ async function tryOnce(
     const latencyMs = alive ? elapsed(deps, start) : null;
     // Only a ProbeError is expected here, but other errors must not stop the other probes either.
     const { unknown, said } = error instanceof ProbeError ? error : { unknown: false, said: undefined };
-    return { ok: false, alive, unknown, said, latencyMs, reason: plainText(messageOf(error), 200) };
+    // An error of the API may end with a command, which must stay whole.
+    const reason = plainText(messageOf(error), 'container' in spec ? 400 : 200);
+    return { ok: false, alive, unknown, said, latencyMs, reason };
   }
 }
 
