@@ -106,7 +106,7 @@ export function resolutionOf(
       return general(`the inventory sync on ${subject} requires no action`);
     case 'ahead':
       return {
-        ...(isUnprotected
+        ...(isUnprotected || hasPeer
           ? { title: 'the daily check finds fewer problems', text: earlier }
           : resolved('the daily check passes', earlier)),
         ...(hasNodeReturned ? { follows: 'failover' } : {}),
