@@ -195,7 +195,7 @@ export async function listBackupsViaNodes(
   if (failure === undefined) throw new Error(`bug: no node to list ${storage} through`);
   if (failures.size === 1) throw failure;
   const reasons = groupBy(failures, ([node, error]) =>
-    messageOf(error).replace(`/nodes/${node}/`, '/nodes/NODE/'),
+    messageOf(error).replace(`/${node}/storage/`, '/NODE/storage/'),
   );
   const text = [...reasons]
     .map(([reason, group]) => `${reason} (through ${inWords(group.map(([node]) => node))})`)

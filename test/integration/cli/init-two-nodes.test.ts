@@ -233,7 +233,7 @@ test('a guest that is added later gets the other node as a target, and the whole
   await run(`init ${flags()} --pair mutual`);
   const file = `${dir}/pve1.yaml`;
   writeFileSync(file, readFileSync(file, 'utf8').replace(/^ {2}web:\n(?: {4}.*\n)+/m, ''));
-  const { output } = await run(`init --endpoint ${ADDRESSES.pve1}`);
+  const { output } = await run('init --add web --cluster pve1');
   const { web } = inventory().guests;
   assert.deepEqual(
     [web?.file, web?.mode, web?.backup.storages, web?.failover.autostart],

@@ -36,6 +36,9 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   'failover db --resume OP': /has already ended \(done\)/,
   'fence off pve1 --yes pve1': /has no fence device that can switch its power/,
   'fence on pve1 --yes pve1': /has no fence device that can switch its power/,
+  // These ask at a terminal.
+  'fence off pve1': /--yes pve1/,
+  'fence on pve1': /--yes pve1/,
   'notify test': /has no notification targets/,
   'notify status': /has no notification targets/,
   'status --watch': /needs a terminal/,

@@ -57,7 +57,7 @@ export const hungReboot = new Sequence(
 
     await step('failover --node finds the guest during rebootGrace', async () => {
       const { output } = await proxwarden.run(`failover --node ${home} --dry-run`, { exit: 'any' });
-      assert.match(output, /^web: /m);
+      assert.match(output, /^web is blocked/m);
     });
 
     await step(
