@@ -41,6 +41,11 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const recheckAt = recheckTime(result.state, now);
   if (ahead === null || !isSettled(result, now)) return;
   if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return;
+  // The other instance's operations are not visible here, and may still be backing up a copy or moving it back.
+  const hasNewCopy = result.decisions.some(
+    ({ current }) => current !== null && current.epoch > 0 && Math.abs(now - current.since) < SETTLE_MS,
+  );
+  if (inventory.mutual !== undefined && hasNewCopy) return;
   // `sync` has validated a merged change without access to the cluster.
   const digest = inventory.checkout === undefined ? undefined : sharedDigest(inventory);
   const isChanged = digest !== undefined && digest !== result.state.checkedInventory;

@@ -89,3 +89,14 @@ test('regained quorum is no all-clear while a node is offline, even if another h
   assert.equal(titleWith(false, true), 'ProxWarden is monitoring again');
   assert.equal(titleWith(true, false), 'Resolved: ProxWarden is working normally');
 });
+
+test('in a mutual pair, the end of a daily warning is no all-clear', () => {
+  const known = { 'ahead backup': { since: 0, toldAt: 0, container: null, title: 'no backup', text: '' } };
+  const { notices } = reconcileAlerts(known, [], {
+    now: NOW,
+    repeatMs: null,
+    unsettled: new Set(),
+    hasPeer: true,
+  });
+  assert.equal(notices[0]?.title, 'the daily check finds fewer problems');
+});
