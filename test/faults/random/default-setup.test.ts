@@ -12,7 +12,7 @@ import { TOPOLOGIES } from './default-setup/setups.ts';
 import { drawStory, drawYear, playStory, titleOf, type Story } from './default-setup/story.ts';
 
 /** One story for each topology. */
-const SAMPLE = [502, 1578621535, 148, 234, 20, 426, 764, 722097675];
+const SAMPLE = [502, 1578621535, 148, 234, 20, 426, 764, 722097675, 722097694];
 const { DEFAULT_SEED, DEFAULT_RUNS, SOAK, LOG_LINES = '80' } = process.env;
 
 /** `task`: a seed, or the topology of a year. */

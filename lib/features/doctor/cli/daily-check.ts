@@ -50,7 +50,8 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const digest = inventory.checkout === undefined ? undefined : sharedDigest(inventory);
   const isChanged = digest !== undefined && digest !== result.state.checkedInventory;
   const marks = setupMarks(inventory, result.observation, result.state);
-  const hasNews = marks.some((mark) => ahead.marks?.includes(mark) === false);
+  // Just after a move, the operator may be in the middle of a failback.
+  const hasNews = !hasNewCopy && marks.some((mark) => ahead.marks?.includes(mark) === false);
   const intervalMs = isChanged ? AFTER_MERGE_MS : hasFindings || hasNews ? RETRY_MS : DAY_MS;
   const isDue = Math.abs(now - ahead.at) >= intervalMs || now >= (recheckAt ?? Infinity);
   if (!isDue && !(await hasFrequentJobStopped(session, result))) return;
