@@ -41,17 +41,12 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const recheckAt = recheckTime(result.state, now);
   if (ahead === null || !isSettled(result, now)) return;
   if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return;
-  // The other instance's operations are not visible here, and may still be backing up a copy or moving it back.
-  const hasNewCopy = result.decisions.some(
-    ({ current }) => current !== null && current.epoch > 0 && Math.abs(now - current.since) < SETTLE_MS,
-  );
-  if (inventory.mutual !== undefined && hasNewCopy) return;
+  if (mayBeFailingBack(session, result, now)) return;
   // `sync` has validated a merged change without access to the cluster.
   const digest = inventory.checkout === undefined ? undefined : sharedDigest(inventory);
   const isChanged = digest !== undefined && digest !== result.state.checkedInventory;
   const marks = setupMarks(inventory, result.observation, result.state);
-  // Just after a move, the operator may be in the middle of a failback.
-  const hasNews = !hasNewCopy && marks.some((mark) => ahead.marks?.includes(mark) === false);
+  const hasNews = marks.some((mark) => ahead.marks?.includes(mark) === false);
   const intervalMs = isChanged ? AFTER_MERGE_MS : hasFindings || hasNews ? RETRY_MS : DAY_MS;
   const isDue = Math.abs(now - ahead.at) >= intervalMs || now >= (recheckAt ?? Infinity);
   if (!isDue && !(await hasFrequentJobStopped(session, result))) return;
@@ -133,6 +128,16 @@ function isSettled({ decisions, outcomes, observation, state }: RunResult, now: 
         : !isRecent(state.clusters[cluster]?.at),
     )
   );
+}
+
+/** No journal shows the pause between two failbacks, or the operations of the other instance of a mutual pair. */
+function mayBeFailingBack({ inventory }: Session, { decisions, state }: RunResult, now: number): boolean {
+  return decisions.some(({ current }) => {
+    if (current === null || current.epoch === 0) return false;
+    const ageMs = Math.abs(now - current.since);
+    if (inventory.mutual !== undefined) return ageMs < SETTLE_MS;
+    return ageMs < MINUTE_MS && current.since > (state.returned?.[nodeKey(current)]?.at ?? Infinity);
+  });
 }
 
 /** A late backup brings the check forward, which then measures the gaps. So does a failed listing, once an hour. */
