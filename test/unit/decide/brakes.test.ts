@@ -129,7 +129,11 @@ test('accepts node names from the inventory and the state, and refuses others', 
   assert.equal(resolveNodeKey(w.inventory, w.state, 'home/pve3'), 'home/pve3');
   assert.throws(() => resolveNodeKey(w.inventory, w.state, 'pvw1'), { hint: 'did you mean pve1?' });
   w.state.lastSeenOnline['lab/pve1'] = NOW;
-  assert.throws(() => resolveNodeKey(w.inventory, w.state, 'pve1'), /several clusters/);
+  // The inventory no longer has that cluster.
+  assert.equal(resolveNodeKey(w.inventory, w.state, 'pve1'), 'home/pve1');
+  const home = w.inventory.clusters['home'] ?? assert.fail();
+  const both = { ...w.inventory, clusters: { home, lab: { ...home, name: 'lab' } } };
+  assert.throws(() => resolveNodeKey(both, w.state, 'pve1'), /several clusters/);
 });
 
 test('a node counts as offline when others of its cluster have been seen since', () => {
