@@ -212,7 +212,7 @@ export function buildReport(input: ReportInput): Report {
     operations:
       period.month === null
         ? done.slice(0, OPERATIONS)
-        : done.filter(({ startedAt }) => startedAt >= period.from && startedAt < period.until),
+        : done.filter(({ startedAt }) => startedAt >= period.since && startedAt < period.until),
     [INTERNAL]: {
       actions,
       remarks: [...first, ...last],
@@ -253,11 +253,11 @@ type Past = Pick<ReportGuest, 'days' | 'history' | 'uptime' | 'hours' | 'outages
 /** Returns a lookup of a guest's history by name. */
 function pastOf(
   { days, older, events, state, now }: ReportInput,
-  { from, until }: Period,
+  { since, until }: Period,
   done: readonly HistoryRow[],
 ): (name: string) => Past {
   const last = lastDays(days, DETAILED_DAYS, now);
-  const all = lastDays([...older, ...days], (until - from) / DAY_MS, until - 1);
+  const all = lastDays([...older, ...days], (until - since) / DAY_MS, until - 1);
   const outages = outagesOf(events, done, state.containers);
   return (name) => ({
     days: daysOf(name, last),
@@ -265,7 +265,7 @@ function pastOf(
     uptime: uptimeOf(name, all),
     hours: lastHours(name, last, now),
     outages: (outages.get(name) ?? []).filter(
-      (outage) => outage.since < until && (outage.lasts || (outage.until ?? outage.since) >= from),
+      (outage) => outage.since < until && (outage.lasts || (outage.until ?? outage.since) >= since),
     ),
   });
 }
