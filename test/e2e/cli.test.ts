@@ -122,7 +122,7 @@ describe('the command line', { concurrency: 3 }, () => {
     child.stdout.setEncoding('utf8').on('data', (text: string) => (seen += text));
     await once(child, 'close');
     const lines = seen.replaceAll('\r', '').split('\n');
-    assert.ok(lines.includes('  --accept-data-loss  the maximum age of that backup, for'), seen);
+    assert.match(lines.join('\n'), /^ {2}--accept-data-loss {2}\S.*\n {22}\S/m);
     assert.match(seen, /proxwarden: unknown command nonsense/);
     // oxlint-disable-next-line no-control-regex
     assert.doesNotMatch(seen, /\u001b\[\d*m/);

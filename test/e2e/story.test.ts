@@ -152,7 +152,7 @@ describe("an operator's commands in sequence", () => {
     assertRefused(
       await stage.run('failover', 'db', '--plan', id),
       4,
-      /plan [0-9a-f]+ is stale because the situation has changed \(db: .*\n {2}→ run `proxwarden failover db --dry-run` again, with the same flags/,
+      /plan [0-9a-f]+ is stale because the situation has changed \(db is blocked: .*\n {2}→ run `proxwarden failover db --dry-run` again, with the same flags/,
     );
   });
 
