@@ -34,6 +34,8 @@ export const TaskRecord = z.object({
   exitstatus: z.string().nullable(),
   /** A restore was seen running. One that loses its vmid to another host's restore fails at once. */
   ran: z.literal(true).optional(),
+  /** When a long task was last seen running. The time until then does not age its operation. */
+  runningAt: z.number().optional(),
   /** The task's user, if it isn't the token's own: `root@pam` for a task that was started through a shell. */
   owner: z.string().optional(),
   /** When the task was seen to have ended, the storage of its archive, and the archive's size. Used for estimates. */

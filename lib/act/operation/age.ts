@@ -35,15 +35,16 @@ interface Waiting {
 const ARCHIVE_STEP_MS = 4 * HOUR_MS;
 
 /**
- * The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup or other guests, or
- * archiving an original while the guest kept running.
+ * The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup, other guests or a long
+ * task, or archiving an original while the guest kept running.
  */
 function waitedBetweenMs(steps: Operation['steps'], from: number, until: number): number {
   const isArchiving = (name: string): boolean => name === ARCHIVE_STEPS.create || name === ARCHIVE_STEPS.test;
   return steps
-    .filter(({ name }) => name.startsWith('wait for ') || isArchiving(name))
-    .map(({ name, startedAt, endedAt }) => {
-      const end = endedAt ?? startedAt + (isArchiving(name) ? ARCHIVE_STEP_MS : 0);
+    .map(({ name, startedAt, endedAt, task }) => {
+      const seenAt = task?.runningAt ?? startedAt;
+      const isWait = name.startsWith('wait for ') || isArchiving(name);
+      const end = isWait ? (endedAt ?? seenAt + (isArchiving(name) ? ARCHIVE_STEP_MS : 0)) : seenAt;
       return Math.min(end, until) - Math.max(startedAt, from);
     })
     .reduce((sum, ms) => sum + Math.max(ms, 0), 0);

@@ -1,7 +1,8 @@
 /** Renews an operation's lease while the operation is running. */
 
-import type { Operation } from '../../model/operation.ts';
+import type { Operation, TaskRecord } from '../../model/operation.ts';
 import { LockedError, StateError } from '../../util/errors.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import type { ActContext } from './context.ts';
 
@@ -10,6 +11,8 @@ const WATCH_MS = 75_000;
 
 /** Well within the lease timeout for an owner whose process cannot be inspected (state/lock/owner.ts). */
 const HEARTBEAT_MS = 30_000;
+
+const RECORD_RUNNING_MS = 10 * MINUTE_MS;
 
 /**
  * Runs `work` and renews the lease meanwhile, even during long waits for a task, a hook or a fence. A failed heartbeat
@@ -28,11 +31,7 @@ export async function withHeartbeat<T>(
         if (ended.signal.aborted) return;
         throw error;
       }
-      try {
-        operations.renew(op);
-      } catch (error) {
-        if (!(error instanceof StateError || error instanceof LockedError)) throw error;
-      }
+      tryToWrite(() => operations.renew(op));
     }
   };
   const beating = beat();
@@ -41,6 +40,26 @@ export async function withHeartbeat<T>(
   } finally {
     ended.abort(DONE);
     await beating;
+  }
+}
+
+/** Records now and then that a task is still running, so that a long one does not age its operation. */
+export function recordRunning(
+  { op, operations, runtime }: ActContext & { readonly op: Operation },
+  task: TaskRecord,
+): void {
+  const now = runtime.clock.now();
+  if (now - (task.runningAt ?? task.requestedAt) < RECORD_RUNNING_MS) return;
+  task.runningAt = now;
+  tryToWrite(() => operations.save(op));
+}
+
+/** A running task must stay watched. If the error lasts, the step's next write reports it. */
+function tryToWrite(write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    if (!(error instanceof StateError || error instanceof LockedError)) throw error;
   }
 }
 

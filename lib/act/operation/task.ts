@@ -22,12 +22,13 @@ import { HOUR_MS } from '../../util/units.ts';
 import { watchBackupStorage } from './backup-storage-watch.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
 import { withFreeSpaceWatch } from './free-space-watch.ts';
+import { recordRunning } from './heartbeat.ts';
 import { estimatorFromJournals } from './journals.ts';
 import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 
-/** Long enough to restore a large guest. The separate limit on resuming an operation is two hours. */
+/** Long enough to restore a large guest. */
 const TASK_LIMIT_MS = 4 * HOUR_MS;
 
 export interface TaskRequest {
@@ -145,6 +146,7 @@ export async function awaitTask(
     },
     onProgress: ({ elapsedMs, silent }) => {
       if (silent === null && isTask(task, 'restore')) task.ran = true;
+      if (silent === null) recordRunning(context, task);
       watch?.();
       context.reporter.report({
         kind: 'step-progress',

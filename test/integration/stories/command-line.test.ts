@@ -43,7 +43,10 @@ test('--debug shows each request and check with its result and time, and only th
   ]));
 
 for (const [status, advice] of [
+  [401, 'not said'],
   [500, 'not said'],
+  [595, 'not said'],
+  [596, 'not said'],
   [403, 'said'],
 ])
   test(`a response with status ${status} names the request, and only 403 advises a privilege`, () =>
@@ -101,6 +104,30 @@ for (const [key, command, home] of [
         'expect running db on pve1',
       ],
     ));
+
+/** Its backup and its restore take over two hours each. */
+const LARGE = {
+  more: `  db: { ${DB} }`,
+  world: {
+    throughputMiB: 0.7,
+    containers: [{ vmid: 102, name: 'db', node: 'pve1', diskMiB: 6000, serves: ['tcp 10.0.0.102:5432'] }],
+    backups: [{ vmid: 102, age: '4h' }],
+  },
+};
+
+for (const [task, request, pause, result] of [
+  ['backup', 'pve1.vzdump', '5m', 'running db on pve2'],
+  ['restore', 'pve2.lxc vmid', '5m', 'running db on pve2'],
+  ['backup', 'pve1.vzdump', '3h', 'said /too old to resume/'],
+])
+  test(`only the interruption of ${pause} ages a move, not the hours of its ${task}`, () =>
+    playHome(LARGE, [
+      `after /POST .nodes.${request}/: in 130m: runner dies`,
+      'run failover db --planned',
+      `wait ${pause}`,
+      'cron',
+      `expect ${result}`,
+    ]));
 
 test('fence off and fence on ask at a terminal, and require --yes elsewhere', () =>
   playHome(AUTOMATIC, [
