@@ -23,6 +23,7 @@ test('reads only the named file, unless it is part of the default inventory', as
     ['validate --inventory inventory/a.yaml', 2, /b\.yaml/],
     ['validate --inventory c.yaml', 2, /file does not exist/],
     ['workflows --inventory a.yaml', 2, /one of several/],
+    ['lab status --inventory a.yaml', 2, /one of several/],
   ] as const) {
     const ran = await inProcess(line.split(' '), { cwd });
     assert.match(ran.stdout + ran.stderr, said, line);

@@ -2,9 +2,9 @@
 
 import { spawn } from 'node:child_process';
 import { openSync, readFileSync } from 'node:fs';
-import path, { join } from 'node:path';
+import { join } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
-import type { CommonArgs } from '../../cli/directories.ts';
+import { inventoryDir, type CommonArgs } from '../../cli/directories.ts';
 import { printOut } from '../../cli/terminal/print.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
@@ -40,9 +40,8 @@ interface LabArgs extends CommonArgs {
 /** `root` is the package directory, which contains the example inventory. */
 export async function runLab(args: LabArgs, invocation: Invocation, root: string): Promise<ExitCode> {
   const { io, runtime, signal } = invocation;
-  const dir = labOf(
-    path.resolve(invocation.cwd, args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'] ?? EXAMPLE),
-  );
+  const inventory = args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'] ?? EXAMPLE;
+  const dir = labOf(inventoryDir({ inventory }, invocation));
   if (args.action === 'up') {
     const shape = topologyFromFlags(args);
     const fixed = args.inventory !== undefined;
