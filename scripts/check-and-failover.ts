@@ -15,8 +15,7 @@ export const checkAndFailover = defineCommand({
       .option('for', {
         type: 'string',
         requiresArg: true,
-        describe:
-          'keep polling for this long, and print only changes. Use 55s if cron runs the command every minute',
+        describe: 'keep polling for this long. Use 55s if cron runs the command every minute',
       })
       .option('every', {
         type: 'string',
@@ -27,6 +26,11 @@ export const checkAndFailover = defineCommand({
         type: 'boolean',
         default: false,
         describe: 'print nothing if the run is healthy and changes nothing; --json is still printed',
+      })
+      .option('changes-only', {
+        type: 'boolean',
+        describe:
+          'in the log of all guests, omit what the previous poll printed too [on with --for or --detach]',
       })
       .option('explain', {
         type: 'boolean',

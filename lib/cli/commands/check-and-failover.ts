@@ -49,6 +49,7 @@ interface RunArgs extends CommonArgs {
   readonly every: string | undefined;
   readonly explain: boolean;
   readonly quiet: boolean;
+  readonly changesOnly: boolean | undefined;
 }
 
 export async function runCheckAndFailover(
@@ -148,12 +149,8 @@ function isPlain({ names, cluster, dryRun, explain, json }: RunArgs): boolean {
 
 /** Whether the command runs as the service does. A CI job has a separate log, which must be complete. */
 function logsChangesOnly(args: RunArgs, { io }: Invocation): boolean {
-  return (
-    (args.for !== undefined || args.detach) &&
-    isPlain(args) &&
-    io.verbose !== true &&
-    io.workflow === undefined
-  );
+  const isRepeated = args.changesOnly ?? (args.for !== undefined || args.detach);
+  return isRepeated && isPlain(args) && io.verbose !== true && io.workflow === undefined;
 }
 
 /** Warns when runs are so close together that many of them can't change a count. */

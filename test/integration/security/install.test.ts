@@ -134,6 +134,7 @@ test(
         inventory,
         '--state',
         found.state,
+        '--changes-only',
         '',
       ].join('|'),
     );

@@ -5,7 +5,7 @@ import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
 
 const DB = "vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432']";
 
-for (const flags of ['--for 55s --every 20s', '--detach'])
+for (const flags of ['--for 55s --every 20s', '--detach', '--changes-only'])
   test(`check-and-failover ${flags} logs a lasting outage once an hour, and its end`, () =>
     playHome({}, [
       'default output',

@@ -226,7 +226,7 @@ SystemCallErrorNumber=EPERM
 }
 
 function cronFile(config: ServiceConfig): string {
-  const words = commandLine(config);
+  const words = [...commandLine(config), ...(config.every === null ? ['--changes-only'] : [])];
   const second = createHash('sha256').update(JSON.stringify(config)).digest().readUInt8(0) % SPREAD_S;
   const hooks = config.allowedHooks === '' ? '' : `PROXWARDEN_ALLOWED_HOOKS='${config.allowedHooks}' `;
   return crontab(config.user, second, words, hooks);
