@@ -50,21 +50,36 @@ function identity({ properties, required }: Node): string {
   return JSON.stringify([properties, required]);
 }
 
-/** Writes one section for each distinct mapping. Every key that accepts the mapping links to that section. */
+/** A mapping with more keys gets its own section. */
+const MAX_INLINE_KEYS = 6;
+
+/**
+ * Writes one section for each distinct mapping. Every key that accepts the mapping links to that section. A small
+ * mapping that only one key accepts is listed below that key instead, as in `standby.node`.
+ */
 export function reference(root: Node): string {
-  const sections: (readonly [place: string, node: Node])[] = [];
+  const all: (readonly [place: string, node: Node])[] = [];
+  const shared = new Set<string>();
   const places = new Map<string, string>();
   const visit = (key: string, node: Node): void => {
     for (const [place, mapping] of mappings(node, key)) {
-      if (places.has(identity(mapping))) continue;
+      if (places.has(identity(mapping))) {
+        shared.add(identity(mapping));
+        continue;
+      }
       places.set(identity(mapping), place);
-      sections.push([place, mapping]);
+      all.push([place, mapping]);
       if (place === 'defaults') continue;
       for (const [name, child] of Object.entries(mapping.properties ?? {})) visit(`${place}.${name}`, child);
     }
   };
   const { properties = {} } = root;
   for (const key of new Set([...FIRST, ...Object.keys(properties)])) visit(key, properties[key] ?? {});
+  for (const [place, node] of all) {
+    const isSmall = Object.keys(node.properties ?? {}).length <= MAX_INLINE_KEYS;
+    if (isSmall && /\.[a-z]+$/.test(place) && !shared.has(identity(node))) places.delete(identity(node));
+  }
+  const sections = all.filter(([, node]) => places.has(identity(node)));
   const body = (place: string, node: Node): string => {
     if (place === 'defaults') return inherited(node, root);
     const [outer] =
@@ -121,24 +136,28 @@ function inherited(defaults: Node, { properties = {} }: Node): string {
   return `Accepts all keys of [\`guests.NAME\`](#guestsname) except ${lacking(guest, defaults).join(', ')}.`;
 }
 
-function table({ properties = {}, required = [] }: Node, places: Places): string {
-  const rows = Object.entries(properties).map(([key, node]) => {
+function rowsOf({ properties = {}, required = [] }: Node, places: Places, prefix = ''): string[][] {
+  return Object.entries(properties).flatMap(([key, node]) => {
     const { what, otherwise } = splitDescription(node, required.includes(key));
     const value = valueOf(node, places);
-    const examples = (node.examples ?? [])
+    // The top of the page shows how these two are written.
+    const examples = (['duration', 'secret'].includes(value) ? [] : (node.examples ?? []))
       .map(example)
       .filter((text) => text !== otherwise && text !== value);
     const text = what.replaceAll(/[\w-]+(?=: )/g, (word) =>
       node.enum?.includes(word) === true ? `\`${word}\`` : word,
     );
+    const description = examples.length === 0 ? text : `${text} Example: ${examples.join(' or ')}`;
+    const inline = mappings(node, prefix + key).filter(([, mapping]) => !places.has(identity(mapping)));
     return [
-      `\`${key}\``,
-      value,
-      otherwise,
-      examples.length === 0 ? text : `${text} Example: ${examples.join(' or ')}`,
+      [`\`${prefix}${key}\``, value, otherwise, description],
+      ...inline.flatMap(([at, mapping]) => rowsOf(mapping, places, `${at}.`)),
     ];
   });
-  return [['Key', 'Value', 'Default', 'Description'], ['---', '---', '---', '---'], ...rows]
+}
+
+function table(node: Node, places: Places): string {
+  return [['Key', 'Value', 'Default', 'Description'], ['---', '---', '---', '---'], ...rowsOf(node, places)]
     .map((cells) => `| ${cells.join(' | ')} |`.replaceAll(/ +/g, ' '))
     .join('\n');
 }
@@ -187,7 +206,8 @@ function valueOf(node: Node, places: Places): string {
   if (node.const !== undefined) return example(node.const);
   if (values !== undefined) return values.map((value) => `\`${String(value)}\``).join(', ');
   if (items !== undefined) return `list of ${valueOf(items, places)}`;
-  if (properties !== undefined) return `[mapping](#${anchor(places.get(identity(node)) ?? '')})`;
+  const place = places.get(identity(node));
+  if (properties !== undefined) return place === undefined ? 'mapping' : `[mapping](#${anchor(place)})`;
   if (typeof additionalProperties === 'object')
     return mappings(additionalProperties, '').length === 0
       ? 'mapping'

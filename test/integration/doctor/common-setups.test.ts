@@ -1,24 +1,19 @@
-/**
- * Generates the table of common setups from the predictions of doctor, on a lab of each setup.
- * `UPDATE_README=1 npm test -- doctor/readme` rewrites it.
- */
+/** Tests the predictions of doctor for common setups, on a lab of each. */
 
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { predictionRows } from '../../../lib/features/doctor/tell/consequences.ts';
 import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { tried, unplugged, yaml } from './plants.ts';
 
-const FILE = 'docs/reference/requirements.md';
-const BEGIN = '<!-- made by test/integration/doctor/readme-table.test.ts -->';
-const END = '<!-- end -->';
+const FENCED = 'automatic: pve1 would be fenced';
+const UNPROVEN = 'would wait for you because there is no proof that pve1 is off';
 
-/** Common setups, by the name of their row. */
-const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
-  ['three nodes, smart plugs', (p) => nodes(p, [1, 2, 3])],
+const SETUPS: readonly (readonly [name: string, prediction: string, plant: (patient: Patient) => void])[] = [
+  ['three nodes, smart plugs', FENCED, (p) => nodes(p, [1, 2, 3])],
   [
     'three nodes, no plugs',
+    UNPROVEN,
     (p) => {
       nodes(p, [1, 2, 3]);
       p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
@@ -26,6 +21,7 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
   ],
   [
     'three nodes, no plugs, `proof: offline-accepted`',
+    'automatic',
     (p) => {
       nodes(p, [1, 2, 3]);
       p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '').replace(
@@ -34,9 +30,14 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
       );
     },
   ],
-  ['two nodes, smart plugs', (p) => nodes(p, [1, 2])],
+  [
+    'two nodes, smart plugs',
+    'would be blocked: the cluster has no quorum without pve1, so no guest can be restored',
+    (p) => nodes(p, [1, 2]),
+  ],
   [
     'two nodes, rehearsed smart plugs, `lowerVotes: after-fence`',
+    FENCED,
     (p) => {
       nodes(p, [1, 2]);
       yaml(p, 'canaries:', 'shell: { ssh: { user: root } }\nlowerVotes: after-fence\ncanaries:');
@@ -45,13 +46,22 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
   ],
   [
     'two nodes and a QDevice, smart plugs',
+    FENCED,
     (p) => {
       nodes(p, [1, 2]);
       p.world = { ...p.world, qdevice: { host: '10.0.0.9' } };
     },
   ],
-  ['two stand-alone nodes and a NAS, `autostart: proxwarden`', (p) => alone(p, 'autostart: proxwarden')],
-  ['two stand-alone nodes and a NAS, `returnRisk: accepted`', (p) => alone(p, 'returnRisk: accepted')],
+  [
+    'two stand-alone nodes and a NAS, `autostart: proxwarden`',
+    UNPROVEN,
+    (p) => alone(p, 'autostart: proxwarden'),
+  ],
+  [
+    'two stand-alone nodes and a NAS, `returnRisk: accepted`',
+    `${UNPROVEN}; the original could start when its node recovers`,
+    (p) => alone(p, 'returnRisk: accepted'),
+  ],
 ];
 
 /** Each of the two nodes may take the guests of the other, and both accept a confirmation. */
@@ -82,31 +92,22 @@ function nodes(patient: Patient, which: readonly number[]): void {
   patient.files['home.yaml'] = healthyInventory(which);
 }
 
-async function row(name: string, plant: (patient: Patient) => void): Promise<string> {
-  const { diagnosis, facts } = await visit(plant);
-  const ours = diagnosis.consequences.filter(({ container }) => container === 'ct1');
-  const service = ours.find(({ event }) => event === 'service-dies');
-  assert.equal(service?.outcome, 'automatic', `${name}: the page says that this holds in every setup`);
-  const [outcome] = predictionRows(
-    ours.filter(({ event }) => event === 'node-dies'),
-    facts.at,
-  );
-  assert.ok(outcome !== undefined, name);
-  // The restore is the same in every row.
-  return `| ${name} | ${outcome.text.replace(/(; after your confirmation,|, and|:) the backup .* on [\w/]+/, '')} |`;
-}
-
-test('the requirements page shows the predictions of doctor for common setups', async () => {
-  const rows: string[] = [];
-  for (const [name, plant] of SETUPS) rows.push(await row(name, plant));
-  const table = ['| setup | if pve1 fails |', '| --- | --- |', ...rows].join('\n');
-  const readme = readFileSync(FILE, 'utf8');
-  const [before = '', rest = ''] = readme.split(BEGIN);
-  const after = rest.slice(rest.indexOf(END));
-  const wanted = `${before}${BEGIN}\n\n${table}\n\n${after}`;
-  if (process.env['UPDATE_README'] === '1' && rest !== '') writeFileSync(FILE, wanted);
-  else assert.equal(readme, wanted, 'run it with UPDATE_README=1');
-});
+for (const [name, prediction, plant] of SETUPS)
+  test(`doctor predicts the failure of pve1 with ${name}`, async () => {
+    const { diagnosis, facts } = await visit(plant);
+    const ours = diagnosis.consequences.filter(({ container }) => container === 'ct1');
+    const service = ours.find(({ event }) => event === 'service-dies');
+    assert.equal(service?.outcome, 'automatic');
+    const [outcome] = predictionRows(
+      ours.filter(({ event }) => event === 'node-dies'),
+      facts.at,
+    );
+    // The restore is the same in every setup.
+    assert.equal(
+      outcome?.text.replace(/(; after your confirmation,|, and|:) the backup .* on [\w/]+/, ''),
+      prediction,
+    );
+  });
 
 test('doctor fails, with a fix, if a stand-alone node would start an original beside its copy', async () => {
   const { diagnosis } = await visit((p) => alone(p, 'cooldown: 1h'));
