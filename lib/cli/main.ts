@@ -202,6 +202,7 @@ function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, 
     tty: io.tty,
     ascii: io.ascii,
     json: has('--json'),
+    shownFailures: io.tty ? [] : undefined,
     verbose:
       io.verbose === true || ['--verbose', '--explain', '--json'].some((flag) => has(flag)) || isDebug(argv),
     get columns() {

@@ -7,7 +7,7 @@ import { nodeKey } from '../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import type { BackupView } from '../model/cluster/storage.ts';
 import { archiveOf } from '../model/cluster/volid.ts';
-import { PROOF_NAMES, type FailoverAction, type Gate, type Copy } from '../model/decision.ts';
+import { type FailoverAction, type Gate, type Copy } from '../model/decision.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
@@ -136,7 +136,7 @@ export function proofGate(
   if (how.isSource && how.alive)
     return pass(
       'proof',
-      `${key} ${sourceStoppedBy(input, view, other) === undefined ? 'will be stopped' : 'is stopped'}, and its node must confirm that (proof: ${PROOF_NAMES[2]})`,
+      `${key} ${sourceStoppedBy(input, view, other) === undefined ? 'will be stopped' : 'is stopped'}, and its node must confirm that`,
     );
   const where = nodeKey(other);
   // An operator who requests the failover may have repaired the device.
@@ -144,14 +144,11 @@ export function proofGate(
   const fenced = whyNotFence(input, view, other.node, input.request?.mode === 'by-hand') ?? backoff;
   if (fenced === null) {
     how.fence.add(where);
-    return pass('proof', `${text}; ${other.node} will be fenced first (proof: ${PROOF_NAMES[3]})`);
+    return pass('proof', `${text}; ${other.node} will be fenced first`);
   }
   const unproven = (gate: typeof waitGate, detail: string, flip: string): Gate => ({
     ...gate('proof', `${insufficientProofText(proof, other, guest)}; ${detail}`, flip),
-    [INTERNAL]: {
-      unproven: { copy: other, summary: proofSummary(proof, other, guest.cluster) },
-      plainEvidence: `${insufficientProofText(proof, other, guest, { withLevel: false })}; ${detail}`,
-    },
+    [INTERNAL]: { unproven: { copy: other, summary: proofSummary(proof, other, guest.cluster) } },
   });
   const due = pendingWatchdog(view, other.node);
   if (
@@ -177,7 +174,7 @@ export function proofGate(
 function noTargetAdvice(causes: readonly Blocker['cause'][]): string {
   if (causes.includes('vmid-taken')) return 'free that vmid, or set other vmids in failover.vmids';
   if (causes.includes('backup-storage'))
-    return 'compare backup.storage and failover.restoreStorage with `pvesm status`; the token needs Datastore.Audit on them';
+    return 'compare backup.storage and failover.restoreStorage with `pvesm status`; if they are active, run `proxwarden doctor`';
   if (causes.every((cause) => cause === 'offline' || cause === 'current-node'))
     return 'bring a target node back online, or add another one to nodes in the inventory';
   return 'free resources on a target node, or add another one to nodes in the inventory';

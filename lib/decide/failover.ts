@@ -106,7 +106,7 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       fail(
         'source',
         `${guest.name} (vmid ${guest.vmid}) was not found in cluster ${guest.cluster}`,
-        'correct vmid or cluster in the inventory; the token needs VM.Audit on /vms to see the guest',
+        'correct vmid or cluster in the inventory; if they are correct, run `proxwarden doctor`',
       ),
     );
   const source = sourceGate(input, view, current);

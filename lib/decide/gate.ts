@@ -52,11 +52,6 @@ export function stoppingGate(decision: Decision): Gate | undefined {
   return decision.gates.find((gate) => gate === decision[INTERNAL]?.stoppedBy);
 }
 
-/** The gate's evidence without proof levels. */
-export function plainEvidence(gate: Gate): string {
-  return gate[INTERNAL]?.plainEvidence ?? gate.evidence;
-}
-
 /** The backup that blocks the decision only by its age, as a request would accept it. */
 export function tooOldBackup({ gates }: Pick<Decision, 'gates'>): FailoverRequest['backup'] {
   return gates.find((gate) => gate[INTERNAL]?.isTooOld === true)?.[INTERNAL]?.acceptable;

@@ -10,7 +10,7 @@ import { HOUR_MS } from '../util/units.ts';
 import { acceptedBackup } from './backups/choose.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import type { GuestCase } from './decision-input.ts';
-import { plainEvidence, stoppingGate } from './gate.ts';
+import { stoppingGate } from './gate.ts';
 
 /** The gate that fails for the same cause, and whose advice would repeat or contradict that of the first. */
 const ALSO_FAILS: Readonly<Partial<Record<GateName, GateName>>> = {
@@ -37,7 +37,7 @@ export function obstaclesOf({ gates, current }: Decision): Gate[] {
 /** The reason for a decision, as messages show it. `why` starts with the name of the gate, which only programs need. */
 export function reasonOf(decision: Decision): string {
   const gate = stoppingGate(decision);
-  return gate === undefined ? decision.why : plainEvidence(gate);
+  return gate === undefined ? decision.why : gate.evidence;
 }
 
 /** All obstacles, and the steps that remove them, in the same order. */
@@ -45,7 +45,7 @@ export function refusalOf(decision: Decision): { readonly text: string; readonly
   const obstacles = obstaclesOf(decision);
   const steps = new Set(obstacles.flatMap(({ flip }) => flip ?? []));
   return {
-    text: obstacles.map(plainEvidence).join('. Also, ') || decision.why,
+    text: obstacles.map(({ evidence }) => evidence).join('. Also, ') || decision.why,
     ...(steps.size === 0 ? {} : { next: [...steps].join('. Also, ') }),
   };
 }

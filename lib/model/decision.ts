@@ -92,8 +92,6 @@ export interface Gate extends z.infer<typeof StoredGate> {
     readonly acceptable?: NonNullable<FailoverRequest['backup']>;
     /** Only its age speaks against that backup. */
     readonly isTooOld?: boolean;
-    /** The evidence for alerts, if it differs: proof levels are only for `decide --explain`. */
-    readonly plainEvidence?: string;
     /** For a failed `instance`: the node on which the same command would be accepted. */
     readonly runOn?: string;
     /** For a failed `outdated`: the current copy has lost its config, which changes the advice. */

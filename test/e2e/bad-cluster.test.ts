@@ -12,6 +12,7 @@ import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { tokenSecret } from '../secrets.ts';
 import { inProcess, openInside } from './in-process.ts';
+import { haveTerminal, talk } from './pty.ts';
 import { assertRefused, assertUntouched, keepSecret, told, type Ran } from './stage.ts';
 
 const ENDPOINTS = /(?: {4}- https:.*\n)+/;
@@ -111,6 +112,26 @@ describe('the API', { concurrency: 2 }, () => {
         },
       })),
     });
+  for (const [line, ending] of [
+    ['failover dns --planned --yes', /\nproxwarden: dns: \S+ cancelled\n {2}→ .*\n$/],
+    ['failover dns web --planned --yes', /\nproxwarden: \w+ and \w+ were not moved\n$/],
+    ['backup dns', /dns: backup failed: see above\n$/],
+    ['restore dns --vmid 901', /dns: restore failed: see above\n$/],
+  ] as const)
+    test(`a terminal shows why \`${line}\` failed only at the step`, { skip: !haveTerminal }, async (t) => {
+      const storage = line.startsWith('backup') ? 'nas' : 'local';
+      const stage = await openInside(t, {
+        speed: 30,
+        world: without(`/storage/${storage}`, 'Datastore.AllocateSpace'),
+      });
+      const words = [...line.split(' '), '--inventory', stage.dir, '--state', stage.state];
+      const { screen, code } = await talk(words, [], { cwd: stage.folder, columns: 1000 });
+      assert.match(screen, /^ +✖ .*lacks Datastore/m);
+      assert.doesNotMatch(screen, /^\S.*lacks Datastore/m);
+      assert.match(screen, ending);
+      assert.equal(code, 1);
+    });
+
   const PRIVILEGES: readonly (readonly [string, string, number, RegExp])[] = [
     [
       '/',
@@ -118,7 +139,7 @@ describe('the API', { concurrency: 2 }, () => {
       4,
       /lacks Sys\.Audit on \/ — pveum acl modify \/ --users lab@pve --tokens 'lab@pve!proxwarden' --roles ProxWardenSee/,
     ],
-    ['/vms', 'VM.Audit', 4, /was not found in cluster home\n {2}→ .*the token needs VM\.Audit on \/vms/],
+    ['/vms', 'VM.Audit', 4, /was not found in cluster home\n {2}→ .*`proxwarden doctor`/],
     [
       '/vms',
       'VM.PowerMgmt',
@@ -136,7 +157,7 @@ describe('the API', { concurrency: 2 }, () => {
       '/storage/nas',
       'Datastore.Audit',
       4,
-      /the backup storage nas is not available on pve1.*\n {2}→ .*Datastore\.Audit/,
+      /the backup storage nas is not available on pve1.*\n {2}→ .*`proxwarden doctor`/,
     ],
     [
       '/storage/local',
@@ -150,7 +171,7 @@ describe('the API', { concurrency: 2 }, () => {
       4,
       // Proxmox VE lists only the bridges that the token may use. A task that gets this far reports the reason itself
       // (task.test.ts).
-      /there is no bridge vmbr0 for net0[^]*if it exists, the token lacks SDN\.Use on it/,
+      /there is no bridge vmbr0 for net0[^]*if it exists, run `proxwarden doctor`/,
     ],
   ];
   for (const [path, privilege, code, says] of PRIVILEGES)
@@ -159,6 +180,9 @@ describe('the API', { concurrency: 2 }, () => {
       const ran = await stage.run('failover', 'dns', '--planned');
       assert.equal(ran.code, code, told(ran));
       assert.match(ran.stderr, says, told(ran));
+      // Proxmox VE hides what the token may not see, without a 403. `doctor` reads the actual privileges.
+      if (!ran.stderr.includes(privilege))
+        assert.match((await stage.run('doctor')).stdout, new RegExp(`the token lacks ${privilege} on`));
       assertUntouched(stage);
       assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki']);
       // Everything was rolled back, so there is nothing to clean up.

@@ -18,7 +18,7 @@ import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
 import type { CommonArgs } from '../directories.ts';
 import type { Session } from '../session.ts';
-import { printOut } from '../terminal/print.ts';
+import { printOut, printOutcome } from '../terminal/print.ts';
 import { cleanUpTemporaryBackups, type TemporaryBackup } from './temporary-backups.ts';
 
 export interface CleanupArgs extends CommonArgs {
@@ -84,7 +84,10 @@ export async function prepareCleanup(
   const isClean = !hasWork && rows.length === 0 && (kept.length === 0 || stuck === undefined);
   // The wait protects old copies and archives, so without any it is no precondition.
   const gates = plan.gates.filter(({ ok, gate }) => ok || gate !== 'age' || !isClean);
-  print(cleanupText({ ...plan, gates }, rows, io.columns, archives));
+  // The refusal names the first failed precondition.
+  const shown = io.verbose === true ? gates : gates.filter((gate) => !gate.ok && (isClean || gate !== stuck));
+  const text = cleanupText(plan, rows, { columns: io.columns, shown }, archives);
+  if (text !== '') print(text);
   const advice = acceptAdvice(guest, plan.entries, args);
   if (hasWork && advice !== undefined) print(`  ${advice}`);
   if (isClean) print(`${guest.name}: no old copies to delete`);
@@ -111,7 +114,7 @@ export async function prepareCleanup(
       await session.reporter.end();
       if (done.failures.length > 0)
         throw new FailedError(`the cleanup of ${guest.name} is incomplete: ${done.failures.join('; ')}`);
-      print(cleanupSummary(guest, going, archives, ['deleted', 'released']));
+      if (!args.json) printOutcome(io, cleanupSummary(guest, going, archives, ['deleted', 'released']));
     },
     handleBackups: async () => {
       const isSound = plan.gates.every(({ ok, gate }) => ok || gate === 'age');

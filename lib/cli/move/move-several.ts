@@ -8,6 +8,7 @@ import { addRecoveries, recoveredNode } from '../../act/run/recoveries.ts';
 import { refusalOf } from '../../decide/refusal.ts';
 import type { Decision, FailoverRequest, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
+import { isRollbackOfFailure } from '../../model/phase.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { decisionLine } from '../../tell/progress/format.ts';
 import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
@@ -61,7 +62,7 @@ export async function moveSeveral(
   const lines = decisions.map((decision) => decisionLine(decision, dryRun));
   const saved = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
   if (json && (dryRun || moving.length === 0)) io.out(toJson({ decisions, ...saved }));
-  else if (dryRun) {
+  else if (dryRun && moving.length > 0) {
     const names = moving.map(({ container }) => container).join(' ');
     for (const line of [...lines, ...(plan === null ? [] : [planLine(plan, names)])]) printOut(io, line);
   }
@@ -73,9 +74,12 @@ export async function moveSeveral(
   if (requests.length > 1 && moving.some((decision) => recoveredNode(decision) !== null))
     await session.state.update((s) => addRecoveries(session, s, moving, requests));
   const ended: MoveResult[] = [];
-  await executeDecisions(session, moving, async (op) => void ended.push(await runToEnd(session, op)), {
-    waitMs: MAX_WAIT_MS,
-  });
+  const started: Operation[] = [];
+  const run = async (op: Operation): Promise<void> => {
+    started.push(op);
+    ended.push(await runToEnd(session, op));
+  };
+  await executeDecisions(session, moving, run, { waitMs: MAX_WAIT_MS });
   if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
   await reporter.end();
   if (json) io.out(toJson({ operations: ended, left }));
@@ -86,7 +90,7 @@ export async function moveSeveral(
     .map(({ container }) => ({ container, text: 'still queued, or being handled by another run' }));
   const all = [...left, ...notStarted, ...unfinished];
   if (all.length === 0) return EXIT.ok;
-  const failed = unfinished.some(({ status }) => status !== 'cancelled');
+  const failed = unfinished.some(({ status }) => status !== 'cancelled') || started.some(isRollbackOfFailure);
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
 }
 

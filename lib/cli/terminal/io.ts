@@ -17,6 +17,8 @@ export interface Io {
   readonly json?: boolean | undefined;
   /** The output is the log of repeated polls, which omits what has not changed. */
   readonly changesOnly?: boolean | undefined;
+  /** Why operations have failed, as far as a terminal shows it. The command's error does not repeat that. */
+  readonly shownFailures?: string[] | undefined;
   /** Also shows what went as expected: passed preconditions and checks, and operation ids. */
   readonly verbose?: boolean | undefined;
 }

@@ -44,7 +44,12 @@ interface CommandFailure {
 /** Prints a command's error and the next step, as text or as one line of JSON. */
 export function printFailure(io: Io, { message, hint, exitCode }: CommandFailure): void {
   if (io.json === true) return io.err(JSON.stringify({ kind: 'error', exitCode, message, hint }));
-  printErr(io, `proxwarden: ${message}`);
+  const shown = io.shownFailures ?? [];
+  const rest = shown.reduce(
+    (text, cause) => text.replace(`: ${cause}`, '').replace(`; ${cause}`, ''),
+    message,
+  );
+  if (!shown.includes(message)) printErr(io, `proxwarden: ${rest}`);
   if (hint !== undefined) printErr(io, `  → ${hint}`);
 }
 

@@ -58,7 +58,7 @@ export function freshBackupGate(
 ): Gate {
   const { node } = current;
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
-  const fix = `compare backup.storage with \`pvesm status\` on ${node}; the token needs Datastore.Audit on it`;
+  const fix = `compare backup.storage with \`pvesm status\` on ${node}; if it is active there, run \`proxwarden doctor\``;
   if (storage === undefined)
     return fail(
       'backup',

@@ -1,6 +1,6 @@
 /** Describes proofs for operators. */
 
-import { PROOF_NAMES, type Proof, type ProofLevel } from '../../model/decision.ts';
+import type { Proof, ProofLevel } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { copyName } from '../copies/names.ts';
 
@@ -20,14 +20,9 @@ export function proofSummary(
   return `${copyName(other, seenFrom)} ${LEVEL_TEXT[level]}`;
 }
 
-/** The result with its evidence: `CT 101 on pve1 is off (proof: fenced) because node pve1 does not respond…`. */
-export function proofText(
-  proof: Proof,
-  other: Parameters<typeof copyName>[0],
-  seenFrom: string,
-  { withLevel = true } = {},
-): string {
-  return `${proofSummary(proof, other, seenFrom)}${withLevel ? ` (proof: ${PROOF_NAMES[proof.level]})` : ''} because ${proof.rests.join('; ')}`;
+/** The result with its evidence: `CT 101 on pve1 is off because node pve1 does not respond…`. */
+export function proofText(proof: Proof, other: Parameters<typeof copyName>[0], seenFrom: string): string {
+  return `${proofSummary(proof, other, seenFrom)} because ${proof.rests.join('; ')}`;
 }
 
 /**
@@ -38,9 +33,8 @@ export function insufficientProofText(
   proof: Proof,
   other: Parameters<typeof copyName>[0],
   { cluster, failover: { proof: demanded, identity } }: Pick<ProtectedGuest, 'cluster' | 'failover'>,
-  { withLevel = true } = {},
 ): string {
-  const text = proofText(proof, other, cluster, { withLevel });
+  const text = proofText(proof, other, cluster);
   if (proof.level === 0) return text;
   const key = demanded === 'offline-accepted' ? `identity: ${identity}` : `proof: ${demanded}`;
   return `${text}; failover.${key} requires stronger proof`;

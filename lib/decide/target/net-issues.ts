@@ -14,9 +14,7 @@ export function netIssues(
     return [
       blockingIssue(
         `there is no bridge ${bridge} for ${key}`,
-        /^vmbr\d+$/.test(bridge)
-          ? `create ${bridge} on ${node}; if it exists, the token lacks SDN.Use on it`
-          : `create the bridge or vnet ${bridge} on ${node}; if it exists, the token lacks SDN.Use on it, which \`proxwarden init --rights\` grants`,
+        `create the bridge or vnet ${bridge} on ${node}; if it exists, run \`proxwarden doctor\``,
       ),
     ];
   if (found.vlanAware) {

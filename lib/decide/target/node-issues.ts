@@ -84,7 +84,7 @@ function storageIssues(
   const used = new Map<string, Mount[]>([[failover.restoreStorage, []]]);
   for (const mount of volumes) addTo(used, storageForDisk(failover, mount.key), mount);
   return [...used].flatMap(([name, mounts]): RestoreIssue[] => {
-    const compare = `compare failover.restoreStorage with \`pvesm status\` on ${node}; the token needs Datastore.Audit on it`;
+    const compare = `compare failover.restoreStorage with \`pvesm status\` on ${node}; if it is active there, run \`proxwarden doctor\``;
     const storage = storages.find((s) => s.storage === name);
     if (storage === undefined) return [blockingIssue(`storage ${name} was not found`, compare)];
     if (!storage.active) return [blockingIssue(`storage ${name} is not active`, compare)];

@@ -59,15 +59,15 @@ export function explainResponse(response: ErrorResponse): Explanation {
   };
 }
 
-function unauthorised({ cluster, who, raw }: ErrorResponse): { message: string; hint: string } {
+function unauthorised({ cluster, who, what, raw }: ErrorResponse): { message: string; hint: string } {
   const serverText = raw === '' ? '401' : raw;
   if (!isTokenId(who))
     return {
-      message: `the API${clusterSuffix(cluster)} rejects the ticket of ${who} (${serverText}) although the login succeeded; the user may have been disabled since, or the nodes’ clocks differ`,
+      message: `${what}: the API${clusterSuffix(cluster)} rejects the ticket of ${who} (${serverText}) although the login succeeded; the user may have been disabled since, or the nodes’ clocks differ`,
       hint: 'compare the clocks with `timedatectl` on each node; the next request logs in again',
     };
   return {
-    message: `the API${clusterSuffix(cluster)} rejects the token (${serverText}); check that ${who} exists, is not expired or disabled, and that the secret is correct`,
+    message: `${what}: the API${clusterSuffix(cluster)} rejects the token (${serverText}); check that ${who} exists, is not expired or disabled, and that the secret is correct`,
     hint: `to replace the token of a cluster in the inventory, run \`${newTokenCommand(cluster)}\``,
   };
 }

@@ -182,10 +182,8 @@ export function createTransport(options: TransportOptions): Transport {
   }
 
   function parseResponse<T>(endpoint: string, call: Call, schema: z.ZodType<T>, answer: RawResponse): T {
-    // 595 and 596 are about an unreachable node, whatever the request was.
-    const what = [595, 596].includes(answer.status)
-      ? call.what
-      : `${call.what} (${call.method} ${call.path})`;
+    // A task's ID would fill a whole line.
+    const what = `${call.what} (${call.method} ${call.path.replace(/UPID[^/]+/, 'UPID')})`;
     if (answer.status < 200 || answer.status >= 300) {
       const raw = sanitize(serverMessage(answer));
       const { message, ...rest } = explainResponse({

@@ -5,7 +5,7 @@
 
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState } from '../../act/exit-code.ts';
-import { blockingGate, plainEvidence, stoppingGate } from '../../decide/gate.ts';
+import { blockingGate, stoppingGate } from '../../decide/gate.ts';
 import { repeatedOutagesText } from '../../decide/health/outages.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { nodesDown } from '../../decide/node-down.ts';
@@ -183,7 +183,7 @@ function whyBlocked(decision: Decision): AlertReason {
   const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
   const event = offline === undefined ? '' : `node ${offline} is offline, and `;
   return {
-    text: `${event}${stuck === undefined ? why : plainEvidence(stuck)}`,
+    text: `${event}${stuck === undefined ? why : stuck.evidence}`,
     ...(next === null ? {} : { next }),
     // Once the last obstacle is gone, the operator needs the command that is left.
     ...(stuck?.gate === 'auto' && offline === undefined ? { parts: ['auto'] } : {}),

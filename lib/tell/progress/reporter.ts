@@ -7,6 +7,7 @@ import type { Event, Reporter } from '../../model/events.ts';
 import type { Clock } from '../../util/clock.ts';
 import { addTo } from '../../util/lists.ts';
 import { redact } from '../../util/redact.ts';
+import { oneLine } from '../../util/text.ts';
 import { formatStamp } from '../../util/units.ts';
 import { toJson } from '../formats/json.ts';
 import { wrapLines } from '../formats/wrap.ts';
@@ -21,6 +22,7 @@ export interface ReporterOptions {
     readonly columns: number;
     readonly ascii?: boolean | undefined;
     readonly changesOnly?: boolean | undefined;
+    readonly shownFailures?: string[] | undefined;
   };
   readonly clock: Clock;
   readonly level: 'error' | 'warn' | 'info' | 'debug';
@@ -86,12 +88,15 @@ function plainReporter({ io, clock, level, json, brief }: ReporterOptions): Plai
         if (due === undefined || now < due.at) return;
       }
       if (json) return io.err(redact(toJson({ at: now, ...event }, 0)));
-      const text = formatEvent(
-        event.kind === 'operation-ended'
-          ? { ...event, text: withoutRepeats(event.text, failed.get(event.operation) ?? []) }
-          : event,
-        brief,
-      );
+      if (event.kind === 'operation-ended' && event.status !== 'done') {
+        const causes = [
+          `${event.container}: ${event.text}`,
+          event.text,
+          ...(failed.get(event.operation) ?? []),
+        ];
+        io.shownFailures?.push(...causes.map(oneLine).filter((cause) => cause !== ''));
+      }
+      const text = formatEvent(withoutRepeats(event, failed), brief);
       if (text === null) return;
       const line = redact(`${formatStamp(now)} ${text}`);
       io.err(io.tty ? wrapLines(line, io.columns, true) : line);
@@ -100,14 +105,19 @@ function plainReporter({ io, clock, level, json, brief }: ReporterOptions): Plai
   };
 }
 
-/** Removes from an operation's final message the errors that its steps, including rollback, already reported. */
-function withoutRepeats(text: string, failed: readonly string[]): string {
-  const cause = failed.find((note) => note !== '' && text.startsWith(note));
-  if (cause === undefined) return text;
-  return failed.reduce(
-    (shorter, note) => (note === '' ? shorter : shorter.replaceAll(`: ${note}`, '')),
-    `see above${text.slice(cause.length)}`,
-  );
+/** Removes from a message the errors that steps, including those of a rollback, have already reported. */
+function withoutRepeats(event: Event, failed: PlainReporter['failed']): Event {
+  if (event.kind === 'note') {
+    const text = [...failed.values()]
+      .flat()
+      .reduce((rest, note) => rest.replace(` (${note})`, ''), event.text);
+    return { ...event, text };
+  }
+  if (event.kind !== 'operation-ended') return event;
+  const notes = (failed.get(event.operation) ?? []).filter((note) => note !== '');
+  const cause = notes.find((note) => event.text.startsWith(note));
+  const text = cause === undefined ? event.text : `see above${event.text.slice(cause.length)}`;
+  return { ...event, text: notes.reduce((rest, note) => rest.replaceAll(`: ${note}`, ''), text) };
 }
 
 /** Loads Listr2 only when the first operation starts. */

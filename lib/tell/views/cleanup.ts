@@ -52,10 +52,10 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
 export function cleanupText(
   plan: CleanupPlan,
   rows: readonly CleanupRow[],
-  columns: number,
+  { columns, shown }: { readonly columns: number; readonly shown: CleanupPlan['gates'] },
   archives: readonly { readonly volid: string }[] = [],
 ): string {
-  const gates = plan.gates.map(
+  const gates = shown.map(
     ({ gate, ok, evidence, flip }) =>
       `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to fix: ${flip}`}`,
   );

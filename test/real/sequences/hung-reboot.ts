@@ -57,7 +57,7 @@ export const hungReboot = new Sequence(
 
     await step('failover --node finds the guest during rebootGrace', async () => {
       const { output } = await proxwarden.run(`failover --node ${home} --dry-run`, { exit: 'any' });
-      assert.match(output, /^web is blocked/m);
+      assert.match(output, /web would not be moved/);
     });
 
     await step(

@@ -10,7 +10,7 @@
 - join
 - expect plug pve1 off
 - run restore web --to pve2 --start
-- expect said /proof. unreachable.*requires stronger proof/
+- expect said /is probably off.*requires stronger proof/
 - press /Power off/
 - cron
 - join

@@ -88,7 +88,7 @@ test('the proof unreachable is not enough unless the inventory accepts it', () =
   blockedBy(
     notFenced().decides(),
     'proof',
-    /\(proof: unreachable\).*failover\.proof: stopped requires stronger proof; .*has no fence/,
+    /is probably off.*failover\.proof: stopped requires stronger proof; .*has no fence/,
   );
   const accepted = notFenced().entry('dns', { failover: { proof: 'offline-accepted' } });
   assert.equal(accepted.decides().kind, 'failover');

@@ -1,6 +1,6 @@
 /** Words the alerts of the daily check: the failovers that would be blocked, and the other failures of `doctor`. Pure. */
 
-import { blockingGate, fail, plainEvidence } from '../../../decide/gate.ts';
+import { blockingGate, fail } from '../../../decide/gate.ts';
 import type { Gate } from '../../../model/decision.ts';
 import { ruleOf } from '../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../model/internal.ts';
@@ -224,7 +224,7 @@ function backupReason(ones: readonly Obstacle[], findings: Diagnosis['findings']
     job === undefined
       ? ` → ${backUp}, and check the backup job`
       : `; ${job.text} → ${backUp}, and ${fixText(job)}`;
-  return `${plainEvidence(first.gate)}${rest}${detailsHint(ones)}`;
+  return `${first.gate.evidence}${rest}${detailsHint(ones)}`;
 }
 
 function reasonOf(ones: readonly Obstacle[], findings: Diagnosis['findings']): string {

@@ -1,6 +1,6 @@
 /** The labels of the buttons, the question that they answer, and the announcements. Pure. */
 
-import { blockingGate, plainEvidence } from '../../../decide/gate.ts';
+import { blockingGate } from '../../../decide/gate.ts';
 import { mayHaveWrittenUntil } from '../../../decide/nodes/unreachable-since.ts';
 import { nodeInMaintenance } from '../../../decide/suspensions.ts';
 import type { DurationEstimator } from '../../../decide/times/estimates.ts';
@@ -134,7 +134,7 @@ function guestLine(
   const { container, action, gates, why } = decision;
   if (action === null) {
     const gate = blockingGate(gates);
-    return `${container} is blocked: ${plainText(gate === undefined ? why : plainEvidence(gate), 200)}.`;
+    return `${container} is blocked: ${plainText(gate === undefined ? why : gate.evidence, 200)}.`;
   }
   const lostMs = mayHaveWrittenUntil(state, inventory, action.from, now) - (action.backupAt ?? now);
   const estimate = estimator.wayBack(action, null);

@@ -3,7 +3,6 @@
 import type { NodeRef } from '../../../act/fence/confirm.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { plainEvidence } from '../../../decide/gate.ts';
 import { quorateWithout } from '../../../decide/nodes/quorum-without.ts';
 import { fenceFingerprint } from '../../../decide/nodes/verified-fences.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
@@ -61,5 +60,5 @@ export async function predictRehearsalObstacle(
   const found = predictConsequences(inventory, assumedFacts, only).find(({ event }) => event === 'node-dies');
   if (found?.outcome === 'automatic') return null;
   const { stuck = null, decision } = found ?? {};
-  return stuck === null ? (decision?.why ?? 'the guest was not found') : plainEvidence(stuck);
+  return stuck === null ? (decision?.why ?? 'the guest was not found') : stuck.evidence;
 }

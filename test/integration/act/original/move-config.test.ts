@@ -72,7 +72,7 @@ const ASIDE =
 test('moves the config of a stopped guest aside and back, idempotently', async (t) => {
   const shelf = new Shelf(t);
   assert.match(await shelf.check(), /can be moved aside/);
-  assert.match(await shelf.move(), /^CT 101 on pve1 is off \(proof: stopped\).*disks on pve1 are unchanged$/);
+  assert.match(await shelf.move(), /^CT 101 on pve1 is off because.*disks on pve1 are unchanged$/);
   assert.match(shelf.orders[0] ?? '', ASIDE);
   assert.match(await shelf.move(), /moved before the interruption/);
   assert.match(await shelf.back(), /is back on pve1/);
@@ -124,7 +124,7 @@ for (const [what, change, why] of WRONG)
 test('refuses to move the config if the guest is running, or its failed node is back online', async (t) => {
   const running = new Shelf(t);
   await running.bench.run(running.bench.pve.startByHand(101));
-  await assert.rejects(running.move(), /CT 101 on pve1 is not proven to be off \(proof: unknown\)/);
+  await assert.rejects(running.move(), /CT 101 on pve1 is not proven to be off/);
   const back = new Shelf(t);
   await assert.rejects(back.move({ sourceAlive: false }), /pve1 is back online with data newer/);
   assert.deepEqual([...running.orders, ...back.orders], []);

@@ -120,7 +120,7 @@ test('the proof unreachable is not enough, whatever the inventory accepts', () =
     .dies('pve1');
   const decision = w.decides();
   assert.equal(decision.kind, 'blocked');
-  assert.match(decision.why, /\(proof: unreachable\).*failover\.identity: same-vmid requires stronger proof/);
+  assert.match(decision.why, /is probably off.*failover\.identity: same-vmid requires stronger proof/);
   assert.equal(w.reads('pve1', 'off').decides().action?.vmid, 101);
 });
 

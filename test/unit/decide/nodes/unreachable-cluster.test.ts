@@ -169,7 +169,7 @@ describe('a guest on an unresponsive stand-alone node', () => {
 
   test('is failed over only after a confirmation, and gets another vmid in the other cluster', () => {
     const before = dead().decides();
-    assert.match(before.why, /^proof: .*\(proof: unknown\).*stand-alone node pve1 does not respond/);
+    assert.match(before.why, /^proof: .*is not proven to be off.*stand-alone node pve1 does not respond/);
     const { action, why } = said(dead()).decides();
     assert.deepEqual([action?.target, action?.vmid, action?.epoch], [CELLAR, 10_000_101, 1]);
     assert.equal(action?.volid, 'backups:backup/ct101-60min');

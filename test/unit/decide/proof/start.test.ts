@@ -176,12 +176,12 @@ test('before a running copy is stopped, its start is checked as if it were alrea
 const dead: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
   [
     'the proof is only unreachable',
-    /\(proof: unreachable\).* failover\.proof: stopped requires stronger proof/,
+    /is probably off.* failover\.proof: stopped requires stronger proof/,
     (w) => (w.view.fences = []),
   ],
   [
     'the fence was read long ago',
-    /\(proof: unreachable\)/,
+    /is probably off/,
     (w) => (w.view.fences = w.view.fences.map((f) => ({ ...f, at: 0 }))),
   ],
   ['the autostart block is missing', /the autostart block .* is not in place/, (w) => (w.view.ha = [])],
@@ -201,7 +201,7 @@ const dead: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
   ['one of its addresses responds', /the guest's address is in use/, (w) => w.answers('dns', 'refused')],
   [
     'fenced is needed',
-    /\(proof: unreachable\).* failover\.proof: fenced requires stronger proof/,
+    /is probably off.* failover\.proof: fenced requires stronger proof/,
     (w) => {
       w.entry('dns', { failover: { proof: 'fenced' } });
       w.view.fences = [];

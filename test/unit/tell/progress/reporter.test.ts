@@ -116,7 +116,7 @@ test('the end of an operation does not repeat why its rollback failed, but keeps
   reporter.report({ ...ended, text: 'pve1 is silent (595); if it goes on failing, it is failed over' });
   assert.match(lines[3] ?? '', /: see above; if it goes on failing, it is failed over$/);
   reporter.report({ ...ended, text: 'all targets failed: pve2: pve1 is silent (595)' });
-  assert.match(lines[4] ?? '', /: all targets failed: pve2: pve1 is silent \(595\)$/);
+  assert.match(lines[4] ?? '', /: all targets failed: pve2$/);
 });
 
 test('wraps long lines on a terminal, but not in a log', () => {

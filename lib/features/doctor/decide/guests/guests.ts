@@ -50,7 +50,7 @@ function missingGuestFindings(
       'container-missing',
       about,
       `vmid ${guest.vmid} is not in cluster ${cluster.name}, or the token cannot see it${copies.problems.length > 0 ? ` (${copies.problems.join('; ')})` : ''}`,
-      `correct vmid or cluster (${guest.file}:${guest.line}), or remove the entry; the token needs VM.Audit on /vms`,
+      `correct vmid or cluster (${guest.file}:${guest.line}), or remove the entry`,
     ),
   ];
 }

@@ -152,7 +152,7 @@ function checkInactiveStorage(
       'storage-missing',
       about,
       `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
-      'correct its name in the inventory, enable it for the nodes (Datacenter → Storage), or mount it. The token needs Datastore.Audit on it. On the node, run:',
+      'correct its name in the inventory, enable it for the nodes (Datacenter → Storage), or mount it. On the node, run:',
       ['pvesm status'],
     ),
   ];
