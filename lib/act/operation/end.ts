@@ -36,6 +36,8 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     { shallow: true },
   );
   operations.save(op);
+  // Queued operations read the journal, so only now do they find the slot free.
+  context.turns.over();
   reporter.report({
     kind: 'operation-ended',
     operation: op.id,
