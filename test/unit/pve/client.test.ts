@@ -365,7 +365,7 @@ test('endpointView describes a cluster member, a stand-alone node, a rejected to
   assert.deepEqual([refused.ok, refused.failure], [false, 'auth']);
   assert.match(
     refused.error ?? '',
-    /^the API of cluster home rejects the token \(Authentication failed!\); check that proxwarden@pve!cli exists/,
+    /\(GET \S+\): the API of cluster home rejects the token \(Authentication failed!\); check that proxwarden@pve!cli exists/,
   );
   const gone = await api.endpointView(dead);
   assert.deepEqual([gone.ok, gone.failure, gone.quorate, gone.online], [false, 'network', false, []]);

@@ -98,7 +98,10 @@ test('a rejected token counts as a response, although it takes 3 s', async (t) =
   });
   const view = await clock.run(api.endpointView(ENDPOINTS[0] ?? ''));
   assert.equal(view.failure, 'auth');
-  assert.match(view.error ?? '', /^the API of cluster home rejects the token \(Authentication failed!\)/);
+  assert.match(
+    view.error ?? '',
+    /\(GET \S+\): the API of cluster home rejects the token \(Authentication failed!\)/,
+  );
 });
 
 test('a hung node costs two timeouts, however many endpoints there are', async (t) => {

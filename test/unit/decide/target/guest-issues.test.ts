@@ -185,7 +185,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'no such bridge',
     net({ bridge: 'vmbr9' }),
-    /^blocks: there is no bridge vmbr9 for net0 — create vmbr9 on pve2/,
+    /^blocks: there is no bridge vmbr9 for net0 — create the bridge or vnet vmbr9 on pve2/,
   ],
   ['an unlisted vnet', net({ bridge: 'lan50' }), /^blocks: there is no bridge lan50 for net0/],
   [

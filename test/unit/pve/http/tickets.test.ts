@@ -202,7 +202,7 @@ test('a new ticket that is also rejected is reported without another attempt', a
   assert.equal(error.status, 401);
   assert.match(
     error.message,
-    /^the API of cluster home rejects the ticket of proxwarden@pve \(Authentication failed!\)/,
+    /\(GET \S+\): the API of cluster home rejects the ticket of proxwarden@pve \(Authentication failed!\)/,
   );
   assert.equal(lab.logins().length, 2);
 });
