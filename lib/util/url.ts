@@ -18,3 +18,8 @@ export function credentialsIn(url: string): string[] {
     (part) => part !== '',
   );
 }
+
+/** The endpoint of the Proxmox VE API at a node's IP address. */
+export function apiUrlAt(ip: string): string {
+  return `https://${ip.includes(':') ? `[${ip}]` : ip}:8006`;
+}

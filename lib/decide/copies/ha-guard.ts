@@ -9,6 +9,7 @@ import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
+import { apiUrlAt } from '../../util/url.ts';
 
 /** Name of the restricted HA group that contains only the failed node (8.x). */
 export function guardGroup(node: string): string {
@@ -175,7 +176,7 @@ function moreEndpoints({ nodes, endpoints }: ClusterView): string | null {
   const others = nodes.filter((node) => !endpoints.some(({ endpoint }) => isEndpointOfNode(node, endpoint)));
   return others.length === 0
     ? null
-    : `add to api.endpoints: ${others.map(({ name, ip }) => (ip == null ? name : `https://${ip}:8006`)).join(', ')}`;
+    : `add to api.endpoints: ${others.map(({ name, ip }) => (ip == null ? name : apiUrlAt(ip))).join(', ')}`;
 }
 
 function untestedVersionObstacle(versions: readonly string[]): GuardObstacle {

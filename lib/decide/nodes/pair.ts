@@ -9,6 +9,7 @@ import { probeHost } from '../../model/inventory/probe.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { DAY_MS, formatAgo } from '../../util/units.ts';
+import { apiUrlAt } from '../../util/url.ts';
 import type { HostIdentity } from './two-node.ts';
 import { fenceFingerprint, unverifiedFences } from './verified-fences.ts';
 
@@ -37,7 +38,7 @@ export function plugFingerprints({ nodes, pair }: PairedCluster): string[] {
 
 /** Uses the node's own address, so that the result depends on neither a name server nor a proxy. */
 export function witnessUrl({ endpoints }: Cluster, ip: string | null | undefined): string {
-  return ip == null ? `${endpoints[0] ?? ''}/` : `https://${ip.includes(':') ? `[${ip}]` : ip}:8006/`;
+  return `${ip == null ? (endpoints[0] ?? '') : apiUrlAt(ip)}/`;
 }
 
 /** The view of an unreachable node according to the last checks, without a witness report. */

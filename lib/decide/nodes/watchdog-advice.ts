@@ -1,12 +1,11 @@
 /** What the owner is told about fencing with the HA watchdog, in `init`, `doctor` and alerts. Pure. */
 
+import { isAtLeast } from '../../model/cluster/node-version.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
 import { listed } from '../../util/text.ts';
 import { supportsHaRules } from '../copies/ha-guard.ts';
-
-const NEWEST_MEASURED = { major: 9, minor: 2 } as const;
 
 export function resetWarning(nodes: readonly string[]): string {
   const effect = nodes.length === 1 ? 'resets with all its guests' : 'reset with all their guests';
@@ -18,13 +17,10 @@ export const QDEVICE_RISK =
 
 /** Null: no node is newer than the measured versions. */
 export function unmeasuredWarning({ version, nodes }: ClusterView): string | null {
-  const newer = [version, ...nodes.map((node) => node.version?.text)].find((text) => {
-    const [major = 0, minor = 0] = (text ?? '').split('.').map(Number);
-    return (major - NEWEST_MEASURED.major || minor - NEWEST_MEASURED.minor) > 0;
-  });
-  return newer == null
-    ? null
-    : `watchdog fencing was measured up to Proxmox VE ${NEWEST_MEASURED.major}.${NEWEST_MEASURED.minor}, and not on ${newer}`;
+  const newer = [version, ...nodes.map((node) => node.version?.text)].find((text) =>
+    isAtLeast(text ?? undefined, '9.3'),
+  );
+  return newer == null ? null : `watchdog fencing was measured up to Proxmox VE 9.2, and not on ${newer}`;
 }
 
 /** How to arm the watchdog of an online node. */

@@ -4,6 +4,7 @@ import { isEndpointOfNode } from '../../../../model/cluster/node-key.ts';
 import type { Tls } from '../../../../model/inventory/references.ts';
 import { listed } from '../../../../util/text.ts';
 import { DAY_MS, formatDuration } from '../../../../util/units.ts';
+import { apiUrlAt } from '../../../../util/url.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { CertificateFacts, EndpointFacts, DoctorFinding, Subject } from '../facts.ts';
 import { offlineNodes } from '../predictions/simulate.ts';
@@ -210,7 +211,7 @@ function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
   if (without.length === 0) return [];
   const isSingle = config.endpoints.length === 1;
   const about: Subject = { cluster: cluster.name, kind: 'cluster', name: cluster.name };
-  const add = without.map((n) => (n.ip === null ? n.name : `https://${n.ip}:8006`));
+  const add = without.map((n) => (n.ip === null ? n.name : apiUrlAt(n.ip)));
   return [
     {
       ...finding(
