@@ -163,7 +163,7 @@ test('spaces, % and $ in paths reach the command unchanged, and unsupported char
     .replace(/ 2>&1 \| logger.*$/, '');
   assert.equal(
     spawnSync('/bin/sh', ['-c', shell], { encoding: 'utf8', env: {} }).stdout,
-    '/opt/prox warden/dist/proxwarden.js|check-and-failover|--inventory|/etc/proxwarden/100%|--state|/var/lib/proxwarden/$HOME|',
+    '/opt/prox warden/dist/proxwarden.js|check-and-failover|--inventory|/etc/proxwarden/100%|--state|/var/lib/proxwarden/$HOME|--changes-only|',
   );
   assert.match(
     serviceFiles('cron', { ...JOB, every: '10s' })[0]?.text ?? '',
