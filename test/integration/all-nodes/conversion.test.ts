@@ -60,11 +60,15 @@ notify: { to: [webhook: file:secret, ntfy: env:TOPIC] }
 
 test('a fingerprint joins a single one or a list, but no alias', () => {
   const edit = (text: string): string | null =>
-    withClusterNodes(text, { endpoints: [], nodes: [], fingerprints: ['B'] });
+    withClusterNodes(text, 'home', { endpoints: [], nodes: [], fingerprints: ['B'] });
   for (const old of ['A', '[A]', '\n      - A # pve1'])
     assert.deepEqual(parse(edit(`api:\n  tls:\n    fingerprint: ${old}\n`) ?? ''), {
       api: { tls: { fingerprint: ['A', 'B'] } },
       shell: 'local',
     });
+  assert.equal(
+    edit('shell:   local\napi: {tls: {names: [a.example]}}\n'),
+    "shell:   local\napi: {tls: {names: [a.example], fingerprint: 'B'}}\n",
+  );
   assert.equal(edit('x-pins: &pins [A]\napi: { tls: { fingerprint: *pins } }'), null);
 });

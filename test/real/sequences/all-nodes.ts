@@ -5,6 +5,8 @@ import { DEFAULT_SETUP, failOver, inbox, initAnswers, paste } from '../default-s
 import { exposeDevices, installDeb, PURGE, run } from '../on-nodes.ts';
 import { Sequence } from '../sequence.ts';
 
+const FILES = '/etc/pve/priv/proxwarden/inventory/*.yaml';
+
 export const allNodes = new Sequence('all-nodes', { ...DEFAULT_SETUP, topologies: ['three'] }, async (t) => {
   const { nodes, step } = t;
   const [home, second, last = second] = nodes;
@@ -34,9 +36,25 @@ export const allNodes = new Sequence('all-nodes', { ...DEFAULT_SETUP, topologies
   assert.equal(received().match(new RegExp(`^${home} is down`, 'gm'))?.length, 1);
 
   await step('web is renamed, and the command in the notification moves it back', async () => {
-    await paste(t, second, "sed -i 's/^  web:/  site:/' /etc/pve/priv/proxwarden/inventory/*.yaml");
+    await paste(t, second, `sed -i 's/^  web:/  site:/' ${FILES}`);
     await run(t, home, failback.replace('web', 'site'), { answers: [[/Continue\?/, 'yes']] });
     await web.expect({ node: home, vmid: web.vmid, marker: 'on the copy' });
+  });
+
+  await step('init --all-nodes adds a node that the inventory lacks', async () => {
+    const address = t.site.nodes.at(-1)?.address ?? '';
+    const mentions = `cat ${FILES} | grep -v '^ *#' | sed 's/ #.*//' | grep -cE '\\b(${last}|${address})\\b' || true`;
+    const before = await paste(t, home, mentions);
+    const block = String.raw`s/^  ${last}:.*\n(    .*\n)*//m`;
+    const items = String.raw`s/^ *- .*# ${last}\b.*\n|^ *- .*${address}:.*\n|, ${last}\b|\b${last}, //mg`;
+    await paste(
+      t,
+      home,
+      `for f in ${FILES}; do t=$(perl -0pe '${block}; ${items}' $f) && echo "$t" >$f; done`,
+    );
+    assert.equal((await paste(t, home, mentions)).trim(), '0');
+    await run(t, home, 'init --all-nodes');
+    assert.equal(await paste(t, home, mentions), before);
   });
 
   await step('apt remove on each node', async () => {

@@ -1,6 +1,7 @@
 /** Edits the text of an inventory file for an installation on all nodes. Pure. */
 
-import { isMap, isScalar, isSeq, parseDocument, visit, type Document } from 'yaml';
+import { parseDocument, visit } from 'yaml';
+import { withListItem, withValue } from './edit-values.ts';
 
 /** Replaces each text value for which `replacement` has another. */
 export function withReplacedValues(text: string, replacement: (value: string) => string | undefined): string {
@@ -26,29 +27,26 @@ export interface ClusterAdditions {
 /** Also sets `shell: local`. null: one of these entries is an alias. */
 export function withClusterNodes(
   text: string,
+  cluster: string,
   { endpoints, fingerprints, nodes }: ClusterAdditions,
 ): string | null {
-  const document: Document = parseDocument(text);
-  const before = JSON.stringify(document);
-  if (!append(document, ['api', 'endpoints'], endpoints)) return null;
-  if (!append(document, ['api', 'tls', 'fingerprint'], fingerprints)) return null;
-  if (nodes.length > 0 && !isMap(document.get('nodes'))) return null;
-  for (const node of nodes)
-    document.setIn(['nodes', node], document.createNode({ fence: ['manual'] }, { flow: true }));
-  if (document.has('shell')) document.set('shell', 'local');
-  const edited = JSON.stringify(document) === before ? text : document.toString({ lineWidth: 0 });
-  return document.has('shell')
-    ? edited
-    : `${edited.trimEnd()}\n\n# ProxWarden runs as root on every node.\nshell: local\n`;
+  const pins = ['api', 'tls', 'fingerprint'];
+  let edited: string | null = withLocalShell(text);
+  for (const url of endpoints) edited &&= withListItem(edited, ['api', 'endpoints'], url, cluster);
+  for (const pin of fingerprints)
+    edited &&= parseDocument(edited).hasIn(pins)
+      ? withListItem(edited, pins, pin, cluster)
+      : withValue(edited, pins, `'${pin}'`, cluster);
+  for (const node of nodes) edited &&= withValue(edited, ['nodes', node], '{ fence: [ manual ] }', cluster);
+  return edited;
 }
 
-function append(document: Document, path: readonly string[], values: readonly string[]): boolean {
-  if (values.length === 0) return true;
-  if (!isMap(document.getIn(path.slice(0, -1)))) return false;
-  const list = document.getIn(path, true);
-  if (isSeq(list)) list.items.push(...values.map((value) => document.createNode(value)));
-  else if (list === undefined || isScalar(list))
-    document.setIn(path, document.createNode([list ?? [], values].flat()));
-  else return false;
-  return true;
+function withLocalShell(text: string): string {
+  const document = parseDocument(text);
+  if (document.get('shell') === 'local') return text;
+  if (!document.has('shell'))
+    return `${text.trimEnd()}\n\n# ProxWarden runs as root on every node.\nshell: local\n`;
+  // Unlike `withValue`, this also replaces a block that has comments.
+  document.set('shell', 'local');
+  return document.toString({ lineWidth: 0 });
 }

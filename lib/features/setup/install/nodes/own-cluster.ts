@@ -1,12 +1,11 @@
 /** Relates the inventory to the cluster of which this host is a node. */
 
 import { X509Certificate } from 'node:crypto';
-import { joinHostPort } from '../../../../inventory/addresses.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { CLUSTER_FS } from '../../../../state/directory/pmxcfs.ts';
 import { InputError, trySyscall } from '../../../../util/errors.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
-import { hostIn } from '../../../../util/url.ts';
+import { apiUrlAt, hostIn } from '../../../../util/url.ts';
 import { withClusterNodes } from '../../inventory/edit-all-nodes.ts';
 import type { LocalCluster } from './local-cluster.ts';
 
@@ -32,10 +31,8 @@ export function withMembers(text: string, cluster: Cluster, { members }: LocalCl
     endpoints.length < members.length ? joined.filter(({ ip }) => !hasEndpoint(cluster, ip)) : [];
   const pinned = tls.kind === 'fingerprint' ? (tls.names === undefined ? members : unlisted) : [];
   const isManual = Object.values(nodes).some(({ fence }) => fence.some(({ driver }) => driver === 'manual'));
-  const edited = withClusterNodes(text, {
-    endpoints: unlisted.flatMap(({ ip }) =>
-      ip === null ? [] : `https://${joinHostPort({ host: ip, port: 8006 })}`,
-    ),
+  const edited = withClusterNodes(text, cluster.name, {
+    endpoints: unlisted.flatMap(({ ip }) => (ip === null ? [] : apiUrlAt(ip))),
     fingerprints: pinned.flatMap(({ name }) => (isPinned(cluster, name) ? [] : (fingerprintOf(name) ?? []))),
     nodes: joined.flatMap(({ name, ip }) => (isManual && ip !== null ? name : [])),
   });
