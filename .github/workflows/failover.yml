@@ -20,7 +20,7 @@ on:
         description: Target NODE or CLUSTER/NODE; leave empty to use the order in the inventory
         type: string
       backup:
-        description: Backup to restore (volid), for one guest in emergency mode
+        description: Backup to restore (volid or latest), for one guest in emergency mode
         type: string
       accept-data-loss:
         description: Maximum age of that backup, for example 26h

@@ -1,6 +1,6 @@
 /** Compares the inputs of a dispatch with the plan that it is to execute. Pure. */
 
-import { isPlannedMove } from '../../lib/decide/plan.ts';
+import { isPlannedMove, requestsOf } from '../../lib/decide/plan.ts';
 import { nodeKey } from '../../lib/model/cluster/node-key.ts';
 import type { Plan } from '../../lib/model/decision.ts';
 import { parseDuration } from '../../lib/util/units.ts';
@@ -19,7 +19,14 @@ export function contradictions(plan: Plan, variable: Job['variable']): string[] 
       (input) => actions.every(({ target }) => [target.node, nodeKey(target)].includes(input)),
       'it has another target',
     ],
-    ['BACKUP', (input) => actions.every(({ volid }) => volid === input), 'it restores another backup'],
+    [
+      'BACKUP',
+      // A request keeps the word `latest`.
+      (input) =>
+        actions.every(({ volid }) => volid === input) ||
+        requestsOf(plan).some(({ backup }) => backup?.volid === input),
+      'it restores another backup',
+    ],
     [
       'ACCEPT_DATA_LOSS',
       (input) => actions.every(({ backupAt }) => plan.at - (backupAt ?? plan.at) <= parseDuration(input)),

@@ -267,7 +267,12 @@ test('the workflows run in a separate inventory repository, with the installed p
       assert.equal(shown.code, 0, says(shown));
       const id = /^planned=([0-9a-f]{12})$/m.exec(shown.outputs)?.[1];
       stage.lab.breakService('db');
-      const other = await dispatch({ container: 'db', mode: 'emergency' });
+      const other = await dispatch({
+        container: 'db',
+        mode: 'emergency',
+        backup: 'latest',
+        'accept-data-loss': '9h',
+      });
       stage.lab.mendService('db');
       const emergency = /^emergency=([0-9a-f]{12})$/m.exec(other.outputs)?.[1];
       assert.ok(id !== undefined && emergency !== undefined, says(shown) + says(other));
@@ -278,7 +283,7 @@ test('the workflows run in a separate inventory repository, with the installed p
         [{ confirm: 'dns' }, /enter the confirmation/],
         [{ mode: 'plan', confirm: 'db' }, /only shows/],
         [{ plan: '', backup: 'nas:backup/older.tar.zst' }, /a planned move uses a new backup/],
-        [{ plan: emergency, confirm: 'db' }, /its mode is emergency/],
+        [{ plan: emergency, backup: 'latest', confirm: 'db' }, /its mode is emergency(?!; it)/],
         [
           { mode: 'emergency', target: 'pve1', backup: 'nas:x', confirm: 'db' },
           /its mode is planned; it has another target; it restores another backup/,
