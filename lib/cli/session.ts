@@ -224,16 +224,18 @@ export async function openSession(
   store.assertSupported();
   store.read();
   if (args.dryRun !== true) saveCache();
-  const journals = openOperations(isolation === 'no-cluster-fs' ? store.dir : dir, {
-    clock: runtime.clock,
-    ...runtime.runner,
-  });
-  const stores = { state: store, operations: journals };
+  const openJournals = (): Session['operations'] =>
+    openOperations(isolation === 'no-cluster-fs' ? store.dir : dir, {
+      clock: runtime.clock,
+      ...runtime.runner,
+    });
+  const stores = { state: store, operations: openJournals() };
   const mayWrite = isolation === null && args.dryRun !== true;
   const renameNotes = mayWrite ? await followRenames(written, stores, { ...invocation, runtime }) : [];
   const stored = store.read();
   const inventory = withStoredNames(written, stored);
-  const { state, operations } = whileNamesApply(stores, stored);
+  // A rename rewrites the ended journals, which the first store has cached.
+  const { state, operations } = whileNamesApply({ ...stores, operations: openJournals() }, stored);
   const screen = createReporter({
     io,
     clock: runtime.clock,

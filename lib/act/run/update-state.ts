@@ -1,9 +1,10 @@
 /** Writes an observation into the state as counts and caches, and reports transitions. */
 
 import { internetCanaryNames } from '../../decide/canaries.ts';
+import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { isTakeoverRevocable, isErrorVoid } from '../../decide/copies/never-ran.ts';
-import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
+import { storedGuests, trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { hasFailedDependency } from '../../decide/dependencies.ts';
@@ -292,6 +293,10 @@ function trackFailedOverGuests(
     delete state.forgotten[guest.name];
     if ((copies.current?.epoch ?? 0) > 0) state.followed[guest.name] = toStoredGuest(guest);
   }
+  // An earlier release takes the old name of a renamed guest for a removed guest.
+  for (const old of storedGuests(inventory, state))
+    if (state.containers[old.name] === undefined && assessments.some(({ guest }) => isSameVmid(guest, old)))
+      delete state.followed[old.name];
   for (const { guest } of trackedGuests(inventory, observation, state))
     state.followed[guest.name] ??= toStoredGuest(guest);
   for (const gone of vanishedGuests(inventory, observation, state)) {

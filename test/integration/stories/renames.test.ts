@@ -4,7 +4,9 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
 import { readDays } from '../../../lib/state/availability.ts';
+import { openState } from '../../../lib/state/store.ts';
 import { AUTOMATIC, playHome, type Home, type StoryStep } from './one-guest.ts';
 
 const DB = "  db: { vmid: 102, nodes: [pve1], checks: [tcp: '10.0.0.102:80'] }\n";
@@ -143,6 +145,19 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     'expect copies web 1',
     'expect 0 protected backups',
   ],
+  'the old name that an earlier release has tracked again is dropped': [
+    MOVE,
+    rename('web', 'site'),
+    'cron',
+    async (stage) => {
+      const store = openState(stage.stateOf(stage.who), stage);
+      await store.update(({ followed }) => {
+        followed['web'] = { ...StoredGuest.parse(followed['site']), name: 'web' };
+      });
+    },
+    'cron',
+    (stage) => assert.deepEqual(Object.keys(stage.state().followed), ['site']),
+  ],
   'a new guest on the vmid of a deleted one inherits nothing': [
     'run maintenance web --for 2h',
     ({ lab }) => lab.editConfig(101, (text) => text.replace(/BC:24:11[:\w]+/, 'BC:24:11:0E:0E:01')),
@@ -175,3 +190,7 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
   ],
 };
 for (const [title, steps] of Object.entries(STORIES)) test(title, () => playHome(HOME, ['cron', ...steps]));
+
+for (const [what, steps] of Object.entries({ renamed: [rename('web', 'site')], swapped: SWAP }))
+  test(`the run that has ${what} guests finds their journals`, () =>
+    playHome(HOME, ['run check', MOVE, ...steps, 'cron', 'expect not said /no record of earlier/']));
