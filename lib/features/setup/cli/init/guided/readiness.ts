@@ -51,7 +51,7 @@ export function readinessLines(
     return ['The inventory has no guests yet. Run `proxwarden init` again after you create one.'];
   return [
     ready.length === 0
-      ? `0 of ${counted(all.length, 'guest')} ${all.length === 1 ? 'is' : 'are'} ready:`
+      ? `0 of ${counted(all.length, 'guest')} ${all.length === 1 ? 'is' : 'are'} ready${others.length === 0 ? '.' : ':'}`
       : `${ready.length} of ${counted(all.length, 'guest')} ${ready.length === 1 ? 'is' : 'are'} ready. ${how}${others.length === 0 ? '' : ' Not ready:'}`,
     ...[...reasons].map(([why, group]) => `  ${listed(group.map(({ name }) => name))}: ${why}`),
     ...(unverified.size === 0
