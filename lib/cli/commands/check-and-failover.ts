@@ -90,7 +90,7 @@ async function pollAndReport(
   const last: { broken: InventoryError | null } = { broken: null };
   const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
   const look = async (): Promise<IterationResult> => {
-    const still = await quickPolls?.pollIfUnchanged();
+    const still = await quickPolls?.pollIfUnchanged(() => openEffectiveInventory(args, invocation));
     if (still != null) return still;
     changes?.beginPoll();
     const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };

@@ -1,7 +1,7 @@
 /**
  * Performs quick polls between the runs of one command (`--for 55s --every 10s`). While all is healthy, checking the
  * services and the old copies is enough. While the guests of a failed node queue for restores, the nodes and the
- * failovers are watched too. A full run follows once a minute, and as soon as any of these changes.
+ * failovers are watched too. A full run follows once a minute, and as soon as any of these or the inventory changes.
  */
 
 import type { RunResult } from '../../act/check-and-failover.ts';
@@ -47,11 +47,14 @@ export class QuickPoller {
   }
 
   /** The result of the last run if it is still valid; null if a full run is needed. */
-  async pollIfUnchanged(): Promise<IterationResult | null> {
+  async pollIfUnchanged(
+    openInventory: () => Promise<Pick<Session, 'inventory'>>,
+  ): Promise<IterationResult | null> {
     const { runtime, signal } = this.#invocation;
     const startedAt = runtime.clock.now();
     const last = this.#last;
     if (last === null || startedAt + this.#pace.everyMs > last.at + QUICK_POLL_WINDOW_MS) return null;
+    if ((await openInventory()).inventory.digest !== last.inventory.digest) return null;
     const recovered = recoveredSince(last);
     if (recovered === null) return null;
     const schedule = openCheckSchedule(this.#folder, last, { now: startedAt, everyMs: this.#pace.everyMs });

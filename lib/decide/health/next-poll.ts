@@ -1,10 +1,12 @@
 /** Decides when the next poll is due, and how thorough it must be. Pure. */
 
-import type { NodeView, Observation } from '../../model/cluster/observation.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
+import { supportsHaRules } from '../copies/ha-guard.ts';
 import { isQueued } from '../gate.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { graceLeftMs, graceOverlapMs } from './grace.ts';
@@ -34,6 +36,7 @@ export function planQuickPolls(
     (node.online && node.apiAnswers === true) || (hasQueue && !showsSignOfLife(node));
   if (!Object.values(observation.clusters).every((view) => view.quorate && view.nodes.every(isSettled)))
     return null;
+  if (Object.values(observation.clusters).some((view) => isArming(view, state))) return null;
   const healthy: ProtectedGuest[] = [];
   const recovering: ProtectedGuest[] = [];
   for (const decision of decisions) {
@@ -54,9 +57,23 @@ export function planQuickPolls(
   return { healthy, recovering };
 }
 
+/**
+ * Whether a watchdog should be armed, but no full poll has recorded that. Until one has, it proves nothing. On Proxmox
+ * VE 8, a node without HA guests stays unarmed.
+ */
+function isArming(
+  { cluster, version, lrms, nodes }: ClusterView,
+  { watchdogs }: NextPollInput['state'],
+): boolean {
+  if (!supportsHaRules(version ?? '') || lrms === null) return false;
+  return nodes.some(
+    ({ name, online }) => online && watchdogs[nodeKey({ cluster, node: name })]?.armedAt === 0,
+  );
+}
+
 interface NextPollInput {
   readonly observation: Pick<Observation, 'clusters'>;
-  readonly state: Pick<State, 'containers'>;
+  readonly state: Pick<State, 'containers' | 'watchdogs'>;
   readonly decisions: readonly Decision[];
 }
 

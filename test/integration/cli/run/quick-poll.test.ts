@@ -32,27 +32,28 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
   const note = (): void =>
     quickPolls.recordFullRun(NOW, RUN, { ...context, inventory }, { ...calm, ...found });
   note();
-  return { clock, quickPolls, service, note, folder };
+  const poll = () => quickPolls.pollIfUnchanged(async () => ({ inventory }));
+  return { clock, poll, service, note, folder };
 }
 
 test('the result of the last run stays valid for up to a minute while all checks pass', async (t) => {
-  const { clock, quickPolls } = ran(t);
+  const { clock, poll } = ran(t);
   await clock.advance(50 * SECOND);
-  assert.equal(await quickPolls.pollIfUnchanged(), RUN);
+  assert.equal(await poll(), RUN);
   // The next poll would come too late.
   await clock.advance(1);
-  assert.equal(await quickPolls.pollIfUnchanged(), null);
+  assert.equal(await poll(), null);
 });
 
 test('the time of the last poll advances only with polls that pass', async (t) => {
-  const { clock, quickPolls, service, folder } = ran(t);
+  const { clock, poll, service, folder } = ran(t);
   assert.equal(lastPollAt(folder, NOW), NOW);
   await clock.advance(40 * SECOND);
-  await quickPolls.pollIfUnchanged();
+  await poll();
   assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  await quickPolls.pollIfUnchanged();
+  await poll();
   assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   // The file belongs to a directory that was copied since, or to an older run.
   assert.equal(lastPollAt(folder, NOW - 30 * SECOND), NOW - 30 * SECOND);
@@ -60,10 +61,10 @@ test('the time of the last poll advances only with polls that pass', async (t) =
 });
 
 test('a failed check triggers a full run', async (t) => {
-  const { clock, quickPolls, service } = ran(t);
+  const { clock, poll, service } = ran(t);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  assert.equal(await quickPolls.pollIfUnchanged(), null);
+  assert.equal(await poll(), null);
 });
 
 test('a run with an operation, a finding or a problem is followed by another full run', async (t) => {
@@ -73,5 +74,5 @@ test('a run with an operation, a finding or a problem is followed by another ful
     { findings: [{ container: 'dns', text: 'two of them', act: null }] },
     { problems: [{ kind: 'sight', text: 'cluster home: pve3 does not answer' }] },
   ] as const)
-    assert.equal(await ran(t, found).quickPolls.pollIfUnchanged(), null);
+    assert.equal(await ran(t, found).poll(), null);
 });
