@@ -80,6 +80,8 @@ async function setUp(t: Context): Promise<Guest> {
       t.defer(() => paste(t, node, `journalctl -u proxwarden -n 200 --no-hostname; ${PURGE}`));
     t.defer(() => t.cluster.untilOnline());
     await run(t, home, 'init', { answers: initAnswers(t, await exposeDevices(t)) });
+    // The run that `install` has started may displace the timer's next one, which leaves a minute without polls.
+    await t.sleep(120);
     await run(t, home, 'init --auto', { answers: [[/guests\? \[/, 'yes'], ...initAnswers(t, '')] });
     await untilArmed(t);
   });
