@@ -22,7 +22,7 @@ import { openLatestState } from '../state/local-record.ts';
 import { lastObservation } from '../state/observation.ts';
 import { openOperations } from '../state/operations.ts';
 import { readStandbys } from '../state/standbys.ts';
-import { requiredActions } from '../tell/views/action-required.ts';
+import { requiredActionItems, requiredActions } from '../tell/views/action-required.ts';
 import { maintenanceRows } from '../tell/views/brakes.ts';
 import { syncWarnings } from '../tell/views/checkout.ts';
 import { graceLines } from '../tell/views/grace-periods.ts';
@@ -90,6 +90,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     lookedAt,
     stale,
     needs,
+    items: requiredActionItems(needs),
     nodes,
     containers: statusRows(inventory, state, observation, cut, now)
       .filter((r) => isSelected(r.container))

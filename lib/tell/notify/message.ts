@@ -1,5 +1,6 @@
 /** Composes a message and adapts it to each service. Pure. */
 
+import type { Item } from '../../model/items.ts';
 import { getOwn } from '../../util/lists.ts';
 import { formatDuration, formatMoment } from '../../util/units.ts';
 import {
@@ -9,6 +10,7 @@ import {
   groupMessages,
   type MessageGroup,
 } from '../progress/group-messages.ts';
+import { itemsOf } from './items.ts';
 import type { Notice } from './notices.ts';
 
 export interface Message {
@@ -18,6 +20,8 @@ export interface Message {
   readonly topic: Notice['topic'];
   readonly urgency: Notice['urgency'];
   readonly containers: readonly string[];
+  /** Oldest first. The questions of the buttons have none, since they go only to ntfy. */
+  readonly items?: readonly Item[];
   /** Epoch ms of the newest notice. */
   readonly at: number;
   /** The status page that the message links to. */
@@ -40,6 +44,7 @@ export function testMessage(at: number): Message {
     topic: 'test',
     urgency: 'info',
     containers: [],
+    items: [],
     at,
   };
 }
@@ -51,7 +56,8 @@ const RANK = { info: 0, warning: 1, urgent: 2 } as const;
  * notice. `now`: when it is sent.
  */
 export function composeMessage(notices: readonly Notice[], now: number): Message {
-  const inOrder = withCommonTitles(withoutRepeats(notices).toSorted((a, b) => timeOf(a) - timeOf(b)));
+  const all = notices.toSorted((a, b) => timeOf(a) - timeOf(b));
+  const inOrder = withCommonTitles(withoutRepeats(all));
   const [first] = inOrder.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
   if (first === undefined) throw new Error('bug: a message without notices');
   const groups = groupMessages(inOrder);
@@ -68,8 +74,13 @@ export function composeMessage(notices: readonly Notice[], now: number): Message
     topic: first.topic,
     urgency: first.urgency,
     containers: [...new Set(inOrder.flatMap(({ container }) => (container === null ? [] : [container])))],
+    items: all.flatMap(noticeItems),
     at: Math.max(...inOrder.map((notice) => notice.at)),
   };
+}
+
+function noticeItems({ claims, topic, container, text, next }: Notice): Item[] {
+  return itemsOf(claims ?? [{ condition: topic, subject: container, state: 'event' }], { text, next });
 }
 
 /** Notices wait for the rest of their event, or for a target that is down. After this time they may be outdated. */

@@ -6,6 +6,7 @@ import { startedText } from '../../decide/times/estimates.ts';
 import type { Event } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Topic } from '../../model/inventory/notify.ts';
+import { Claim } from '../../model/items.ts';
 import { type Operation, dataOf } from '../../model/operation.ts';
 import { endingOf } from '../../model/step-names.ts';
 import { formatDuration, formatMoment } from '../../util/units.ts';
@@ -32,6 +33,8 @@ export const Notice = z.object({
   text: z.string(),
   /** The operator's next step. */
   next: z.string().optional(),
+  /** What the notice states, for `items`. Default: an event of its topic. */
+  claims: z.array(Claim).optional(),
   /** Not sent to targets that get failover messages, which contain this already. */
   unless: z.literal('failover').optional(),
   /** This notice reports the guest's outage, so the same message needs no `down` notice for it. */
@@ -62,12 +65,14 @@ export function noticeOf(event: Event, at: number): Notice | null {
       if (down)
         return {
           ...createNotice(at, 'down', 'urgent', container, `${container} is down`, reason),
+          claims: [{ condition: 'guest-down', subject: container, state: 'present' }],
           joins: 'outage',
         };
       const from = since === null ? '' : ` (from ${formatMoment(since, at)})`;
       const text = lastedMs === null ? '' : `Downtime: ${formatDuration(lastedMs)}${from}.`;
       return {
         ...createNotice(at, 'up', 'info', container, `${RESOLVED}${container} is up`, text),
+        claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
         joins: 'recovery',
         ...(failedOver === true ? { unless: 'failover' } : {}),
       };
@@ -90,6 +95,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
           `${text}${costText(event, at)}`,
         ),
         key: `${operation} answers`,
+        claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
         joins: 'move',
       };
     }
@@ -201,6 +207,7 @@ function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 
   return {
     ...createNotice(at, 'failover', 'warning', event.container, title, event.text),
     key: `${event.operation} started`,
+    claims: [{ condition: 'failover-started', subject: event.container, state: 'event' }],
     ...ofOutage(event, 'started'),
     ...(event.since == null ? {} : { follows: 'down' }),
   };
@@ -241,6 +248,7 @@ function endedNotice(event: Ended, at: number): Notice | null {
       `${text}${costText(event, at)}`,
     ),
     key: `${operation} ended`,
+    claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),
     // The guest was checked before the backup of its copy, during which its node may have failed.
     ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),

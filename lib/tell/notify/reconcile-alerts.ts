@@ -4,6 +4,7 @@ import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
 import { DAY_MS, formatDuration, formatMoment, formatSince, HOUR_MS } from '../../util/units.ts';
+import { claimsOf } from './items.ts';
 import { createNotice, type Alert, type AlertContent, type Notice } from './notices.ts';
 import { resolutionOf, type Present } from './resolved.ts';
 
@@ -46,7 +47,7 @@ export function reconcileAlerts(
   const addNotice = (
     key: string,
     urgency: Notice['urgency'],
-    { container, title, text, ...more }: AlertContent,
+    { container, title, text, ...more }: AlertContent & Pick<Notice, 'claims'>,
   ): void =>
     void notices.push({
       ...createNotice(now, 'needs-person', urgency, container, title, text),
@@ -77,6 +78,7 @@ export function reconcileAlerts(
         ...(action === undefined ? {} : { action }),
         ...(toldAt === null ? { follows, joins } : {}),
         title: `${content.title}${lasts}`,
+        claims: claimsOf({ key, parts }, 'present'),
       });
     ledger[key] = { since, toldAt: due ? now : toldAt, ...stored };
   }
@@ -97,7 +99,12 @@ export function reconcileAlerts(
       { key, title, toldAt },
       { up, open, down, movedAt, hasNodeReturned, hasOfflineNode, hasPeer },
     );
-    if (resolution !== null) addNotice(`${key} over ${now}`, 'info', { container, ...resolution });
+    if (resolution !== null)
+      addNotice(`${key} over ${now}`, 'info', {
+        container,
+        ...resolution,
+        claims: claimsOf({ key }, 'resolved'),
+      });
   }
   return { ledger, notices };
 }

@@ -1,9 +1,12 @@
 /** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
 
 import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import type { Claim, Item } from '../../model/items.ts';
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
 import { isShownInStatus, errorStateReason } from '../notify/alerts.ts';
+import { claimsOf, itemsOf } from '../notify/items.ts';
 import {
   groupDetails,
   groupHeadline,
@@ -14,7 +17,10 @@ import {
 } from '../progress/group-messages.ts';
 
 /** `since`: epoch ms. */
-export type RequiredAction = GuestMessage & { readonly since: number };
+export type RequiredAction = GuestMessage & {
+  readonly since: number;
+  readonly [INTERNAL]?: readonly Claim[];
+};
 
 /**
  * Current errors, and the other alerts of the last run. `busy`: guests with a running operation; `only`: the selected
@@ -34,6 +40,7 @@ export function requiredActions(
             container,
             title: `${container} requires action`,
             ...errorStateReason(container, error),
+            [INTERNAL]: claimsOf({ key: `container ${container}` }, 'present'),
           },
         ],
   );
@@ -55,13 +62,22 @@ export function requiredActions(
     return key === 'sight' && moved.length > 0;
   };
   const others = Object.entries(needs).flatMap(
-    ([key, { since, container, title, text, next, dormant }]): RequiredAction[] =>
+    ([key, { since, container, title, text, next, dormant, parts }]): RequiredAction[] =>
       isShownInStatus(key) &&
       dormant !== true &&
       !hasEnded(key, container) &&
       !known.has(container) &&
       !isAcknowledged(containers, container, next)
-        ? [{ since, container, title, text, ...(next === undefined ? {} : { next }) }]
+        ? [
+            {
+              since,
+              container,
+              title,
+              text,
+              ...(next === undefined ? {} : { next }),
+              [INTERNAL]: claimsOf({ key, parts }, 'present'),
+            },
+          ]
         : [],
   );
   return [...errors, ...others].filter(
@@ -78,6 +94,10 @@ function isAcknowledged(
   return (
     guest !== null && guests[guest]?.error === null && next?.includes(`\`proxwarden ack ${guest}\``) === true
   );
+}
+
+export function requiredActionItems(waiting: readonly RequiredAction[]): Item[] {
+  return waiting.flatMap((action) => itemsOf(action[INTERNAL] ?? [], action));
 }
 
 /** One line per group: `HEADLINE: REASONS → NEXT STEP`. */

@@ -6,6 +6,7 @@ import type { DrillHistory } from '../../model/copies/drill.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Item } from '../../model/items.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
 import { counted, listed } from '../../util/text.ts';
@@ -36,6 +37,7 @@ export interface Status {
   readonly stale: boolean;
   /** Everything that requires operator action. */
   readonly needs: readonly RequiredAction[];
+  readonly items: readonly Item[];
   readonly nodes: readonly NodeRow[];
   readonly containers: readonly StatusRow[];
   readonly leftInventory: readonly { readonly container: string; readonly text: string }[];

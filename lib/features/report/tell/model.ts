@@ -13,6 +13,7 @@ import type { Decision, Copy } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import { revisionOf, type Revision } from '../../../model/inventory/checkout.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import type { Item } from '../../../model/items.ts';
 import type { EventRecord, Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
 import { DETAILED_DAYS, type Day, type DaySummary } from '../../../state/availability.ts';
@@ -20,6 +21,7 @@ import type { StandbyRecord } from '../../../state/standbys.ts';
 import {
   requiredActions,
   requiredActionTexts,
+  requiredActionItems,
   type RequiredAction,
 } from '../../../tell/views/action-required.ts';
 import { pauseLines } from '../../../tell/views/brakes.ts';
@@ -97,6 +99,7 @@ export interface Report {
   readonly notices: readonly string[];
   /** The current conditions that require action, as in `status`. */
   readonly needs: readonly RequiredAction[];
+  readonly items: readonly Item[];
   readonly nodes: readonly NodeRow[];
   readonly containers: readonly ReportGuest[];
   /** By node: the guests that would recover if it failed. */
@@ -192,6 +195,7 @@ export function buildReport(input: ReportInput): Report {
     ...revisionOf(inventory),
     nodes: nodesOf(input),
     needs: [...actions, ...jobActions(input)],
+    items: requiredActionItems(actions),
     containers: guests.toSorted(
       (a, b) => rankOf(a) - rankOf(b) || priorityOf(inventory, a) - priorityOf(inventory, b),
     ),

@@ -237,6 +237,11 @@ test('several notices form one message, in order and with the highest urgency', 
     topic: 'failover',
     urgency: 'urgent',
     containers: ['web', 'dns'],
+    items: [
+      { condition: 'down', subject: 'web', state: 'event', remedies: [] },
+      { condition: 'down', subject: 'dns', state: 'event', remedies: [] },
+      { condition: 'failover', subject: 'web', state: 'event', remedies: [] },
+    ],
     at: NOW + 90_000,
   });
   assert.equal(composeMessage([about('web is down')], NOW).text, '');

@@ -35,6 +35,7 @@ const status: Status = {
   lookedAt: NOW - 20_000,
   stale: false,
   needs: [],
+  items: [],
   nodes: [node, { ...node, node: 'pve1', state: 'offline', detail: 'was running web' }],
   containers: [container, { ...container, container: 'web', verdict: 'unhealthy', where: 'pve1/102@0' }],
   leftInventory: [],
