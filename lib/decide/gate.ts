@@ -1,17 +1,30 @@
 import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
 import { ruleOf, type GateName } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
+import { nextStep, type Advice, type AdvicePart } from '../model/remedy.ts';
 
 export function pass(gate: GateName, evidence: string): Gate {
   return { gate, ok: true, evidence, flip: null };
 }
 
-export function fail(gate: GateName, evidence: string, flip: string | null): Gate {
-  return { gate, ok: false, evidence, flip };
+export function fail(gate: GateName, evidence: string, flip: AdvicePart): Gate {
+  return withFlip({ gate, ok: false, evidence, flip: null }, flip);
+}
+
+/** The gate with other advice. */
+export function withFlip(gate: Gate, flip: AdvicePart): Gate {
+  const { next = null, remedies } = nextStep(flip);
+  return remedies === undefined && gate[INTERNAL] === undefined
+    ? { ...gate, flip: next }
+    : { ...gate, flip: next, [INTERNAL]: { ...gate[INTERNAL], remedies } };
+}
+
+export function adviceOf(gate: Gate | undefined): Advice | null {
+  return gate?.flip == null ? null : { text: gate.flip, remedies: gate[INTERNAL]?.remedies ?? [] };
 }
 
 /** A failed gate that will pass with time, so no action is required. */
-export function waitGate(gate: GateName, evidence: string, flip: string): Gate {
+export function waitGate(gate: GateName, evidence: string, flip: AdvicePart): Gate {
   return { ...fail(gate, evidence, flip), waits: true };
 }
 

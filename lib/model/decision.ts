@@ -7,6 +7,7 @@ import { HostSetting } from './cluster/host-settings.ts';
 import { SurvivingNode } from './cluster/two-node.ts';
 import type { GateName } from './gate-rules.ts';
 import type { INTERNAL } from './internal.ts';
+import type { Remedy } from './remedy.ts';
 
 /** A copy of a guest in a cluster. */
 export const Copy = z.object({
@@ -86,6 +87,8 @@ const StoredGate = z.object({
 export interface Gate extends z.infer<typeof StoredGate> {
   gate: GateName;
   readonly [INTERNAL]?: {
+    /** The dangerous steps in `flip`. */
+    readonly remedies?: readonly Remedy[] | undefined;
     /** For a failed `proof`: the copy that is not proven off, and the result without its evidence. */
     readonly unproven?: { readonly copy: Copy; readonly summary: string };
     /** For a failed `backup`: the backup that an operator could accept, as `flip` advises. */

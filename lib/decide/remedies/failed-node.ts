@@ -1,0 +1,111 @@
+/** The remedies that cut a node's power or declare it off. Each is null for a node that works. Pure. */
+
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import { isNodeOnline } from '../../model/cluster/node-online.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import type { Inventory, Target } from '../../model/inventory/inventory.ts';
+import { advice, joinAdvice, type Advice, type AdvicePart, type Remedy } from '../../model/remedy.ts';
+
+type Clusters = Pick<Inventory, 'clusters'>;
+
+export interface Observed {
+  readonly inventory: Clusters;
+  readonly observation: Pick<Observation, 'clusters'>;
+}
+
+/** Whether the node responds, and is not cut off from its cluster. */
+export function isWorking(view: ClusterView | undefined, node: string): boolean {
+  return (
+    view !== undefined &&
+    isNodeOnline(view, node) &&
+    !view.nodes.some(({ name, online }) => name === node && !online)
+  );
+}
+
+function unlessWorking(
+  { observation }: Pick<Observed, 'observation'>,
+  target: Target,
+  text: string,
+  remedy: Omit<Remedy, 'subject'>,
+): Advice | null {
+  return isWorking(observation.clusters[target.cluster], target.node)
+    ? null
+    : { text, remedies: [{ ...remedy, subject: nodeKey(target) }] };
+}
+
+function nodeArgument({ clusters }: Clusters, target: Target): string {
+  return Object.keys(clusters).length > 1 ? nodeKey(target) : target.node;
+}
+
+export function failoverNodeCommand(inventory: Clusters, target: Target): string {
+  return `proxwarden failover --node ${nodeArgument(inventory, target)}`;
+}
+
+/** Marks the steps of a sentence that first has the operator check whether the node has failed. */
+export function ifFailed(steps: Advice | null): Advice | null {
+  return steps && { ...steps, remedies: steps.remedies.map((remedy) => ({ ...remedy, ifFailed: true })) };
+}
+
+/** A loose cable is likelier than a failure, and is easy to check. */
+export function afterCableCheck(node: string, steps: AdvicePart): Advice | null {
+  return ifFailed(advice`check the network cable of ${node}; if it is connected, ${steps}`);
+}
+
+export function ensureOff(seen: Pick<Observed, 'observation'>, target: Target): Advice | null {
+  return unlessWorking(seen, target, `make sure that ${target.node} is powered off`, { kind: 'power-off' });
+}
+
+/** For a node that must lose power whatever its plug or its power button do. */
+export function unplug(seen: Pick<Observed, 'observation'>, target: Target): Advice | null {
+  return unlessWorking(seen, target, `pull the power cord of ${target.node}`, { kind: 'power-off' });
+}
+
+/** Also null if the node has no fence that can switch its power. */
+export function switchOff(seen: Observed, target: Target): Advice | null {
+  if (!fencesOf(seen.inventory, target).some(switchesPower)) return null;
+  const command = `proxwarden fence off ${nodeArgument(seen.inventory, target)} --yes ${target.node}`;
+  return unlessWorking(seen, target, `run \`${command}\``, { kind: 'power-off', command });
+}
+
+/** The command asks whether the node is off, and moves all its guests. */
+export function failOver(
+  seen: Observed,
+  target: Target,
+  {
+    runOn,
+    despitePower = false,
+  }: { readonly runOn?: string | undefined; readonly despitePower?: boolean } = {},
+): Advice | null {
+  const command = `${failoverNodeCommand(seen.inventory, target)}${despitePower ? ' --despite-power' : ''}`;
+  return runOn === undefined
+    ? unlessWorking(seen, target, `run \`${command}\``, { kind: 'fail-over', command })
+    : unlessWorking(seen, target, `run \`${command}\` on ${runOn}`, { kind: 'fail-over', command, runOn });
+}
+
+/** `steps`, after the inventory change without which no confirmation for these nodes is accepted. */
+export function withManualFence(
+  inventory: Clusters,
+  targets: readonly Target[],
+  steps: AdvicePart,
+): Advice | null {
+  const lacking = targets.filter(
+    (target) => !fencesOf(inventory, target).some(({ driver }) => driver === 'manual'),
+  );
+  return lacking.length === 0
+    ? advice`${steps}`
+    : advice`add \`- manual\` to the fence of ${lacking.map(nodeKey).join(' and ')} in the inventory and ${steps}`;
+}
+
+/** Records a confirmation, and moves nothing. `despitePower`: a fence of that node reports "on", but is not trusted. */
+export function confirmOff(
+  seen: Observed,
+  targets: readonly Target[],
+  despitePower: (target: Target) => boolean = () => false,
+): Advice | null {
+  const commands = targets.map((target) => {
+    const command = `proxwarden fence confirm ${nodeKey(target)}${despitePower(target) ? ' --despite-power' : ''}`;
+    return unlessWorking(seen, target, `\`${command}\``, { kind: 'confirm-off', command });
+  });
+  return withManualFence(seen.inventory, targets, advice`run ${joinAdvice(commands, ' and ')}`);
+}
