@@ -11,6 +11,7 @@ import {
 } from '../inventory/read/shared-inventory.ts';
 import { installedDirs } from '../system/service-paths.ts';
 import { ALL_NODES_DIRS } from '../system/shared-files.ts';
+import { fileExists } from '../util/cluster-files.ts';
 import { InputError, trySyscall } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
 import type { LogLevel } from './arguments/options.ts';
@@ -112,7 +113,7 @@ function systemDirs(
 function dirsWithoutService(): DirectoryPair {
   if (hasSharedInventory()) return ALL_NODES_DIRS;
   const { state } = ALL_NODES_DIRS;
-  const isInUse = existsSync(join(state, 'state.json.gz')) && !existsSync(INCOMPLETE_MARK);
+  const isInUse = fileExists(join(state, 'state.json.gz')) && !existsSync(INCOMPLETE_MARK);
   return isInUse && process.getuid?.() === 0 ? { ...SYSTEM_DIRS, state } : SYSTEM_DIRS;
 }
 

@@ -4,14 +4,16 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { ActContext } from '../act/operation/context.ts';
 import { secretLocations } from '../inventory/secret-locations.ts';
-import { isOnClusterFs, readFromCluster } from '../state/directory/pmxcfs.ts';
 import { fileFailure, readText, writeDurable } from '../state/durable.ts';
 import { isolationOf, isSharedByNodes, mergeRecord, recordDir, saveRecord } from '../state/local-record.ts';
+import { withLockSync } from '../state/lock/lock.ts';
 import { localCopyOf } from '../system/shared-files.ts';
 import type { Notifier } from '../tell/notify/notifier.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
+import { fileExists, isOnClusterFs, settleReplacements } from '../util/cluster-files.ts';
 import { createDirectory } from '../util/directory.ts';
 import { LockedError, StateError } from '../util/errors.ts';
+import { readRegularFile } from '../util/read-file.ts';
 import { formatDuration, MINUTE_MS } from '../util/units.ts';
 
 /** A power cut may cost pmxcfs its last writes, which is not worth an alert. */
@@ -64,22 +66,25 @@ async function withQuorum({ state, reporter }: ActContext, work: () => Promise<v
 }
 
 /** Copies a valid inventory and its secrets from /etc/pve, so that this node can alert while pmxcfs is stopped. */
-export function copySharedFiles({ inventory, state }: ActContext): void {
+export function copySharedFiles({ inventory, state, runtime }: ActContext): void {
   if (!isSharedByNodes(state)) return;
   const { dir } = inventory;
   const files = [
     ...inventory.files.map((file) => resolve(dir, file)),
     ...secretLocations(inventory).files,
-  ].filter((file) => isOnClusterFs(file) && existsSync(file));
+  ].filter((file) => isOnClusterFs(file) && fileExists(file));
   try {
     for (const file of files) {
-      const [copy, bytes] = [localCopyOf(file), readFromCluster(file)];
+      // After a power cut in a rename, the operator would not find the file under its name.
+      if (!existsSync(file) && isolationOf(state.dir) === null)
+        withLockSync(dir, runtime, () => settleReplacements(dirname(file)));
+      const [copy, bytes] = [localCopyOf(file), readRegularFile(file).bytes];
       if (readText(copy) === bytes.toString('utf8')) continue;
       createDirectory(dirname(copy), 0o700);
       writeDurable(copy, bytes);
     }
     for (const name of isOnClusterFs(dir) ? readdirSync(localCopyOf(dir)) : [])
-      if (!existsSync(join(dir, name))) rmSync(localCopyOf(join(dir, name)), { recursive: true });
+      if (!fileExists(join(dir, name))) rmSync(localCopyOf(join(dir, name)), { recursive: true });
   } catch (error) {
     throw fileFailure(state.local, `copy the inventory to ${recordDir(state.local)}`, error);
   }

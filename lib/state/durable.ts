@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
+import { CLUSTER_FS, settleReplacements } from '../util/cluster-files.ts';
 import { syncDirectory } from '../util/directory.ts';
 import { errnoOf, ReadOnlyStateError, StateError } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
@@ -15,7 +16,7 @@ import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { replaceFile } from '../util/write-file.ts';
 import { giveToOwner } from './directory/owner.ts';
-import { NO_QUORUM_HINT, CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
+import { NO_QUORUM_HINT } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 
 /** A readable reason and the next step for each file system error. */
@@ -44,6 +45,7 @@ const CLUSTER_REASONS: typeof REASONS = {
     'files on the cluster file system are limited to 1 MiB',
     'split the guests across several state directories, or use one on a local disk',
   ],
+  EAGAIN: ['the file keeps changing', 'run the command again'],
   ENOTCONN: ['the cluster file system has stopped', 'run `systemctl restart pve-cluster` on this node'],
 };
 
@@ -81,11 +83,12 @@ export function fileFailure(
 /**
  * Replaces the file's content, which is on disk when this returns. Mode 0600. `beforeReplace` is called just before the
  * replacement; if it throws, the old file stays. Throws StateError (ReadOnlyStateError on pmxcfs without quorum); unless the
- * error states otherwise, the old file is unchanged.
+ * error states otherwise, the old file is unchanged. Returns the file's bytes.
  */
-export function writeDurable(path: string, text: string | Buffer, beforeReplace?: () => void): void {
+export function writeDurable(path: string, text: string | Buffer, beforeReplace?: () => void): Buffer {
+  let written: Buffer;
   try {
-    replaceFile(path, text, {
+    written = replaceFile(path, text, {
       mode: 0o600,
       beforeReplace(temp) {
         giveToOwner(temp);
@@ -105,13 +108,18 @@ export function writeDurable(path: string, text: string | Buffer, beforeReplace?
       'the file was written, but may not survive a power loss',
     );
   }
+  return written;
 }
 
 const ABANDONED_MS = HOUR_MS;
 
-/** Removes temp files of writers that were killed more than an hour ago. Throws FailedError. */
+/**
+ * Completes interrupted replacements, and removes temp files of writers that were killed more than an hour ago. Needs
+ * the lock. Throws FailedError.
+ */
 export function removeStaleTempFiles(folder: string, now: number): void {
   try {
+    settleReplacements(folder);
     for (const name of readdirSync(folder)) {
       if (!name.startsWith('.') || !name.endsWith('.tmp')) continue;
       const path = join(folder, name);
@@ -135,7 +143,7 @@ const MAX_BYTES = 64 * 1024 * 1024;
 function readBytes(path: string): Buffer | null {
   let bytes: Buffer;
   try {
-    bytes = isOnClusterFs(path) ? readFromCluster(path) : readRegularFile(path, { most: MAX_BYTES }).bytes;
+    bytes = readRegularFile(path, { most: MAX_BYTES }).bytes;
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return null;
     throw fileFailure(path, `read ${path}`, error);
@@ -233,8 +241,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
       throw new StateError(
         `cannot write ${this.path}: the file would exceed 64 MiB (nothing was changed); split the guests across several state directories`,
       );
-    const bytes = packed ? gzipSync(plain) : plain;
-    writeDurable(this.path, bytes, beforeReplace);
+    const bytes = writeDurable(this.path, packed ? gzipSync(plain) : plain, beforeReplace);
     this.#seen = { bytes, data: checked.data, json: short };
   }
 

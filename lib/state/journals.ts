@@ -1,9 +1,9 @@
 /** Reads the journal files, one per operation. */
 
-import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Operation } from '../model/operation.ts';
 import type { Clock } from '../util/clock.ts';
+import { listFiles } from '../util/cluster-files.ts';
 import { createSubdirectory } from '../util/directory.ts';
 import { errnoOf, messageOf, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
@@ -119,7 +119,7 @@ function recentFilter(now: number): (file: JournalFile) => boolean {
 
 export function journalNames(folder: string): string[] {
   try {
-    return readdirSync(folder)
+    return listFiles(folder)
       .filter((name) => name.endsWith('.json') && !name.startsWith('.'))
       .toSorted();
   } catch (error) {

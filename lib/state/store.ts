@@ -7,6 +7,7 @@ import { LowSync } from 'lowdb';
 import { emptyState, SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
 import type { State, StoredState } from '../model/state/state.ts';
 import type { Clock } from '../util/clock.ts';
+import { fileExists, isOnClusterFs } from '../util/cluster-files.ts';
 import { createDirectory } from '../util/directory.ts';
 import { errnoOf, InputError, StateError } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
@@ -18,7 +19,6 @@ import {
 } from './directory/location.ts';
 import { assertQuorum } from './directory/members.ts';
 import { giveToOwner } from './directory/owner.ts';
-import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { DurableJson, fileFailure, deepFreeze, removeStaleTempFiles } from './durable.ts';
 import { kindsFile, type Kinds } from './kinds.ts';
 import { decodeState, encodeKinds, encodeState, StateFile } from './legacy.ts';
@@ -93,9 +93,9 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
           kinds.write({ version: 1, guests }, assertHeld);
       },
     };
-    const fileExists = existsSync(file.path);
-    if (fileExists) seen = true;
-    const database = new LowSync<State>(adapter, fileExists ? emptyState() : missingState());
+    const exists = fileExists(file.path);
+    if (exists) seen = true;
+    const database = new LowSync<State>(adapter, exists ? emptyState() : missingState());
     database.read();
     return database;
   };

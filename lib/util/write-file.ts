@@ -15,21 +15,71 @@ import {
   rmSync,
   statSync,
   writeFileSync,
+  writeSync,
 } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, extname, join } from 'node:path';
+import { fileExists, isOnClusterFs, secondNameOf, settleReplacements } from './cluster-files.ts';
 import { syncDirectory } from './directory.ts';
-import { NotAFileError } from './read-file.ts';
+import { keepsChanging, NotAFileError, readRegularFile } from './read-file.ts';
+
+interface ReplaceOptions {
+  readonly mode: number;
+  readonly beforeReplace?: ((temp: string) => void) | undefined;
+}
 
 /**
  * Replaces a file, or a link, which is not followed. `mode` is subject to the umask. `beforeReplace` gets the path of
  * the new file once that is complete and synced; if it throws, the old file stays. The new name survives a power loss
- * once the directory has been synced, too (syncDirectory). If this throws, nothing has changed.
+ * once the directory has been synced, too (syncDirectory). If this throws, nothing has changed. Returns the file's
+ * bytes, which on pmxcfs may end in padding.
  */
-export function replaceFile(
-  path: string,
-  text: string | Buffer,
-  { mode, beforeReplace }: { mode: number; beforeReplace?: ((temp: string) => void) | undefined },
-): void {
+export function replaceFile(path: string, text: string | Buffer, options: ReplaceOptions): Buffer {
+  const bytes = typeof text === 'string' ? Buffer.from(text) : text;
+  if (isOnClusterFs(path) && fileExists(path)) return replaceOnCluster(path, bytes, options);
+  replaceByRename(path, bytes, options);
+  return bytes;
+}
+
+/** Up to this size, one write is one transaction of pmxcfs. */
+export const IN_PLACE_MAX_BYTES = 64 * 1024;
+
+/** What the readers of each format ignore at its end. */
+const PADDING: Readonly<Record<string, string>> = { '.gz': '\0', '.json': ' ', '.yaml': '\n', '.yml': '\n' };
+
+const IN_PLACE_ATTEMPTS = 3;
+
+/**
+ * Avoids the gap of a rename (cluster-files.ts) by writing in place. Truncating would be a second transaction, so
+ * shorter content is padded. Other content gets the second name first, under which readers find it during the gap.
+ */
+function replaceOnCluster(path: string, bytes: Buffer, options: ReplaceOptions): Buffer {
+  settleReplacements(dirname(path), basename(path));
+  const padding = PADDING[extname(path)];
+  let present = readRegularFile(path).bytes;
+  for (let attempt = 0; attempt < IN_PLACE_ATTEMPTS; attempt += 1) {
+    const length = Math.max(bytes.length, present.length);
+    if (length > IN_PLACE_MAX_BYTES || (length > bytes.length && padding === undefined)) {
+      replaceByRename(secondNameOf(path), bytes, options);
+      renameSync(secondNameOf(path), path);
+      return bytes;
+    }
+    const padded = Buffer.concat([bytes, Buffer.alloc(length - bytes.length, padding)]);
+    const file = openSync(path, 'r+');
+    try {
+      // A repetition only repairs the first write, so nothing may prevent it.
+      if (attempt === 0) options.beforeReplace?.(path);
+      writeSync(file, padded, 0, length, 0);
+    } finally {
+      closeSync(file);
+    }
+    // A joining node's database may have brought a longer file since the read. Its end would corrupt the content.
+    present = readRegularFile(path).bytes;
+    if (present.length === length || !padded.equals(present.subarray(0, length))) return padded;
+  }
+  throw keepsChanging(path);
+}
+
+function replaceByRename(path: string, text: Buffer, { mode, beforeReplace }: ReplaceOptions): void {
   // The new file is in the same directory, since a rename does not cross file systems. Nobody can guess its name and
   // put a link there; two writers, even on two hosts, never get the same one; and programs that scan a directory (cron,
   // node_exporter) ignore it.
@@ -56,7 +106,9 @@ export function rewriteFile(path: string, text: string): void {
   const old = lstatSync(path, { throwIfNoEntry: false });
   const us = process.geteuid?.();
   const preserveOwner =
-    old?.isFile() === true && (old.uid === us || (us === 0 && old.uid === statSync(dirname(path)).uid));
+    !isOnClusterFs(path) &&
+    old?.isFile() === true &&
+    (old.uid === us || (us === 0 && old.uid === statSync(dirname(path)).uid));
   replaceFile(path, text, {
     mode: 0o666,
     beforeReplace(temp) {

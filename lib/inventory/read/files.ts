@@ -4,6 +4,7 @@ import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Checkout } from '../../model/inventory/checkout.ts';
+import { listFiles } from '../../util/cluster-files.ts';
 import { realPath } from '../../util/directory.ts';
 import { trySyscall } from '../../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../../util/read-file.ts';
@@ -99,7 +100,7 @@ function readFiles(dir: string, from = dir, only?: string): InventoryDirectory {
         'specify the directory that contains the inventory files',
       );
     root = realpathSync(from);
-    names = only === undefined ? readdirSync(from).filter(isInventoryFile).toSorted() : [only];
+    names = only === undefined ? listFiles(from).filter(isInventoryFile).toSorted() : [only];
   } catch (error) {
     const missing = errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR';
     return missing

@@ -1,6 +1,7 @@
 /** Tests the state on a simulated pmxcfs that behaves as measured (test/scenarios/harness/cluster-fs.ts). */
 
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import {
   existsSync,
@@ -13,21 +14,28 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import type { Invocation } from '../../../lib/cli/command.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { isLastNode, leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
 import { assertMovable, copyState } from '../../../lib/features/setup/install/nodes/move.ts';
+import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import { readText, writeDurable } from '../../../lib/state/durable.ts';
 import { appendEvents, readEvents } from '../../../lib/state/events.ts';
 import { registerNode } from '../../../lib/state/installed-nodes.ts';
+import { openJournalFolder } from '../../../lib/state/journals.ts';
 import { lockAt } from '../../../lib/state/lock/cluster-lock.ts';
 import { openOperations, type OperationStore } from '../../../lib/state/operations.ts';
 import { openState, type StateStore } from '../../../lib/state/store.ts';
+import { secondNameOf } from '../../../lib/util/cluster-files.ts';
+import { createDirectory } from '../../../lib/util/directory.ts';
 import { LockedError, ReadOnlyStateError } from '../../../lib/util/errors.ts';
+import { readRegularText } from '../../../lib/util/read-file.ts';
+import { rewriteFile } from '../../../lib/util/write-file.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Membership } from '../../scenarios/harness/cluster-fs.ts';
 import { watchFiles } from '../../scenarios/harness/files.ts';
 import { Runner, runners } from '../../scenarios/harness/runner.ts';
@@ -113,6 +121,122 @@ class Cluster implements Membership {
     return { ...store, as: (work) => runners.run(runner, () => work(store)) };
   }
 }
+
+describe('replacing a file that a process has open', () => {
+  const INVENTORY = '/etc/pve/priv/proxwarden/inventory';
+  const noise = (length: number) => createHash('shake256', { outputLength: length }).digest('hex');
+  const [TINY, SMALL, LARGE, HUGE] = [10, 2_000, 80_000, 90_000];
+  const files = {
+    state: {
+      path: `${DIR}/state.json.gz`,
+      write: (cluster: Cluster, filler: string) =>
+        cluster.state().update((s) => void Object.assign(s, { filler })),
+      read: (cluster: Cluster): unknown => Reflect.get(cluster.state().read(), 'filler'),
+    },
+    journal: {
+      path: `${DIR}/operations/${ID}.json`,
+      write: async (cluster: Cluster, inventory: string) => {
+        createDirectory(`${cluster.state().dir}/operations`);
+        const lease = { host: 'pve1', pid: 1, started: null, heartbeatAt: 1 };
+        openJournalFolder(`${DIR}/operations`, cluster.clock)
+          .fileOf(`${ID}.json`)
+          .write({ ...draftOperation(ID, 'web'), inventory, lease });
+      },
+      read: (cluster: Cluster) => openOperations(DIR, { clock: cluster.clock }).running()[0]?.inventory,
+    },
+    inventory: {
+      path: `${INVENTORY}/home.yaml`,
+      write: async (_: Cluster, text: string) => {
+        createDirectory(INVENTORY);
+        rewriteFile(`${INVENTORY}/home.yaml`, `${text}\n`);
+      },
+      read: () => readInventoryDirectory(INVENTORY).sources[0]?.text.trimEnd(),
+    },
+    secret: {
+      path: `${INVENTORY}/token`,
+      write: async (_: Cluster, text: string) => {
+        createDirectory(INVENTORY);
+        rewriteFile(`${INVENTORY}/token`, text);
+      },
+      read: () => readRegularText(`${INVENTORY}/token`),
+    },
+  };
+  const POWER_CUT = new Error('power cut');
+
+  for (const [name, { path, write, read }] of Object.entries(files)) {
+    const put = (cluster: Cluster, size: number) =>
+      cluster.on('pve1', async () => void (await write(cluster, noise(size))));
+    const assertHas = (cluster: Cluster, size: number) =>
+      assert.ok(cluster.on('pve2', () => read(cluster)) === noise(size), `another node reads ${size} bytes`);
+    const assertRepaired = async (cluster: Cluster) => {
+      cluster.fs.duringRename = null;
+      await put(cluster, SMALL);
+      assertHas(cluster, SMALL);
+      assert.deepEqual(
+        cluster.on('pve2', () => readdirSync(dirname(path))),
+        [basename(path)],
+      );
+    };
+
+    for (const [from, to] of [
+      [TINY, SMALL],
+      [SMALL, TINY],
+      [SMALL, LARGE],
+      [LARGE, HUGE],
+      [LARGE, TINY],
+    ] as const)
+      test(`a power cut loses no ${name} that changes from ${from} to ${to} bytes`, async () => {
+        const cluster = new Cluster();
+        await put(cluster, from);
+        cluster.fs.duringRename = () => {
+          throw POWER_CUT;
+        };
+        const isInPlace = Math.max(from, to) < LARGE && (name !== 'secret' || to > from);
+        await (isInPlace ? put(cluster, to) : assert.rejects(put(cluster, to), POWER_CUT));
+        assertHas(cluster, to);
+        await assertRepaired(cluster);
+      });
+
+    test(`a power cut in a rename by release 0.1.0 loses no ${name}`, async () => {
+      const cluster = new Cluster();
+      await put(cluster, TINY);
+      cluster.fs.duringRename = () => {
+        throw POWER_CUT;
+      };
+      cluster.on('pve1', () => {
+        const temp = join(dirname(path), `.${basename(path)}.77.0123abcd.tmp`);
+        writeFileSync(temp, readFileSync(path));
+        assert.throws(() => fs.renameSync(temp, path), POWER_CUT);
+      });
+      assertHas(cluster, TINY);
+      await assertRepaired(cluster);
+    });
+
+    test(`a replacement of the ${name} that never began is ignored and removed`, async () => {
+      const cluster = new Cluster();
+      await put(cluster, TINY);
+      cluster.on('pve1', () => writeFileSync(secondNameOf(path), 'abandoned'));
+      assertHas(cluster, TINY);
+      await assertRepaired(cluster);
+    });
+  }
+
+  test('a file that grows just before the write keeps none of its end', () => {
+    new Cluster().on('pve1', () => {
+      const path = '/etc/pve/priv/a.json';
+      writeDurable(path, '[1]');
+      writeDurable(path, '[2]', () => writeFileSync(path, '[3, 4, 5]'));
+      assert.deepEqual(JSON.parse(readRegularText(path)), [2]);
+    });
+  });
+
+  test('a new file whose writer was killed does not exist', () => {
+    new Cluster().on('pve1', () => {
+      writeFileSync('/etc/pve/priv/.a.json.77.0123abcd.tmp', '[1');
+      assert.equal(readText('/etc/pve/priv/a.json'), null);
+    });
+  });
+});
 
 describe('a state directory on pmxcfs', () => {
   test('is the same on all nodes, and keeps node-specific files on the local disk', async () => {

@@ -226,6 +226,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
     tests: ['integration/system/sh.test.ts', PEERS],
   },
   'lib/util/read-file.ts': regular,
+  'lib/util/write-file.ts': regular,
+  'lib/cli/local-record.ts': regular,
   'lib/features/setup/install/wrapper.ts': ofRoot,
   'lib/features/setup/install/first-poll.ts': {
     limit: '150 s',
@@ -315,11 +317,6 @@ const WAITS: Readonly<Record<string, Listed>> = {
     tests: ['integration/state/lock/lock.test.ts'],
   },
   'lib/state/directory/mounts.ts': kernel,
-  'lib/state/directory/pmxcfs.ts': {
-    limit: 'ten reads to the end of a file; pmxcfs serves reads while it blocks writes',
-    stop: 'ends at once',
-    tests: [SCENARIOS],
-  },
   'lib/state/lock/owner.ts': kernel,
   'lib/tell/heartbeat.ts': deadline('5 s', PEERS),
   'lib/tell/notify/deliver.ts': deadline('10 s', PEERS),

@@ -50,6 +50,11 @@ export function systemError(code: string, syscall: string, path: string): Error 
 export class ClusterFs {
   /** The nodes on which pmxcfs is stopped, so that /etc/pve is empty. */
   readonly stopped = new Set<string>();
+  /**
+   * If set, some process has every file open, so a rename first moves its target away. This is called in the gap, and
+   * may throw to cut the power there.
+   */
+  duringRename: ((node: string, path: string) => void) | null = null;
   #wins = 0;
   readonly #apart = new Set<string>();
   readonly #folder: string;

@@ -56,10 +56,10 @@ export function underWay(state: string, pid: number): Operation[] {
   );
 }
 
-/** The change of phase from one journal file to its replacement, if the table has no such transition; else null. */
+/** The change of phase from one journal file to its new text, if the table has no such transition; else null. */
 export function unlistedTransition(present: string, replacement: string): string | null {
   const before = existsSync(present) ? readOperation(present) : undefined;
-  const after = readOperation(replacement);
+  const after = parseOperation(replacement);
   if (before === undefined || after === undefined) return null;
   const [left, entered] = [phaseOf(before), phaseOf(after)];
   const table: { from: readonly Phase[]; to: readonly Phase[] }[] = Object.values(TRANSITIONS);
@@ -72,7 +72,10 @@ export function unlistedTransition(present: string, replacement: string): string
 const parsed = new Map<string, Operation | undefined>();
 
 export function readOperation(path: string): Operation | undefined {
-  const text = readFileSync(path, 'utf8');
+  return parseOperation(readFileSync(path, 'utf8'));
+}
+
+function parseOperation(text: string): Operation | undefined {
   if (parsed.size > 200) parsed.clear();
   try {
     if (!parsed.has(text)) parsed.set(text, Operation.safeParse(JSON.parse(text)).data);

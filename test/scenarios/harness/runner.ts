@@ -31,7 +31,7 @@ export class Runner {
   /** The runner dies right after this many more durable writes of state or journal; null: it doesn't. */
   writesLeft: number | null;
   writes = 0;
-  /** Called with the real paths before a journal is replaced. */
+  /** Called before a journal is replaced, with its real path and its new text. */
   onJournal: (present: string, replacement: string) => void = () => undefined;
   /** Called after each durable write. */
   onWrite: () => void = () => undefined;
