@@ -1,6 +1,7 @@
 /** What a notification or `status` reports, as data for programs. */
 
 import * as z from 'zod';
+import type { Remedy } from './remedy.ts';
 
 export const Claim = z.object({
   condition: z.string(),
@@ -11,18 +12,12 @@ export const Claim = z.object({
 });
 export type Claim = z.infer<typeof Claim>;
 
-/** A step that the operator is advised to take. */
-export interface Remedy {
-  readonly kind: 'power-off' | 'confirm-off' | 'lower-votes' | 'accept-return-risk' | 'disarm' | 'run';
-  /** The node that is powered off or confirmed off. */
-  readonly node: string | null;
-  readonly command: string | null;
-  /** Where to run the command; null: on the ProxWarden host. */
-  readonly host: string | null;
-  /** The step applies only if the operator finds that the node has failed. */
-  readonly ifFailed: boolean;
+/** An advised command that cuts no power and removes no safeguard. */
+export interface PlainCommand extends Pick<Remedy, 'runOn'> {
+  readonly kind: 'run';
+  readonly command: string;
 }
 
 export interface Item extends Claim {
-  readonly remedies: readonly Remedy[];
+  readonly remedies: readonly (Remedy | PlainCommand)[];
 }

@@ -1,5 +1,6 @@
 /** Sends one message to one target. */
 
+import { channel } from 'node:diagnostics_channel';
 import { request } from 'undici';
 import { whyUnsafeToRun } from '../../inventory/resolve/programs.ts';
 import { readSecret } from '../../inventory/secrets.ts';
@@ -20,6 +21,9 @@ import type { Message } from './message.ts';
 const TIMEOUT_MS = 10_000;
 const MAX_RESPONSE_LENGTH = 4096;
 
+/** Shows each message before a service's format drops its `items`. The tests of their truth subscribe to it. */
+export const outgoingMessages = channel('proxwarden:message');
+
 export type DeliverRuntime = Pick<
   Runtime,
   'clock' | 'env' | 'httpDispatcher' | 'dispatcher' | 'exec' | 'mail'
@@ -33,6 +37,7 @@ export async function deliver(
   signal?: AbortSignal,
 ): Promise<void> {
   const message = statusPage === undefined ? content : { ...content, url: statusPage };
+  outgoingMessages.publish(message);
   const read = (ref: SecretRef): string => readSecret(ref, runtime.env);
   const failed: Failed = (why, cause) =>
     new FailedError(`cannot notify ${name} (${via.kind}): ${plainText(redact(why), 200)}`, { cause });

@@ -1,7 +1,7 @@
 /** Describes alerts and notices as `items`, so that programs need not read sentences. Pure. */
 
-import { remediesIn } from '../../decide/remedies-in.ts';
-import type { Claim, Item } from '../../model/items.ts';
+import type { Claim, Item, PlainCommand } from '../../model/items.ts';
+import type { Remedy } from '../../model/remedy.ts';
 import { getOwn } from '../../util/lists.ts';
 
 /** By the first word of an alert's key. Any other word is the condition's name already. */
@@ -37,13 +37,27 @@ export function claimsOf(
   return [own, ...outages];
 }
 
+interface Advised {
+  readonly text: string;
+  readonly next?: string | undefined;
+  readonly remedies?: readonly Remedy[] | undefined;
+}
+
 /** The advice belongs to the first claim. */
-export function itemsOf(
-  claims: readonly Claim[],
-  { text, next = '' }: { readonly text: string; readonly next?: string | undefined },
-): Item[] {
-  return claims.map((claim, index) => ({
-    ...claim,
-    remedies: index === 0 ? remediesIn(`${text}\n${next}`) : [],
-  }));
+export function itemsOf(claims: readonly Claim[], { text, next = '', remedies = [] }: Advised): Item[] {
+  const plain = commandsIn(`${text} ${next}`).filter(
+    ({ command }) => !remedies.some((remedy) => remedy.command === command),
+  );
+  return claims.map((claim, index) => ({ ...claim, remedies: index === 0 ? [...remedies, ...plain] : [] }));
+}
+
+/** Messages put commands in backticks, as they do with single words and YAML. */
+export function commandsIn(text: string): PlainCommand[] {
+  return [
+    ...text.matchAll(
+      /`([^`]+)`(?: on (?!(?:the|that|this|its?|an?|any|each|both|one|all|another)\b(?!-))([\w-]+))?/g,
+    ),
+  ].flatMap(([, command = '', runOn]) =>
+    /^[a-z][\w-]* /.test(command) ? { kind: 'run', command, ...(runOn === undefined ? {} : { runOn }) } : [],
+  );
 }
