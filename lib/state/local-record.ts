@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { inheritSent, sentOf } from '../model/state/need.ts';
 import type { Isolation } from '../model/state/own-node.ts';
 import type { State } from '../model/state/state.ts';
 import { isClusterFsRunning } from '../system/shared-files.ts';
@@ -84,7 +85,9 @@ export async function mergeRecord(shared: StateStore, deps: Deps): Promise<numbe
     for (const [place, confirmation] of Object.entries(own.fenceConfirmed))
       if (confirmation.at === ownNode.lowering?.at) state.fenceConfirmed[place] = confirmation;
     // The next run reports the end of the isolation.
-    if (own.needs['sight']?.toldAt != null) state.needs['sight'] ??= own.needs['sight'];
+    const { sight } = own.needs;
+    if (sight !== undefined && sentOf(sight) !== undefined)
+      state.needs['sight'] = inheritSent(state.needs['sight'] ?? sight, sentOf(sight));
   });
   await store.update(({ ownNode }) => void delete ownNode?.forkedFrom);
   return lostMs;

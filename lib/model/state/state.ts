@@ -19,6 +19,7 @@ import { KnownGuest } from '../copies/known-guest.ts';
 import { Lineage } from '../copies/lineage.ts';
 import { Copy, Verdict } from '../decision.ts';
 import { Activity } from './activity.ts';
+import { Need } from './need.ts';
 import { NetworkPosition } from './network-position.ts';
 import { Outage } from './outage.ts';
 import { OwnNode } from './own-node.ts';
@@ -375,27 +376,10 @@ export const StoredState = z.object({
     .default(null),
   /** The digest of the synced inventory with which the daily check last ran. */
   checkedInventory: z.string().optional(),
-  /** Problems that require action, by subject: since when, and when they were last reported (null: not yet). */
-  needs: z
-    .record(
-      z.string(),
-      z.object({
-        since: z.number(),
-        toldAt: z.number().nullable(),
-        container: z.string().nullable(),
-        title: z.string().default('ProxWarden requires action'),
-        text: z.string(),
-        /** The next step for the operator. */
-        next: z.string().optional(),
-        /** For a broken inventory: identifies the error, whatever its wording. */
-        fingerprint: z.string().optional(),
-        /** What the alert covers, such as guests. */
-        parts: z.array(z.string()).optional(),
-        /** The condition has ended, but the guest has not recovered. The entry only prevents a second notification. */
-        dormant: z.literal(true).optional(),
-      }),
-    )
-    .default({}),
+  /** Problems that require action, by subject. */
+  needs: z.record(z.string(), Need).default({}),
+  /** By host: the alert that its runs fail. It is not in `needs`, where any other host's run would resolve it. */
+  failedRuns: z.record(z.string(), Need).optional(),
 });
 export type StoredState = z.infer<typeof StoredState>;
 

@@ -66,7 +66,7 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
       content.text,
       ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
     ].join('. '),
-    parts: [...new Set([...(state.needs['sight']?.parts ?? []), ...parts, ...failing])],
+    parts: [...parts, ...failing],
     delayMs: isExpected ? ALERT_DELAY_MS : QUORUM_ALERT_DELAY_MS,
   };
 }

@@ -7,6 +7,7 @@ import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { waitingFor } from '../../util/waits.ts';
+import { atDelivery } from './at-delivery.ts';
 import { isEventOpen, type Progress } from './bundling.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
 import { composeMessage, withHost, type Button, type Message } from './message.ts';
@@ -26,6 +27,8 @@ export interface Notifier {
   recover(notices: readonly Notice[]): void;
   /** Sends the due messages, one per target. Failed messages stay in the outbox. Never rejects. */
   flush(signal?: AbortSignal): Promise<void>;
+  /** The queued notices whose last delivery has failed. */
+  undelivered(): readonly Notice[];
   /** The error messages since the last call. */
   failures(): readonly string[];
 }
@@ -35,7 +38,7 @@ export interface NotifierDeps {
   readonly outbox: OutboxStore;
   /** Where the commands in a message are to be run. Default: this host's name. */
   readonly host?: string | undefined;
-  /** Reads what is still under way. Without it, no notice waits for others. */
+  /** Reads the present. Without it, notices are sent at once, and as they were queued. */
   readonly progress?: () => Progress;
   readonly runtime: DeliverRuntime & Pick<Runtime, 'clock' | 'runner'>;
 }
@@ -46,19 +49,25 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
 
   let buttonsFor: ButtonSource = () => [];
 
-  function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
+  function messageFor(target: NotifyTarget, queued: readonly Notice[]): Message {
+    const present = tolerate(() => progress?.());
+    const notices = present === undefined ? queued : atDelivery(queued, present).map(sanitize);
     const message = withHost(
       composeMessage(notices, runtime.clock.now()),
       host ?? (runtime.runner?.self ?? thisProcess()).host,
     );
+    const buttons = tolerate(() => buttonsFor(target, notices)) ?? [];
+    return buttons.length === 0 ? message : { ...message, buttons };
+  }
+
+  /** An alert matters more than its button or its bundling, so their errors are only reported. */
+  function tolerate<T>(read: () => T): T | undefined {
     try {
-      const buttons = buttonsFor(target, notices);
-      return buttons.length === 0 ? message : { ...message, buttons };
+      return read();
     } catch (error) {
-      // The alert matters more than its button.
       rethrowUnlessExpected(error, undefined);
       failures.push(error.message);
-      return message;
+      return undefined;
     }
   }
 
@@ -67,13 +76,7 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
     let known: Progress | undefined;
     return (notice) => {
       if (progress === undefined || notice.joins === undefined) return false;
-      try {
-        return isEventOpen(notice, (known ??= progress()));
-      } catch (error) {
-        rethrowUnlessExpected(error, undefined);
-        failures.push(error.message);
-        return false;
-      }
+      return tolerate(() => isEventOpen(notice, (known ??= progress()))) ?? false;
     };
   }
 
@@ -106,13 +109,7 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
 
   function put(notices: readonly Notice[], recipients: () => readonly NotifyTarget[]): void {
     if (targets.length === 0 || notices.length === 0) return;
-    const clean = notices.map((notice) => ({
-      ...notice,
-      key: redact(notice.key),
-      title: plainText(redact(notice.title), 200),
-      text: plainText(redact(notice.text), TEXT_MAX),
-      ...(notice.next === undefined ? {} : { next: plainText(redact(notice.next), TEXT_MAX) }),
-    }));
+    const clean = notices.map(sanitize);
     try {
       outbox.add(clean, recipients());
     } catch (error) {
@@ -131,6 +128,20 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
         .catch((error: unknown) => void failures.push(messageOf(error)));
       return last;
     },
-    failures: () => failures.splice(0),
+    undelivered: () =>
+      (tolerate(() => outbox.waiting()) ?? []).flatMap(({ failure, notice }) =>
+        failure === null ? [] : [notice],
+      ),
+    failures: () => [...new Set(failures.splice(0))],
+  };
+}
+
+function sanitize(notice: Notice): Notice {
+  return {
+    ...notice,
+    key: redact(notice.key),
+    title: plainText(redact(notice.title), 200),
+    text: plainText(redact(notice.text), TEXT_MAX),
+    ...(notice.next === undefined ? {} : { next: plainText(redact(notice.next), TEXT_MAX) }),
   };
 }

@@ -10,13 +10,13 @@ import { isOnClusterFs } from '../../state/directory/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';
 import { withReentrantLock } from '../../state/lock/lock.ts';
 import type { Clock } from '../../util/clock.ts';
-import { DAY_MS, HOUR_MS } from '../../util/units.ts';
+import { DAY_MS } from '../../util/units.ts';
 import { bundle } from './bundling.ts';
 import { Notice } from './notices.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
-const RETRY_DELAYS_MS = [60_000, 120_000, 300_000, 900_000, HOUR_MS];
+const RETRY_DELAYS_MS = [60_000, 120_000, 300_000];
 /** Undelivered messages expire after this time. */
 const EXPIRY_MS = 3 * DAY_MS;
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
@@ -119,11 +119,11 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
             isOpen,
           );
           outbox.waiting = outbox.waiting.filter((entry) => !drop.includes(entry));
-          // A resolution must not arrive before the alert that is waiting for its retry.
-          const hasNews = send.some(({ attempts }) => attempts === 0);
+          // A target's retries go together, so that no resolution arrives before its alert.
           const taken = outbox.waiting.filter(
             (entry) =>
-              send.includes(entry) || (hasNews && entry.target === target.name && entry.failure !== null),
+              send.includes(entry) ||
+              (send.length > 0 && entry.target === target.name && entry.failure !== null),
           );
           for (const entry of taken) entry.notBefore = now + CLAIM_MS;
           return structuredClone(taken);

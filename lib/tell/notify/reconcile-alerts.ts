@@ -1,6 +1,7 @@
 /** Decides which alerts are sent, repeated or resolved in a run. Pure. */
 
 import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
+import { inheritSent, sentOf } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
 import { DAY_MS, formatDuration, formatMoment, formatSince, HOUR_MS } from '../../util/units.ts';
@@ -62,7 +63,8 @@ export function reconcileAlerts(
     const isAnother =
       earlier?.dormant === true && (earlier.title !== content.title || content.container === null);
     const before = isAnother ? undefined : earlier;
-    const coversMore = parts?.some((part) => before?.parts?.includes(part) === false) === true;
+    const sent = sentOf(earlier);
+    const coversMore = parts?.some((part) => sent?.parts?.includes(part) === false) === true;
     // If the clock was set back, restart the timer.
     const since = Math.min(before?.since ?? now, now);
     const toldAt = before?.toldAt == null || coversMore ? null : Math.min(before.toldAt, now);
@@ -80,15 +82,23 @@ export function reconcileAlerts(
         title: `${content.title}${lasts}`,
         claims: claimsOf({ key, parts }, 'present'),
       });
-    ledger[key] = { since, toldAt: due ? now : toldAt, ...stored };
+    // A part may be missing after a failed read. Only what was seen to recover is news when it fails again.
+    const lasting = sent?.parts?.filter(
+      (part) => !isAnother && !up.has(part) && !up.has(content.container ?? part),
+    );
+    ledger[key] = inheritSent(
+      { since, toldAt: due ? now : toldAt, ...stored },
+      sent && { ...sent, parts: lasting },
+    );
   }
   const open = needs.map(({ key }) => key);
   const raised = needs.flatMap(({ key, parts = [] }) =>
     key.startsWith('ahead ') && !Object.hasOwn(known, key) ? parts : [],
   );
   for (const [key, entry] of Object.entries(known)) {
-    const { toldAt, container, title, parts } = entry;
-    if (toldAt === null || Object.hasOwn(ledger, key)) continue;
+    const { container, title, parts } = entry;
+    const toldAt = sentOf(entry)?.at;
+    if (toldAt === undefined || Object.hasOwn(ledger, key)) continue;
     // Another obstacle has taken this one's place, and may only hide it.
     if (key.startsWith('ahead ') && parts?.every((part) => raised.includes(part)) === true) continue;
     if (container === null ? key === 'sight' && down.length > 0 : unsettled.has(container)) {

@@ -85,8 +85,9 @@ export function sendOnlyAlert(deps: Deps, alert: Alert): Promise<string[]> {
   };
   return sendChanges(deps, state.read(), ({ needs }) => {
     const earlier = needs[alert.key];
-    // An entry without parts is about another problem.
-    const known = earlier?.parts === undefined ? {} : { [alert.key]: earlier };
+    // An entry without parts is about another problem, which has ended.
+    const ended = earlier?.parts === undefined ? ({ dormant: true } as const) : {};
+    const known = earlier === undefined ? {} : { [alert.key]: { ...earlier, ...ended } };
     const { ledger, notices } = reconcileAlerts(known, [withoutSecrets(alert)], present);
     return { ledger: { ...needs, ...ledger }, notices };
   });
@@ -234,10 +235,13 @@ function upOf({ decisions, observation }: RunResult): Set<string> {
 function comparisonKey(needs: State['needs']): string {
   return JSON.stringify(
     Object.entries(needs).map(
-      ([key, { since, toldAt, container, title, text, next, fingerprint, dormant, parts }]) =>
+      ([
+        key,
+        { since, toldAt, container, title, text, next, fingerprint, dormant, parts, sent, isUnknown },
+      ]) =>
         isShownInStatus(key) || key.startsWith('jobs ')
-          ? [key, since, toldAt, container, title, text, next, fingerprint, dormant, parts]
-          : [key, since, toldAt, fingerprint],
+          ? [key, since, toldAt, container, title, text, next, fingerprint, dormant, parts, sent, isUnknown]
+          : [key, since, toldAt, fingerprint, isUnknown],
     ),
   );
 }

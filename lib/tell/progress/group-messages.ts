@@ -5,10 +5,12 @@ import { listed } from '../../util/text.ts';
 
 /** The start of a title with good news. */
 export const RESOLVED = 'Resolved: ';
+/** The start of the title of an alert that ended before its delivery. */
+export const EARLIER = 'Earlier: ';
 
 export interface GuestMessage {
   readonly container: string | null;
-  /** Starts with the guest's name, or with RESOLVED and the name: `web is down`, `web: failover started`. */
+  /** Starts with the guest's name, or with such a prefix and the name: `web is down`, `web: failover started`. */
   readonly title: string;
   readonly text: string;
   /** The operator's next step. */
@@ -90,7 +92,7 @@ export function nextSteps(all: readonly GuestMessage[]): string[] {
 }
 
 function prefixOf({ title }: GuestMessage): string {
-  return title.startsWith(RESOLVED) ? RESOLVED : '';
+  return [RESOLVED, EARLIER].find((prefix) => title.startsWith(prefix)) ?? '';
 }
 
 function predicateOf(message: GuestMessage): string {

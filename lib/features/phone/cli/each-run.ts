@@ -9,6 +9,7 @@ import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
 import { responseFrom } from '../../../decide/proof/failed-reads.ts';
 import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { hasRequestedStart } from '../../../model/phase.ts';
+import type { Situation } from '../../../model/situation.ts';
 import { openOutbox } from '../../../tell/notify/outbox.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { guestsAffectedBy, situationOf } from '../act/situation.ts';
@@ -24,6 +25,8 @@ import { announce, isAbandoned } from './requests.ts';
 
 /** A new process has this long to take its request. */
 const START_WITHIN_MS = 30_000;
+/** A confirmed failover has begun after this time, or has been refused. */
+const BEGIN_WITHIN_MS = 120_000;
 
 /** Returns the errors. None of them stops the run, or keeps a node from being powered on. */
 export async function servePhone(session: Session, result: RunResult): Promise<string[]> {
@@ -144,6 +147,11 @@ async function startRequests(session: Session): Promise<string[]> {
   return problems;
 }
 
+/** The request may come from a terminal, or be in the local record of a node that had no quorum when it was made. */
+function isAboutToMove({ state, now }: Situation, place: string): boolean {
+  return Math.abs(now - (state.fenceConfirmed[place]?.at ?? 0)) < BEGIN_WITHIN_MS;
+}
+
 /** As long as a node waits for an operator, the target has a Review button that works. */
 function askAgain(session: Session, own: PhoneTarget, { observation, decisions }: RunResult): void {
   const { name } = own;
@@ -158,7 +166,7 @@ function askAgain(session: Session, own: PhoneTarget, { observation, decisions }
       requests.some((request) => request.place === place) ||
       codes.some((code) => code.place === place && (code.target === name || code.choice.kind !== 'review')) ||
       queued.some(({ target, notice }) => target === name && notice.action?.place === place);
-    const isMoving = operationsRelyingOnFence(session, at).length > 0;
+    const isMoving = operationsRelyingOnFence(session, at).length > 0 || isAboutToMove(situation, place);
     const isBooting =
       peer === null &&
       decisions.some(

@@ -89,7 +89,7 @@ test('a failed notification is retried with backoff across processes until the n
   b.broken.add('phone');
   b.notifier().add([about('web is down')]);
   const attempts: number[] = [];
-  for (let minute = 0; minute <= 70; minute += 1) {
+  for (let minute = 0; minute <= 25; minute += 1) {
     const run = b.notifier();
     await run.flush();
     for (const why of run.failures()) {
@@ -98,16 +98,30 @@ test('a failed notification is retried with backoff across processes until the n
     }
     b.wait(MINUTE);
   }
-  assert.deepEqual(attempts, [0, 1, 3, 8, 23]);
+  assert.deepEqual(attempts, [0, 1, 3, 8, 13, 18, 23]);
   assert.deepEqual(b.told, ['log: web is down'], 'the other target was not held up');
   assert.equal(
     b.outbox.waiting()[0]?.failure,
     'cannot notify phone (exec): the program exited with code 1: no network',
   );
   b.broken.clear();
-  b.wait(60 * MINUTE);
+  b.wait(2 * MINUTE);
   await b.notifier().flush();
   assert.deepEqual(b.told, ['log: web is down', 'phone: web is down']);
+});
+
+test("a target's retries go together", async (t) => {
+  const b = bench(t);
+  const run = b.notifier([PHONE]);
+  b.broken.add('phone');
+  for (const container of ['web', 'db']) {
+    run.add([about(`${container} is down`, { container })]);
+    await run.flush();
+  }
+  b.broken.clear();
+  b.wait(MINUTE);
+  await run.flush();
+  assert.deepEqual(b.told, ['phone: web and db are down']);
 });
 
 test('another run resends the notification of a killed run, but only after its claim expires', async (t) => {

@@ -1,0 +1,88 @@
+/** Compares queued alerts with the present, so that a late message is true when it arrives (invariant 18). Pure. */
+
+import { getOwn } from '../../util/lists.ts';
+import { EARLIER } from '../progress/group-messages.ts';
+import type { Progress } from './bundling.ts';
+import { claimsOf } from './items.ts';
+import type { Notice } from './notices.ts';
+
+/**
+ * Keeps the newest alert about each condition, with its current text, or as past. Only a later poll can end a
+ * condition; in doubt, an alert stays as it is. So do events.
+ */
+export function atDelivery(notices: readonly Notice[], present: Progress): Notice[] {
+  return notices
+    .filter((notice) => !notices.some((other) => supersedes(other, notice)))
+    .map((notice) => {
+      if (isAnswered(notice, present)) return asPast(notice);
+      return isAlert(notice) && (present.state.lastRunAt ?? 0) > notice.at
+        ? refresh(notice, present)
+        : notice;
+    });
+}
+
+/** An alert without urgency, button or instruction. Its text may contain an instruction too. Events are unchanged. */
+export function asPast(notice: Notice): Notice {
+  if (!isAlert(notice)) return notice;
+  const { next: _next, action: _action, replacesDown: _replacesDown, claims, ...rest } = notice;
+  return {
+    ...rest,
+    urgency: 'info',
+    title: `${EARLIER}${notice.title}`,
+    text: 'This alert was delayed, and no longer applies.',
+    claims: claims?.map((claim) => ({ ...claim, state: 'past' })),
+  };
+}
+
+/** The key in `needs` of an alert or its all-clear. In every release, their own keys are `KEY [over] TIME`. */
+function conditionOf({ topic, key, at }: Notice): string | undefined {
+  const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)$/.exec(key) ?? [];
+  return topic === 'needs-person' && Number(time) === at ? condition : undefined;
+}
+
+function isAlert(notice: Notice): boolean {
+  const { urgency, topic, action } = notice;
+  return (
+    urgency !== 'info' && (topic === 'down' || action !== undefined || conditionOf(notice) !== undefined)
+  );
+}
+
+function supersedes(newer: Notice, older: Notice): boolean {
+  const condition = conditionOf(older);
+  return condition !== undefined && newer.at > older.at && conditionOf(newer) === condition && isAlert(newer);
+}
+
+/** Whether the question about a failed node is settled, because the node has returned or the failover has begun. */
+function isAnswered({ action, container, at }: Notice, { state, running }: Progress): boolean {
+  if (action === undefined) return false;
+  const moves = [
+    ...running.flatMap((op) => (op.kind === 'failover' ? [[op.container, op.createdAt] as const] : [])),
+    ...Object.entries(state.containers).map(([name, guest]) => [name, guest.lastFailoverAt ?? 0] as const),
+  ];
+  return (
+    (state.lastSeenOnline[action.place] ?? 0) > at ||
+    moves.some(([name, movedAt]) => movedAt > at && name === (container ?? name))
+  );
+}
+
+function refresh(notice: Notice, { state }: Progress): Notice {
+  const key = conditionOf(notice);
+  if (key === undefined) {
+    const guest = getOwn(state.containers, notice.container ?? '');
+    return guest?.verdict?.kind === 'healthy' && !guest.down ? asPast(notice) : notice;
+  }
+  const need = getOwn(state.needs, key);
+  if (need === undefined || need.since > notice.at) return asPast(notice);
+  // A guest's entry is also dormant after one failed read.
+  if (need.dormant === true) return need.container === null ? asPast(notice) : notice;
+  const { title, text, next, parts } = need;
+  return {
+    ...notice,
+    // A reminder's title ends with the duration.
+    title: notice.title.startsWith(title) ? notice.title : title,
+    text,
+    next,
+    action: parts?.includes(notice.action?.place ?? '') === true ? notice.action : undefined,
+    claims: claimsOf({ key, parts }, need.isUnknown === true ? 'unknown' : 'present'),
+  };
+}

@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
+import type { Need } from '../../../lib/model/state/need.ts';
+import type { State } from '../../../lib/model/state/state.ts';
+import { atDelivery } from '../../../lib/tell/notify/at-delivery.ts';
+import { createNotice, type Alert, type Notice } from '../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
+
+const NOW = Date.UTC(2026, 10, 22, 12);
+const LATER = NOW + 600_000;
+const PLACE = 'home/pve1';
+const CONTENT = { container: 'web', title: 'pve1 is down', text: 'old', next: 'unplug', parts: [PLACE] };
+const ALERT: Alert = { ...CONTENT, key: 'container web', action: { kind: 'failover', place: PLACE } };
+
+interface Poll {
+  readonly alert?: Partial<Alert>;
+  readonly up?: readonly string[];
+  readonly down?: readonly string[];
+}
+
+/** The notices of one poll per minute. */
+function play(...polls: Poll[]): Notice[] {
+  let known: State['needs'] = {};
+  return polls.flatMap(({ alert, up, down }, minute) => {
+    const present = { now: NOW + minute * 60_000, repeatMs: null, up: new Set(up), unsettled: new Set(down) };
+    const { ledger, notices } = reconcileAlerts(known, alert ? [{ ...ALERT, ...alert }] : [], present);
+    known = ledger;
+    return notices;
+  });
+}
+
+const deliver = (notices: readonly Notice[], state: Partial<State>): Notice[] =>
+  atDelivery(notices, { state: { ...emptyState(), lastRunAt: LATER, ...state }, running: [], now: LATER });
+
+const stored = (change: Partial<Need> = {}): Partial<State> => ({
+  needs: { [ALERT.key]: { ...CONTENT, since: NOW, toldAt: NOW, ...change } },
+});
+
+const RAISED = { alert: {} };
+const UNCHANGED = ['urgent', 'present', 'unplug', PLACE];
+const PAST = ['info', 'past', undefined, undefined];
+const MOVED = { ...emptyGuestState(), lastFailoverAt: LATER };
+
+for (const [name, state, expected] of [
+  ['its condition lasts', stored(), UNCHANGED],
+  ['no poll has followed', { lastRunAt: NOW }, UNCHANGED],
+  ['a read has failed', stored({ dormant: true }), UNCHANGED],
+  ['another guest has moved', { ...stored(), containers: { db: MOVED } }, UNCHANGED],
+  ['its advice has changed', stored({ next: 'wait', parts: [] }), ['urgent', 'present', 'wait', undefined]],
+  ['its condition has ended', {}, PAST],
+  ['another outage has begun', stored({ since: LATER, toldAt: null }), PAST],
+  ['the node has returned', { ...stored({ dormant: true }), lastSeenOnline: { [PLACE]: LATER } }, PAST],
+  [
+    'its guest has moved since the last poll',
+    { ...stored(), lastRunAt: NOW, containers: { web: MOVED } },
+    PAST,
+  ],
+] satisfies [string, Partial<State>, unknown[]][])
+  test(`an alert is delivered late, and ${name}`, () => {
+    const sent = deliver(play(RAISED), state);
+    assert.deepEqual(
+      sent.map(({ urgency, claims, next, action }) => [urgency, claims?.[0]?.state, next, action?.place]),
+      [expected],
+    );
+  });
+
+test('of a condition that has returned, only the newest alert is delivered', () => {
+  const queued = play(RAISED, {}, RAISED);
+  assert.equal(queued.length, 3);
+  assert.deepEqual(deliver(queued, stored()), queued.slice(-1));
+});
+
+test('events and all-clears are delivered unchanged', () => {
+  const queued = [
+    createNotice(NOW, 'needs-person', 'urgent', null, 'cannot delete CT 101', ''),
+    createNotice(NOW, 'failover', 'urgent', 'web', 'web: failover FAILED', ''),
+    ...play(RAISED, {}).slice(1),
+  ];
+  assert.deepEqual(deliver(queued, {}), queued);
+});
+
+const DELAYED = { alert: { title: 'another', delayMs: 600_000, parts: ['more'] } };
+
+for (const [name, polls, expected] of [
+  ['a part that one poll missed is not sent again', [{ alert: { parts: [] } }, RAISED], []],
+  ['a new part is sent', [{ alert: { parts: ['auto'] } }, RAISED], ['present']],
+  ['a node that fails again is sent again', [{ alert: { parts: [] }, up: [PLACE] }, RAISED], ['present']],
+  ['an unsent addition keeps the all-clear', [DELAYED, DELAYED, {}, {}], ['resolved']],
+  ['an unsent successor inherits the all-clear', [{ down: ['web'] }, DELAYED, {}], ['resolved']],
+] satisfies [string, Poll[], string[]][])
+  test(name, () => {
+    const states = play(RAISED, ...polls).map(({ claims }) => claims?.[0]?.state);
+    assert.deepEqual(states, ['present', ...expected]);
+  });
