@@ -7,6 +7,7 @@ import { escapeWorkflowCommands } from '../tell/progress/github-actions.ts';
 import { InputError, EXIT, type ExitCode } from '../util/errors.ts';
 import { redact } from '../util/redact.ts';
 import { printable } from '../util/text.ts';
+import { VERSION } from '../util/version.ts';
 import { completions } from './arguments/completion.ts';
 import { resolveGuestArgs } from './arguments/guest-names.ts';
 import { formatHelp } from './arguments/help.ts';
@@ -20,10 +21,6 @@ import { stateOfOpenOperations } from './local-state.ts';
 import { isDebug, reportError } from './report-error.ts';
 import { openInventory } from './session.ts';
 import type { Io } from './terminal/io.ts';
-
-/** The bundler fills this in; sources that Node runs directly have none. */
-declare const PROXWARDEN_VERSION: string | undefined;
-const VERSION = typeof PROXWARDEN_VERSION === 'string' ? PROXWARDEN_VERSION : 'from source';
 
 /** An entry in the list of commands. The command is loaded when it runs. */
 export interface CommandEntry extends CommandHelp {

@@ -16,6 +16,7 @@ import { readRoute } from '../system/routes.ts';
 import { sendMail } from '../tell/notify/mail.ts';
 import { systemClock } from '../util/clock.ts';
 import { waitingFor } from '../util/waits.ts';
+import { systemNode } from './local-node.ts';
 
 /** The PATH for cron jobs, which often have none. It covers `ping` and plugins. */
 const FALLBACK_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -48,6 +49,7 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
       ...hostAddresses(),
       upMs: uptime() * 1000,
     }),
+    localNode: systemNode(),
     route: async (host) => waitingFor(`the address of ${host}`, readRoute(host, systemClock)),
     shell: async (request) => waitingFor(`the root shell on ${request.node}`, rootShell(request, deps)),
     console: async (request) =>

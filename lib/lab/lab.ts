@@ -1,6 +1,7 @@
 import { serve } from './api/daemons.ts';
 import type { Checker } from './checker.ts';
 import { requestStart, requestStop } from './cluster/ha-requests.ts';
+import { localNodeOf } from './cluster/local-node.ts';
 import type { Nodes } from './cluster/nodes.ts';
 import { shutdownNode } from './cluster/power.ts';
 import { createWorld } from './create-world.ts';
@@ -120,6 +121,16 @@ export class Lab implements LabControl {
   /** Installs or removes a node's boot hold. It takes effect at the next boot. */
   setBootHold(node: string, installed: boolean): void {
     this.#world.nodes.get(node).bootHold = installed;
+  }
+
+  /** Supplies the part of a node's boot hold that reads ProxWarden's files, which the lab does not have. */
+  setMarkerCheck(node: string, isMarked: () => boolean): void {
+    this.#world.nodes.get(node).isMarked = isMarked;
+  }
+
+  /** A node as a program on it sees it. */
+  localNode(node: string): ReturnType<typeof localNodeOf> {
+    return localNodeOf(this.#world, node);
   }
 
   /** Puts pmxcfs into local mode, also for later boots. Only for a node whose peers are off. */

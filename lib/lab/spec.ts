@@ -167,6 +167,8 @@ interface NodeSpec {
   readonly excludePath?: string;
   /** `startall-onboot-delay`, in seconds. Default: 0. */
   readonly onbootDelay?: number;
+  /** `quorum_votes` in corosync.conf. Default: 1. */
+  readonly votes?: number;
   /** The SHA-256 fingerprint of its API's certificate, as in GET /nodes. */
   readonly fingerprint?: string;
   /** The node's version, if it differs from the cluster's. */

@@ -1,5 +1,6 @@
 import type { Dispatcher } from 'undici';
 import type { Clock } from '../util/clock.ts';
+import type { LocalNode } from './cluster/local-node.ts';
 import type { ProbeResult } from './cluster/observation.ts';
 import type { ShellConfig, Tls } from './inventory/inventory.ts';
 import type { ProbeSpec } from './inventory/probe.ts';
@@ -57,6 +58,8 @@ export interface Runtime {
     readonly macs: readonly string[];
     readonly upMs: number;
   }>;
+  /** Only for a state on pmxcfs. Absent: the ProxWarden host is certainly not a node. */
+  readonly localNode?: LocalNode | undefined;
   /** How this machine reaches a host. Sends nothing but a name lookup, and never rejects. Absent: not known. */
   route?(host: string): Promise<HostRoute>;
   /** The process named in operation leases. Default: this process; scenarios simulate several hosts in one process. */

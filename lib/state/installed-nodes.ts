@@ -1,6 +1,7 @@
 /** The nodes that run ProxWarden with a state on pmxcfs. Each poll registers its node, until it is uninstalled there. */
 
 import { nodeOfHost } from '../model/cluster/node-key.ts';
+import type { Release } from '../model/state/release.ts';
 import type { State } from '../model/state/state.ts';
 import type { StateStore } from './store.ts';
 
@@ -14,13 +15,20 @@ export function lastPollOn({ runners }: Pick<State, 'runners'>, node: string): n
   return times.length === 0 ? undefined : Math.max(...times);
 }
 
+/** Undefined: the node is not installed, has not polled yet, or has last polled with 0.1.0. */
+export function releaseOn(state: Pick<State, 'runners' | 'releases'>, node: string): Release | undefined {
+  const release = state.releases?.[node];
+  return release?.polledAt === lastPollOn(state, node) ? release : undefined;
+}
+
 /** From `now` on, the other nodes alert if this one does not poll. */
 export async function registerNode(store: StateStore, node: string, now: number): Promise<void> {
   await store.update((state) => void (state.runners[node] ??= now));
 }
 
 export async function unregisterNode(store: StateStore, node: string): Promise<void> {
-  await store.update(({ runners }) => {
+  await store.update(({ runners, releases }) => {
+    delete releases?.[node];
     for (const host of Object.keys(runners)) if (nodeOfHost(host) === node) delete runners[host];
   });
 }

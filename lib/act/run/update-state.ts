@@ -29,7 +29,7 @@ import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
 import { updateKnownVmids } from '../../decide/unlisted-guests.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, nodeOfHost } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Decision } from '../../model/decision.ts';
@@ -40,6 +40,7 @@ import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { formatSince, WEEK_MS } from '../../util/units.ts';
+import { VERSION } from '../../util/version.ts';
 import type { ActContext } from '../operation/context.ts';
 import {
   updateKnownNodes,
@@ -143,8 +144,7 @@ export async function applyObservation(
       s.recentRuns = appendRunTime(s.recentRuns, now);
       s.everyMs = everyMs;
       forgetRemovedGuests(s, inventory, now);
-      recordHostHeartbeat(s, (runtime.runner?.self ?? thisProcess()).host, now);
-      if (!isSharedByNodes(state)) forgetSilentHosts(s, now);
+      recordHostHeartbeat(s, context, now);
       // A guest that its cluster no longer lists casts no doubt on this host's network, and has its own alert.
       const isGone = ({ guest, copies }: Assessment): boolean =>
         copies.current === null &&
@@ -273,8 +273,13 @@ function forgetRemovedGuests(state: State, { guests }: Inventory, now: number): 
  * Records this host's heartbeat. Several hosts may share the state, and the time of the last run alone would not show
  * that one of them has stopped.
  */
-function recordHostHeartbeat(state: State, host: string, now: number): void {
+function recordHostHeartbeat(state: State, { runtime, state: store }: ActContext, now: number): void {
+  const { host } = runtime.runner?.self ?? thisProcess();
   state.runners[host] = now;
+  if (!isSharedByNodes(store)) return forgetSilentHosts(state, now);
+  const hasCurrentHold = runtime.localNode?.hasCurrentHold() === true;
+  const release = { polledAt: now, version: VERSION, hasCurrentHold };
+  state.releases = { ...state.releases, [nodeOfHost(host)]: release };
 }
 
 function forgetSilentHosts(state: State, now: number): void {

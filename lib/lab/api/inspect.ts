@@ -87,7 +87,7 @@ function configNodes({ world }: Call): unknown {
     name,
     node: name,
     nodeid: String(nodeid),
-    quorum_votes: '1',
+    quorum_votes: String(world.spec.nodes.find((node) => node.name === name)?.votes ?? 1),
     ring0_addr: ip,
   }));
 }

@@ -33,6 +33,8 @@ export interface NodeState {
   removed: boolean;
   /** The boot hold is installed: `startall` runs only after 15 s of uninterrupted quorum. */
   bootHold: boolean;
+  /** Asked in each second of the hold with quorum. While it is true, the hold does not end. */
+  isMarked?: () => boolean;
   /** `startall-onboot-delay`, in seconds. */
   onbootDelay: number;
   /** pmxcfs runs in local mode, in which it is writable without other nodes. */

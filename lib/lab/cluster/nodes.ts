@@ -48,7 +48,7 @@ export class Nodes extends Membership {
   remove(name: string): void {
     this.get(name).removed = true;
     this.core.event(`node ${name}: removed from the cluster`);
-    this.#revote(() => this.votes.removed());
+    this.#revote(() => this.votes.removed(name));
   }
 
   /** Takes the QDevice host offline or brings it back online. */

@@ -23,7 +23,8 @@ export function startGuests(world: World, node: string): void {
     if (state.power === 'off' || state.goingDown || state.bootedAt !== bootedAt) return;
     if (!state.bootHold || nodes.standalone) return startAll(world, node);
     const quorate = nodes.quorate(node);
-    if (state.separated || (quorate && quorateMs >= TIMES.hold)) startAll(world, node);
+    const isMarked = quorate && state.isMarked?.() === true;
+    if (state.separated || (quorate && !isMarked && quorateMs >= TIMES.hold)) startAll(world, node);
     else core.after(TIMES.poll, () => hold(quorate ? quorateMs + TIMES.poll : 0));
   };
   if (state.onbootDelay === 0) hold(0);

@@ -11,7 +11,7 @@ interface Side {
 export class Votes {
   /** The state of the QDevice; null: the cluster has none. */
   device: 'votes' | 'away' | null;
-  #all: number;
+  readonly #byNode: Map<string, number>;
   readonly #twoNode: boolean;
   /** Nodes on which `pvecm expected 1` was run since another node last joined them. */
   readonly #alone = new Set<string>();
@@ -24,7 +24,7 @@ export class Votes {
   readonly deaf = new Set<string>();
 
   constructor({ nodes, qdevice, twoNode = false }: WorldSpec) {
-    this.#all = nodes.length;
+    this.#byNode = new Map(nodes.map(({ name, votes = 1 }) => [name, votes]));
     this.#twoNode = twoNode;
     this.device = qdevice === undefined ? null : qdevice.connected === false ? 'away' : 'votes';
   }
@@ -32,10 +32,10 @@ export class Votes {
   enough({ nodes, withDevice }: Side): boolean {
     const lowered = nodes.some((name) => this.#alone.has(name));
     if (this.#twoNode && !lowered) return nodes.some((name) => !this.#waiting.has(name));
-    const expected = (lowered ? 1 : this.#all) + (this.device === null ? 0 : 1);
+    const expected = (lowered ? 1 : this.#sum([...this.#byNode.keys()])) + (this.device === null ? 0 : 1);
     const asks = (name: string): boolean => !this.#waiting.has(name) && !this.deaf.has(name);
     const heard = withDevice && this.device === 'votes' && nodes.some(asks);
-    const given = nodes.length + (heard ? 1 : 0);
+    const given = this.#sum(nodes) + (heard ? 1 : 0);
     return given > expected / 2;
   }
 
@@ -44,9 +44,9 @@ export class Votes {
     this.#alone.add(node);
   }
 
-  /** A node was removed, so one vote less is expected. */
-  removed(): void {
-    this.#all -= 1;
+  /** A node was removed, so its votes are no longer expected. */
+  removed(node: string): void {
+    this.#byNode.delete(node);
   }
 
   booted(node: string): void {
@@ -63,6 +63,10 @@ export class Votes {
   /** These nodes see each other now, so all votes are expected again. */
   joined(nodes: readonly string[]): void {
     if (nodes.length > 1) for (const name of nodes) this.#alone.delete(name);
-    if (nodes.length === this.#all) this.#waiting.clear();
+    if (nodes.length === this.#byNode.size) this.#waiting.clear();
+  }
+
+  #sum(nodes: readonly string[]): number {
+    return nodes.reduce((sum, name) => sum + (this.#byNode.get(name) ?? 1), 0);
   }
 }

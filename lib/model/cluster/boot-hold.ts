@@ -31,6 +31,7 @@ const SCRIPT = [
 
 /** With `-`, a failure of the hold never keeps guests stopped. The unit's own ExecStartPre stays, and runs first. */
 const DROP_IN_LINES = ['[Service]', `ExecStartPre=-/bin/sh -c "${SCRIPT.replaceAll('$', '$$$$')}"`];
+export const HOLD_TEXT = `${DROP_IN_LINES.join('\n')}\n`;
 
 /** The shell command that installs the hold on a node. `etc`: a shell word for /etc. */
 export function installHoldCommand(etc = '/etc'): string {

@@ -24,6 +24,7 @@ import { NetworkPosition } from './network-position.ts';
 import { Outage } from './outage.ts';
 import { OwnNode } from './own-node.ts';
 import { Recovery } from './recovery.ts';
+import { Release } from './release.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
 import { BootCheck, WatchdogRecord } from './watchdog.ts';
@@ -112,6 +113,8 @@ export const StoredGuestState = z.object({
   savedConfig: z.string().optional(),
   /** When that config was last seen lost; absent: it was not, or the copy has run since. */
   configLostAt: z.number().optional(),
+  /** The epoch of the copy whose config ProxWarden has repaired. No operator has chosen that copy. */
+  repairedEpoch: z.number().int().optional(),
   attempt: AbandonedCopy.nullable().default(null),
   earlierAttempts: z.array(AbandonedCopy).optional(),
   /** The last check of whether backup and replication jobs cover the current copy. `problem` includes the fix. */
@@ -221,6 +224,8 @@ export const StoredState = z.object({
   everyMs: z.number().optional(),
   /** By host: when check-and-failover last ran there. Except on pmxcfs, entries expire after a week. */
   runners: z.record(z.string(), z.number()).default({}),
+  /** By node, on pmxcfs. Read it with `releaseOn()`, since 0.1.0 keeps an entry without updating it. */
+  releases: z.record(z.string(), Release).optional(),
   ownNode: OwnNode.optional(),
   /** Since when the whole view has been inconclusive, and whether that has been reported. */
   inconclusive: z.object({ since: z.number(), told: z.boolean() }).nullable(),

@@ -144,6 +144,7 @@ export function runtimeOf(
         macs: around.runnerIn === undefined ? [] : [around.runnerIn.mac],
         upMs: clock.now() - around.bootOf(runner),
       }),
+    localNode: runner.node === null ? undefined : labs.of(runner.node).localNode(runner.node),
     route: (to) => Promise.resolve(routeTo(to, network)),
     ...(around.realOwners
       ? {}

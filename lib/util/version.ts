@@ -1,0 +1,3 @@
+/** The bundler fills this in; sources that Node runs directly have none. */
+declare const PROXWARDEN_VERSION: string | undefined;
+export const VERSION = typeof PROXWARDEN_VERSION === 'string' ? PROXWARDEN_VERSION : 'from source';
