@@ -8,7 +8,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../../../lib/util/clock.ts';
 import type { Machine } from './cluster-fs.ts';
 
-/** The disk with the state. `full`: no more files can be created whose path matches; null: there is space. */
+/** The disk with the state. `full`: no more files can be created whose `host:path` matches; null: there is space. */
 export interface Disk {
   full: RegExp | null;
 }
@@ -123,7 +123,7 @@ export class Runner {
 
   /** Throws like a full disk when a file is created there. */
   allot(path: string): void {
-    if (this.#disk.full?.test(path) === true)
+    if (this.#disk.full?.test(`${this.name}:${path}`) === true)
       throw Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
   }
 
