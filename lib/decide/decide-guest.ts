@@ -22,6 +22,7 @@ import type { GuestCase } from './decision-input.ts';
 import { blockingGate, fail, stopAt, tooOldBackup } from './gate.ts';
 import { isNodePoweredOff, safetyGates } from './gates.ts';
 import { startAfterLostConfigReason } from './health/after-boot.ts';
+import { replacedAddressGate } from './health/futile-move.ts';
 import { withStandby } from './health/grace.ts';
 import { outageFailoverReason } from './health/outages.ts';
 import {
@@ -172,8 +173,8 @@ function decideDown(guestCase: GuestCase): Decision {
       'none',
       `down (${verdict.reason}), but mode: observe allows no action`,
     );
-  const unproven = unprovenCheckGate(guestCase);
-  if (unproven !== null) return blocked(guestCase, [unproven], unproven);
+  const wrongCheck = unprovenCheckGate(guestCase) ?? replacedAddressGate(guestCase);
+  if (wrongCheck !== null) return blocked(guestCase, [wrongCheck], wrongCheck);
   const gates = allAutomaticGates(guestCase);
   const mayStart = gates.every((gate) => gate.ok || ruleOf(gate).allowsStartInPlace === true);
   const why = mayStart ? fallbackStartReason(guestCase) : null;
@@ -188,7 +189,7 @@ function decideDown(guestCase: GuestCase): Decision {
     const all =
       ruleOf(failedGate).expires === true
         ? [...gates, ...laterObstacles(guestCase)]
-        : withOldBackupAdvice(guestCase, withInPlaceAdvice(guestCase, gates));
+        : withOldBackupAdvice(guestCase, withInPlaceAdvice(guestCase, gates, respondingGuestGate(guestCase)));
     return blocked(guestCase, all, blockingGate(all) ?? failedGate);
   }
   const inPlace = decideInPlace(guestCase);

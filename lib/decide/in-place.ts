@@ -1,12 +1,14 @@
 /** Decides when a guest is started or restarted on its current node. Pure. */
 
-import { guestCommand, guestLabel } from '../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel, isTask } from '../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
+import type { GuestDetail } from '../model/cluster/observation.ts';
 import type { Copy, Gate } from '../model/decision.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 import type { GuestState } from '../model/state/state.ts';
+import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { wasStarted } from './copies/find-copies.ts';
 import { copyName } from './copies/names.ts';
@@ -79,7 +81,7 @@ export function fallbackStartReason(guestCase: GuestCase): string | null {
  * With `auto: false` on an online node, the advice is the start or restart that ProxWarden would have tried first. If a
  * safety gate forbids that, it forbids a failover too, and is reported instead.
  */
-export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[]): readonly Gate[] {
+export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[], futileMove: Gate | null): readonly Gate[] {
   const {
     guest,
     copies: { current },
@@ -92,22 +94,41 @@ export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[]):
   if (others.some((gate) => !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true))
     return [...others, auto];
   const detail = detailOf(view, current);
+  const advise = (cause: string | null, flip: string, more: Partial<Gate> = {}): Gate[] =>
+    gates.map((gate) =>
+      gate === auto
+        ? { ...gate, evidence: cause === null ? gate.evidence : `${gate.evidence}; ${cause}`, flip, ...more }
+        : gate,
+    );
+  // A failover would cut the VM's power, and lose its pending writes.
+  if (detail?.standstill === 'no-room')
+    return advise(
+      null,
+      `make sure that ${fullStorageText(detail)} has free space, then run \`${guestCommand(current, 'resume')}\` on ${current.node}`,
+    );
   if (detail?.standstill !== undefined) return gates;
   const mayStart = detail?.status === 'stopped';
   const obstacle = startObstacle(guestCase, current);
   if (obstacle !== undefined) {
     // A failover would need the same proof, and a target as well.
     const { text, next } = obstacle;
-    if (!mayStart || next === undefined) return gates;
-    return gates.map((gate) =>
-      gate === auto ? { ...gate, evidence: `${gate.evidence}; ${text}`, flip: next } : gate,
-    );
+    return !mayStart || next === undefined ? gates : advise(text, next);
   }
   const command = guestCommand(current, mayStart ? 'start' : 'reboot');
-  const flip = `run \`${command}\` on ${current.node}; if that does not help, run \`proxwarden failover ${guest.name}\``;
-  return gates.map((gate) =>
-    gate === auto ? { ...gate, flip, [INTERNAL]: { ...gate[INTERNAL], mayStart } } : gate,
+  const error = mayStart ? startError(detail) : null;
+  const futile = mayStart ? null : futileMove;
+  const otherwise = futile?.flip ?? `run \`proxwarden failover ${guest.name}\``;
+  return advise(
+    error ?? futile?.evidence ?? null,
+    `${error === null ? '' : 'fix that, then '}run \`${command}\` on ${current.node}; if that does not help, ${otherwise}`,
+    { [INTERNAL]: { ...auto[INTERNAL], mayStart } },
   );
+}
+
+function startError({ lastTask }: GuestDetail): string | null {
+  if (lastTask?.error === undefined || !isTask(lastTask, 'start')) return null;
+  // Backticks would turn the error into advice.
+  return `Proxmox VE could not start it (${plainText(lastTask.error, 200).replaceAll('`', "'")})`;
 }
 
 /** Why an original that is current again is started: its autostart block has kept it from starting at the boot. */

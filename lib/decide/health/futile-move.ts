@@ -5,9 +5,11 @@
 
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
-import type { Copy } from '../../model/decision.ts';
+import type { Copy, Gate } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { isLoopback, isSameSubnet } from '../../util/address.ts';
+import type { GuestCase } from '../decision-input.ts';
+import { fail } from '../gate.ts';
 import { addressOf } from '../nodes/foreign-responses.ts';
 import { externalFailure } from './external-failure.ts';
 import { unexpectedResponse } from './responses.ts';
@@ -125,4 +127,19 @@ export function unreachedAddresses(guest: Checked, probes: readonly ProbeResult[
     return address === null ? [] : [{ probe, address }];
   });
   return addressed.some(({ probe }) => probe.ok || probe.said === 'failure') ? [] : addressed;
+}
+
+/** Neither a restart nor a move brings back an address that the owner has replaced in the guest's config. */
+export function replacedAddressGate({ guest, observation, copies: { current } }: GuestCase): Gate | null {
+  const detail = current === null ? undefined : detailOfCopy(observation, current);
+  const change = changedAddress(guest, observation.probes[guest.name] ?? [], detail?.reportedIps ?? []);
+  if (detail === undefined || change?.cause !== 'address' || detail.ips.includes(change.checked)) return null;
+  const address = change.actual.find((actual) => detail.ips.includes(actual));
+  return address === undefined
+    ? null
+    : fail(
+        'answers',
+        `${guest.name} is checked at ${change.checked}, but its config has the address ${address}`,
+        `if you have changed it, replace ${change.checked} with ${address} in ${guest.file}; otherwise check what provides ${change.checked}`,
+      );
 }

@@ -8,12 +8,12 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 
-/** `VM 201 stands still, since local on pve1 has no room left`; null: no such reason is known. */
+/** Null: no such reason is known. A VM stays paused after space has been freed, so the cause is worded as past. */
 export function stallReason(observation: Observation, current: Copy | null): string | null {
   const detail = current === null ? undefined : detailOfCopy(observation, current);
   if (detail?.standstill === undefined) return null;
   return detail.standstill === 'no-room'
-    ? `${guestLabel(detail)} is paused because ${fullStorageText(detail)} on ${detail.node} is full`
+    ? `${guestLabel(detail)} is paused because ${fullStorageText(detail)} on ${detail.node} ran out of space`
     : `the QEMU process of ${guestLabel(detail)} does not respond`;
 }
 

@@ -71,6 +71,8 @@ export const GuestDetail = z.object({
       startedAt: z.number().optional(),
       endedAt: z.number(),
       ok: z.boolean(),
+      /** Why the task has failed. */
+      error: z.string().optional(),
       /** The task was requested with ProxWarden's own token, so not by an operator. */
       ours: z.boolean().optional(),
       /** A backup in mode `stop` has shut the VM down, and nobody has stopped it since. */

@@ -124,6 +124,7 @@ export function lastPowerTask(
     startedAt,
     endedAt,
     ok: isSuccessStatus(exitstatus),
+    ...(isSuccessStatus(exitstatus) || exitstatus === null ? {} : { error: exitstatus }),
     ...(ours && alone ? { ours } : {}),
   };
 }
