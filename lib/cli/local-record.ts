@@ -8,6 +8,7 @@ import { fileFailure, readText, writeDurable } from '../state/durable.ts';
 import { isolationOf, isSharedByNodes, mergeRecord, recordDir, saveRecord } from '../state/local-record.ts';
 import { withLockSync } from '../state/lock/lock.ts';
 import { localCopyOf } from '../system/shared-files.ts';
+import { asPast } from '../tell/notify/at-delivery.ts';
 import type { Notifier } from '../tell/notify/notifier.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
 import { fileExists, isOnClusterFs, settleReplacements } from '../util/cluster-files.ts';
@@ -35,9 +36,10 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
       });
     const outbox = openOutbox(recordDir(state.local), runtime);
     const unsent = outbox.waiting();
+    // The isolation has ended, and with it all that this node has concluded about the others.
     for (const { notice, target } of unsent) {
       const to = inventory.notify.to.find(({ name }) => name === target);
-      if (to !== undefined) notifier.add([{ ...notice, key: `${notice.key} ${target}` }], to);
+      if (to !== undefined) notifier.add([{ ...asPast(notice), key: `${notice.key} ${target}` }], to);
     }
     outbox.settle(unsent, null);
   });

@@ -7,6 +7,7 @@ import type { State } from '../../../lib/model/state/state.ts';
 import { openLatestState } from '../../../lib/state/local-record.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Machine } from './cluster-fs.ts';
+import { memoryOf } from './files.ts';
 import type { Labs } from './labs.ts';
 import { Runner, runners, type Disk } from './runner.ts';
 import type { WorldFile } from './world.ts';
@@ -52,9 +53,16 @@ export class RunnerMachines {
     runners.exit(() => this.clusterFs?.settle());
     for (const { name, power } of this.#labs.all.flatMap((lab) => lab.nodeStatus())) {
       if (power === 'off') this.kill(name);
+      if (power === 'off' && this.#bootedAt.get(name) != null) this.#clearMemory(name);
       if (this.#bootedAt.has(name))
         this.#bootedAt.set(name, power === 'off' ? null : (this.#bootedAt.get(name) ?? this.#clock.now()));
     }
+  }
+
+  #clearMemory(node: string): void {
+    for (const name of readdirSync(this.#folder))
+      if (name.startsWith(memoryOf(node)))
+        runners.exit(() => rmSync(join(this.#folder, name), { recursive: true }));
   }
 
   /** Kills the runners on a node. */
