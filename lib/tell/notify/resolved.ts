@@ -102,6 +102,8 @@ export function resolutionOf(
       return general('the inventory is valid');
     case 'service':
       return general(`ProxWarden on ${subject} requires no action`);
+    case 'run':
+      return general(`ProxWarden is working again on ${subject}`);
     case 'sync':
       return general(`the inventory sync on ${subject} requires no action`);
     case 'ahead':
