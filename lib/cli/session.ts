@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
+import { expectedVmids } from '../decide/copies/expected-vmids.ts';
 import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts';
 import { withPinnedFiles } from '../inventory/pin-files.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
@@ -295,6 +296,7 @@ export async function openSession(
     { ...invocation, runtime },
     { lenient: options.lenient ?? false },
   );
+  for (const [name, api] of clients) api.expectGuests(expectedVmids(inventory, stored, name));
   const apis = withOneWitnessQuery(clients, inventory, { state, clock: runtime.clock });
   const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)

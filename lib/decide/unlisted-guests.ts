@@ -60,7 +60,11 @@ export function updateKnownVmids(
   const { listed = [], announced = [] } = state.knownVmids?.[cluster] ?? {};
   state.knownVmids = {
     ...state.knownVmids,
-    [cluster]: { listed: listed.filter(exists), announced: announced.filter(exists) },
+    [cluster]: {
+      listed: listed.filter(exists),
+      announced: announced.filter(exists),
+      seen: [...existing].toSorted((a, b) => a - b),
+    },
   };
   const entries = Object.values(guests).filter((guest) => guest.cluster === cluster);
   rememberGuests(state, cluster, 'listed', entries);

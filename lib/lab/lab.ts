@@ -57,6 +57,11 @@ export class Lab implements LabControl {
     return serve(this.#world, node, request, onIt);
   }
 
+  /** The API's next `answers` about the guest lack it. */
+  omitGuest(vmid: number, answers: number): void {
+    this.#world.cfs.openGap(vmid, answers);
+  }
+
   kill(node: string): void {
     this.#world.nodes.kill(node);
   }

@@ -1,5 +1,6 @@
 /** Polls a cluster, and runs the checks and canaries: the first round of an observation's reads. Read-only. */
 
+import { expectedVmids } from '../decide/copies/expected-vmids.ts';
 import { withoutDoubtfulResults } from '../decide/health/check-intervals.ts';
 import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
 import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
@@ -31,6 +32,7 @@ async function pollNodes(
   deps: ViewDeps,
   input: Pick<ResolvedInput, 'inventory' | 'state'>,
 ): Promise<ClusterView> {
+  deps.api.expectGuests(expectedVmids(input.inventory, input.state, deps.cluster.name));
   const polled = await withIsolatedNodes(await clusterView(deps), input.state, deps);
   const view = await viewOfSurvivor(withLastKnownMembers(polled, input.state), deps, input);
   const host = await readHostOnClusterNode(view, deps);

@@ -83,6 +83,8 @@ export interface PveReads {
     }
   >;
   version(options?: CallOptions): Promise<string>;
+  /** Names guests that are known to exist. A response that lacks one is verified by further requests. */
+  expectGuests(vmids: readonly number[]): void;
   /** Sentinels are listed apart, since they count as guests nowhere. */
   resources(
     options?: CallOptions,

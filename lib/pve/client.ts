@@ -9,6 +9,7 @@ import { createRotation } from './http/endpoint-rotation.ts';
 import { createLogin, identityOf, type PveCredentials } from './http/login.ts';
 import { createTransport } from './http/transport.ts';
 import { createGuestKindCache } from './kinds.ts';
+import { GuestPresence } from './presence.ts';
 import { parseArchivedConfig } from './replies/guest.ts';
 import { ExtractedConfigReply, PermissionsReply, VersionReply } from './replies/schemas.ts';
 import { createAccounts } from './resources/accounts.ts';
@@ -47,7 +48,8 @@ export function createPveClient(options: PveClientOptions): PveApi {
   const login = createLogin(credentials, { cluster, transport, timeoutMs, clock });
   const rotation = createRotation({ cluster, endpoints, send: login.send, clock });
   const { read } = rotation;
-  const kinds = createGuestKindCache(rotation);
+  const presence = new GuestPresence(clock);
+  const kinds = createGuestKindCache(rotation, presence);
   const storages = storageMethods(cluster, rotation, who);
   const tasks = taskMethods(rotation, who);
 
@@ -77,6 +79,7 @@ export function createPveClient(options: PveClientOptions): PveApi {
         guestKindOfVolid(volid),
       ),
     resources: kinds.resources,
+    expectGuests: (vmids) => presence.expect(vmids),
     ...nodeMethods(rotation, login.send),
     ...detailMethods(rotation, { cluster, clock, alone }, kinds, { ...tasks, ...storages }),
     ...guestChangeMethods(rotation, kinds, timeoutMs),

@@ -6,6 +6,7 @@ import { getCall } from './calls.ts';
 import type { EndpointRotation } from './http/endpoint-rotation.ts';
 import { isConfigMissing } from './http/failure.ts';
 import type { CallOptions } from './http/transport.ts';
+import type { GuestPresence } from './presence.ts';
 import { ResourcesReply } from './replies/schemas.ts';
 import { resourcesFrom } from './resources/cluster.ts';
 
@@ -14,7 +15,10 @@ export interface GuestKindCache {
   readonly resources: PveApi['resources'];
   /** The kind by the last list, or by a restore; undefined: neither has named the vmid. */
   readonly of: (vmid: number) => GuestKind | undefined;
+  /** Records a guest that is being created. */
   readonly set: (vmid: number, type: GuestKind) => void;
+  /** Records a guest that is being deleted. */
+  readonly forget: (vmid: number) => void;
   /**
    * Makes a call with the guest's kind. A guest that no list has named yet is first tried as a container. Only if its
    * node has no such container, in which case nothing was changed, is the list read.
@@ -26,12 +30,15 @@ export interface GuestKindCache {
   ) => Promise<T>;
 }
 
-export function createGuestKindCache({ read }: Pick<EndpointRotation, 'read'>): GuestKindCache {
+export function createGuestKindCache(
+  { read }: Pick<EndpointRotation, 'read'>,
+  presence: GuestPresence,
+): GuestKindCache {
   const kinds = new Map<number, GuestKind>();
 
   async function resources(options?: CallOptions): ReturnType<PveApi['resources']> {
     const call = getCall('reading the cluster’s resources', null, '/cluster/resources');
-    const found = resourcesFrom(await read(call, ResourcesReply, options));
+    const found = await presence.list(async () => resourcesFrom(await read(call, ResourcesReply, options)));
     for (const { vmid, type } of [...found.guests, ...found.sentinels]) kinds.set(vmid, type);
     return found;
   }
@@ -39,18 +46,23 @@ export function createGuestKindCache({ read }: Pick<EndpointRotation, 'read'>): 
   return {
     resources,
     of: (vmid) => kinds.get(vmid),
-    set: (vmid, type) => void kinds.set(vmid, type),
-    async withKind(vmid, options, action) {
-      const type = kinds.get(vmid);
-      try {
-        return await action({ vmid, type: type ?? 'lxc' });
-      } catch (error) {
-        const isKnown = type !== undefined || (kinds.size > 0 && ![...kinds.values()].includes('qemu'));
-        if (isKnown || !isConfigMissing(error)) throw error;
-        await resources(options).catch(() => null);
-        if (kinds.get(vmid) !== 'qemu') throw error;
-        return action({ vmid, type: 'qemu' });
-      }
+    set(vmid, type) {
+      kinds.set(vmid, type);
+      presence.set(vmid, true);
     },
+    forget: (vmid) => presence.set(vmid, false),
+    withKind: (vmid, options, action) =>
+      presence.request(vmid, async () => {
+        const type = kinds.get(vmid);
+        try {
+          return await action({ vmid, type: type ?? 'lxc' });
+        } catch (error) {
+          const isKnown = type !== undefined || (kinds.size > 0 && ![...kinds.values()].includes('qemu'));
+          if (isKnown || !isConfigMissing(error)) throw error;
+          await resources(options).catch(() => null);
+          if (kinds.get(vmid) !== 'qemu') throw error;
+          return action({ vmid, type: 'qemu' });
+        }
+      }),
   };
 }

@@ -51,7 +51,8 @@ function resources({ world, caller, node: viewer, params }: Call): unknown {
   const list: unknown[] = [];
   if (wanted('vm'))
     for (const { vmid, node } of world.cfs.all().toSorted((a, b) => a.vmid - b.vmid))
-      if (caller.may(`/vms/${vmid}`, 'VM.Audit')) list.push(guestResource(world, viewer, node, vmid));
+      if (caller.may(`/vms/${vmid}`, 'VM.Audit') && !world.cfs.takeGap(vmid))
+        list.push(guestResource(world, viewer, node, vmid));
   if (wanted('node'))
     for (const node of world.nodes.all()) {
       const audit = caller.may(`/nodes/${node.name}`, 'Sys.Audit');

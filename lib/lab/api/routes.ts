@@ -1,4 +1,5 @@
 import { reach } from '../cluster/reachability.ts';
+import { missingConfig } from '../guests/guests.ts';
 import { majorOf, namesIn, schemaOf } from '../release.ts';
 import type { World } from '../world.ts';
 import { accountRoutes } from './access/accounts.ts';
@@ -134,5 +135,8 @@ export async function carryOut(
     await reach(world, arrival, node);
   }
   const params = verify(route.endpoint, new Map([...request.given, ...fromPath]), schemaOf(world, node));
+  const vmid = Number(fromPath.get('vmid'));
+  if (world.cfs.takeGap(vmid))
+    throw new ApiError(500, missingConfig(node, vmid, world.cfs.kindOf(vmid) ?? 'lxc'));
   return route.answer({ world, caller, node, params });
 }

@@ -13,6 +13,7 @@ export class Pmxcfs {
   readonly #nodes: readonly string[];
   readonly #dir: string | undefined;
   readonly #memory = new Map<string, string>();
+  readonly #gaps = new Map<number, number>();
 
   constructor(nodes: readonly string[], dir?: string) {
     this.#nodes = nodes;
@@ -44,6 +45,18 @@ export class Pmxcfs {
     if (owner !== null && owner !== node) throw new Error(`EEXIST: ${vmid}.conf exists on node '${owner}'`);
     this.#put(configPath(kind, node, vmid), text);
     this.onWrite();
+  }
+
+  /** The next `answers` of the API lack the guest, as while a config that a process has open is replaced. */
+  openGap(vmid: number, answers: number): void {
+    this.#gaps.set(vmid, answers);
+  }
+
+  /** Whether this answer falls into such a gap. */
+  takeGap(vmid: number): boolean {
+    const left = this.#gaps.get(vmid) ?? 0;
+    if (left > 0) this.#gaps.set(vmid, left - 1);
+    return left > 0;
   }
 
   remove(node: string, vmid: number): void {

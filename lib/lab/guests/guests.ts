@@ -304,6 +304,6 @@ export class Guests {
   }
 }
 
-function missingConfig(node: string, vmid: number, kind: Kind): string {
+export function missingConfig(node: string, vmid: number, kind: Kind): string {
   return `Configuration file '${configPath(kind, node, vmid)}' does not exist`;
 }

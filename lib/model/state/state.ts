@@ -338,7 +338,15 @@ export const StoredState = z.object({
   forgotten: z.record(z.string(), z.object({ at: z.number(), epoch: z.number().int() })).default({}),
   /** By cluster: the existing guests that have been in the inventory, and those that were announced as unprotected. */
   knownVmids: z
-    .record(z.string(), z.object({ listed: z.array(z.number()), announced: z.array(z.number()) }))
+    .record(
+      z.string(),
+      z.object({
+        listed: z.array(z.number()),
+        announced: z.array(z.number()),
+        /** All guests at the last poll. */
+        seen: z.array(z.number()).optional(),
+      }),
+    )
     .optional(),
   /** The latest changes of guests' names, oldest first (state/rename.ts). */
   renames: z.array(z.object({ at: z.number(), from: z.string(), to: z.string() })).optional(),
@@ -370,6 +378,8 @@ export const StoredState = z.object({
           title: z.string().default('ProxWarden requires action'),
           text: z.string(),
           guests: z.array(z.string()).optional(),
+          /** The last check could neither see the problem nor rule it out. */
+          isUnknown: z.literal(true).optional(),
         }),
       ),
       /** The outcome for each guest if its node fails, as `doctor` reports it; absent: not checked yet. */
@@ -379,6 +389,17 @@ export const StoredState = z.object({
     })
     .nullable()
     .default(null),
+  /** Kept outside `ahead`, where earlier releases would drop it. */
+  dailyCheck: z
+    .object({
+      /** When a host began the check that has not ended yet. */
+      claimedAt: z.number().optional(),
+      /** The time from `ahead.at` until the check is repeated because of its result. */
+      recheckMs: z.number().optional(),
+      /** Since when reads have failed in every check. */
+      incompleteSince: z.number().optional(),
+    })
+    .optional(),
   /** The digest of the synced inventory with which the daily check last ran. */
   checkedInventory: z.string().optional(),
   /** Problems that require action, by subject. */

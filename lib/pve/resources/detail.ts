@@ -45,7 +45,7 @@ export function detailMethods(
       guestPath(node, guest, 'status', 'current'),
     );
     try {
-      return await read(call, GuestStatusReply, options);
+      return await kinds.withKind(guest.vmid, options, () => read(call, GuestStatusReply, options));
     } catch (error) {
       // The config may come from the cluster file system while the node itself is not responding.
       if (isPeerFailure(error) || isNetworkFailure(error)) return null;

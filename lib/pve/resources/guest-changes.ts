@@ -32,7 +32,7 @@ type Methods = Pick<
 /** `timeoutMs`: the deadline of one request. */
 export function guestChangeMethods(
   { write }: Pick<EndpointRotation, 'write'>,
-  kinds: Pick<GuestKindCache, 'of' | 'set' | 'withKind'>,
+  kinds: Pick<GuestKindCache, 'of' | 'set' | 'forget' | 'withKind'>,
   timeoutMs: number,
 ): Methods {
   function upidOf(call: Call, options?: CallOptions): Promise<string> {
@@ -79,8 +79,13 @@ export function guestChangeMethods(
       kinds.withKind(vmid, options, (guest) =>
         upidOf(calls.shutdownCall(node, guest, seconds, options?.force), options),
       ),
-    destroy: (node, vmid, options) =>
-      kinds.withKind(vmid, options, (guest) => upidOf(calls.destroyCall(node, guest), options)),
+    async destroy(node, vmid, options) {
+      const upid = await kinds.withKind(vmid, options, (guest) =>
+        upidOf(calls.destroyCall(node, guest), options),
+      );
+      kinds.forget(vmid);
+      return upid;
+    },
     async setConfig(node, vmid, changes, options) {
       await kinds.withKind(vmid, options, (guest) =>
         write(calls.setConfigCall(node, guest, changes), z.unknown(), {

@@ -67,6 +67,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'three minutes for the API, ten seconds for quorum',
     'integration/all-nodes/two-nodes.test.ts',
   ),
+  'lib/pve/presence.ts': {
+    limit: '600 ms',
+    stop: 'the next request rejects',
+    tests: ['unit/pve/presence.test.ts'],
+  },
   'lib/act/operation/own-backup.ts': poll('three hours', SCENARIOS),
   'lib/act/operation/guest-lock.ts': poll('half an hour in a failover, otherwise three minutes', SCENARIOS),
   'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),

@@ -127,6 +127,11 @@ const sentences: readonly Sentence[] = [
   { pattern: /^verify BACKUP\((\d+),(\d+)\) (ok|failed)$/, act: verify },
   { pattern: /^start (\d+(?:@\S+)?) by hand$/, act: (s, which) => byHand(s, which, 'startByHand') },
   { pattern: /^stop (\d+(?:@\S+)?) by hand$/, act: (s, which) => byHand(s, which, 'stopByHand') },
+  {
+    pattern: /^(\d+) answers lack (\d+)$/,
+    act: (s, count, vmid) => s.labs.withGuest(vmid ?? '').lab.omitGuest(Number(vmid), Number(count)),
+    shown: true,
+  },
   { pattern: /^destroy (\d+) by hand$/, act: destroy },
   {
     pattern: /^unlock (\d+) by hand$/,

@@ -15,7 +15,7 @@ import type { FailoverAction } from '../../../model/decision.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { markRestored } from '../../../model/phase.ts';
 import type { PveApi } from '../../../pve/api.ts';
-import { isUnknownNode } from '../../../pve/http/failure.ts';
+import { isConfigMissing, isUnknownNode } from '../../../pve/http/failure.ts';
 import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { prepareNewerRestore } from '../../backup/search-back.ts';
 import { CancelledError } from '../../operation/outcome.ts';
@@ -170,6 +170,7 @@ export async function readCopy(
   api: PveApi,
   copy: Omit<AttemptCopy, 'epoch'>,
 ): Promise<GuestDetail | null> {
+  if (context.op.data.restored) api.expectGuests([copy.vmid]);
   const { guests } = await api.resources({ signal: context.signal });
   const listed = guests.find((g) => g.vmid === copy.vmid);
   try {
@@ -178,7 +179,9 @@ export async function readCopy(
     // The config remains after `pvecm delnode`. A refusal to read it must not be mistaken for its absence.
     if (listed !== undefined && isUnknownNode(error))
       throw new PveError(error.message, { outcome: 'not-sent', cause: error });
-    if (error instanceof PveError && error.outcome === 'refused') return null;
+    // A token whose privileges come from a pool may not read a vmid that does not exist.
+    const isRefused = error instanceof PveError && error.outcome === 'refused';
+    if (listed === undefined ? isRefused : isConfigMissing(error)) return null;
     throw error;
   }
 }
