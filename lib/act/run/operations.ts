@@ -53,10 +53,11 @@ export function trackOperations(context: ActContext, detach: boolean): RunOperat
 /** Resumes the interrupted operations beside `poll`, so that they delay no check, and waits for both. */
 export async function whileResuming<T>(
   context: ActContext,
+  running: readonly Operation[],
   execute: Executor,
   poll: () => Promise<T>,
 ): Promise<T> {
-  const resumed = context.operations.running().map(async (op) => {
+  const resumed = running.map(async (op) => {
     if (await tryTakeOver(context, op)) await execute(op);
   });
   const polled = poll();

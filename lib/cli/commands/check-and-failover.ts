@@ -1,6 +1,7 @@
 /** `proxwarden check-and-failover`: performs one run or a series of runs, and reports the results. */
 
 import { guestsInErrorState, exitCodeOf } from '../../act/exit-code.ts';
+import { pollInterim } from '../../act/run/interim-poll.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { nextUsefulPollMs } from '../../decide/health/next-poll.ts';
@@ -20,24 +21,24 @@ import { formatDuration } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import { CredentialsError } from '../connect.ts';
 import type { CommonArgs } from '../directories.ts';
+import { captureLog } from '../run/capture-log.ts';
 import { ChangeLog } from '../run/change-log.ts';
+import { watchConfirmations } from '../run/confirmations.ts';
 import { runWorker } from '../run/handover.ts';
 import type { HousekeepingTask } from '../run/housekeeping.ts';
 import { notifyNotPolling } from '../run/notify-not-polling.ts';
 import { QuickPoller } from '../run/quick-poll.ts';
 import {
   repeatRuns,
+  repeatWithoutGaps,
   parseSchedule,
   scheduleFromIntervals,
   type RepeatSchedule,
-  type IterationResult,
 } from '../run/repeat.ts';
 import { runOnce } from '../run/run-once.ts';
+import { onlyTurn, type IterationResult, type Turn } from '../run/series.ts';
 import { runDirsOf, selectGuests, withSession, openEffectiveInventory, type Session } from '../session.ts';
 import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
-
-/** The heartbeat sends only the end of the log. */
-const LOG_LINES = 500;
 
 interface RunArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -84,16 +85,16 @@ async function pollAndReport(
   const changes = logsChangesOnly(args, given)
     ? new ChangeLog(given.runtime.clock, given.io.tty ? null : folder)
     : null;
-  const invocation = listenIn(given, log, changes);
+  const invocation = captureLog(given, log, changes);
   const { runtime, signal, io } = invocation;
   const heartbeat: { begun?: Heartbeat } = {};
   const last: { broken: InventoryError | null } = { broken: null };
   const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
-  const look = async (): Promise<IterationResult> => {
+  const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };
+  const look = async (turn: Turn): Promise<IterationResult> => {
     const still = await quickPolls?.pollIfUnchanged(() => openEffectiveInventory(args, invocation));
     if (still != null) return still;
     changes?.beginPoll();
-    const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };
     return withSession(args, invocation, options, async (session) => {
       last.broken = session.broken;
       if (heartbeat.begun === undefined) {
@@ -101,22 +102,22 @@ async function pollAndReport(
         heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
-      const run = runAndPrint(session, args, tasks, { pace, quickPolls, changes });
+      const run = runAndPrint(session, args, tasks, { pace, quickPolls, changes, turn });
       if (session.broken === null) return run;
       log.push(session.broken.message);
       const over = await run.catch((error: unknown): IterationResult => {
         // The message about the inventory comes at the end, and must not hide this error.
         rethrowUnlessExpected(error, signal);
         printFailure(io, toCommandFailure(error));
-        return { code: error.exitCode, last: false };
+        return { code: error.exitCode };
       });
       return { ...over, code: EXIT.usage };
     });
   };
-  const once = async (): Promise<IterationResult> => {
+  const once = async (turn: Turn): Promise<IterationResult> => {
     let code: ExitCode = EXIT.failed;
     try {
-      const run = await look();
+      const run = await look(turn);
       code = run.code;
       return run;
     } catch (error) {
@@ -127,12 +128,19 @@ async function pollAndReport(
       heartbeat.begun?.beat(code, log);
     }
   };
-  try {
+  const poll = async (): Promise<ExitCode> => {
+    if (pace === null) return (await once(onlyTurn())).code;
     const failed = (error: ProxwardenError): void => printFailure(io, toCommandFailure(error));
-    const code =
-      pace === null
-        ? (await once()).code
-        : await repeatRuns(pace, { clock: runtime.clock, signal, failed }, once);
+    const deps = { clock: runtime.clock, signal, failed };
+    if (!args.detach || !isPlain(args)) return repeatRuns(pace, deps, once);
+    const interimPoll = (inner: AbortSignal): Promise<void> =>
+      withSession(args, { ...invocation, signal: inner }, options, (session) =>
+        pollInterim(session, pace.everyMs),
+      );
+    return repeatWithoutGaps(pace, { ...deps, interimPoll }, once);
+  };
+  try {
+    const code = await poll();
     if (last.broken !== null) throw last.broken;
     return code;
   } finally {
@@ -172,17 +180,20 @@ async function runAndPrint(
     pace,
     quickPolls,
     changes,
+    turn,
   }: {
     readonly pace: RepeatSchedule | null;
     readonly quickPolls: QuickPoller | null;
     readonly changes: ChangeLog | null;
+    readonly turn: Turn;
   },
 ): Promise<IterationResult> {
   const { invocation } = session;
   const begun = session.runtime.clock.now();
   const only = selectGuests(session.inventory, args.names, args.cluster);
   const { dryRun, detach } = args;
-  const result = await runOnce(session, { dryRun, detach, only, everyMs: pace?.everyMs }, tasks);
+  const isConfirmed = watchConfirmations(session.state);
+  const result = await runOnce(session, { dryRun, detach, only, everyMs: pace?.everyMs, turn }, tasks);
   const now = session.runtime.clock.now();
   const rows = statusRows(session.inventory, result.state, result.observation, [], now).filter(
     (r) => only?.has(r.container) ?? true,
@@ -254,43 +265,8 @@ async function runAndPrint(
   }
   const run = {
     code,
-    last: result.hasHandedOver,
     soonMs: nextUsefulPollMs(session.inventory, result, now),
   };
-  quickPolls?.recordFullRun(begun, run, session, result);
-  return run;
-}
-
-/** Captures all lines for the heartbeat, and prints those that are not repeats. */
-function listenIn(invocation: Invocation, log: string[], changes: ChangeLog | null): Invocation {
-  const { io } = invocation;
-  let hasResult = false;
-  const keep = (text: string): void => {
-    log.push(text);
-    if (log.length > LOG_LINES) log.shift();
-  };
-  return {
-    ...invocation,
-    io: {
-      workflow: io.workflow,
-      tty: io.tty,
-      ascii: io.ascii,
-      json: io.json,
-      verbose: io.verbose,
-      changesOnly: changes !== null,
-      get columns() {
-        return io.columns;
-      },
-      out: (text) => {
-        keep(text);
-        // Every command prints a result, which also shows that the service is running.
-        if ((changes?.isNew(text) ?? true) || !hasResult) io.out(text);
-        hasResult = true;
-      },
-      err: (text) => {
-        keep(text);
-        if (changes?.isNew(text) ?? true) io.err(text);
-      },
-    },
-  };
+  if (!turn.isOvertaken()) quickPolls?.recordFullRun(begun, run, session, result);
+  return result.decisions.some(({ kind }) => kind === 'blocked') ? { ...run, hasNews: isConfirmed } : run;
 }

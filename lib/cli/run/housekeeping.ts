@@ -1,4 +1,4 @@
-/** The tasks at the end of a run. No failover and no alert waits for them. */
+/** The tasks at the end of a run. No failover, alert or poll of the service waits for them. */
 
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { releaseBackups } from '../../act/backup/release.ts';
@@ -18,6 +18,7 @@ import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { copySharedFiles } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { startOwedBackup } from './owed-backup.ts';
+import type { Turn } from './series.ts';
 
 /**
  * - `all guests`: the run was not limited to some guests.
@@ -88,7 +89,13 @@ export async function keepHouse(
     result,
     counted,
     isFull,
-  }: { readonly result: RunResult; readonly counted: DecidedPoll; readonly isFull: boolean },
+    turn,
+  }: {
+    readonly result: RunResult;
+    readonly counted: DecidedPoll;
+    readonly isFull: boolean;
+    readonly turn: Turn;
+  },
 ): Promise<string[]> {
   const isMet: Record<Condition, boolean> = {
     'all guests': isFull,
@@ -104,12 +111,17 @@ export async function keepHouse(
   };
   const errors: string[] = [];
   for (const { name, needs, run } of tasks) {
-    if (!needs.every((condition) => isMet[condition])) continue;
+    // The later run does the remaining tasks.
+    if (turn.isOvertaken()) break;
+    if (turn.busyTasks.has(name) || !needs.every((condition) => isMet[condition])) continue;
+    turn.busyTasks.add(name);
     try {
       errors.push(...((await run(session, finished)) ?? []));
     } catch (error) {
       rethrowUnlessStepFailed(error, session.signal);
       errors.push(`cannot ${name}: ${messageOf(error)}${error.hint === undefined ? '' : ` → ${error.hint}`}`);
+    } finally {
+      turn.busyTasks.delete(name);
     }
   }
   return errors;

@@ -23,7 +23,8 @@ import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts'
 import type { Invocation } from '../command.ts';
 import { connectClusters } from '../connect.ts';
 import type { Session } from '../session.ts';
-import type { RepeatSchedule, IterationResult } from './repeat.ts';
+import type { RepeatSchedule } from './repeat.ts';
+import type { IterationResult } from './series.ts';
 
 type RunContext = Pick<Session, 'inventory' | 'operations'>;
 
@@ -53,6 +54,8 @@ export class QuickPoller {
     const { runtime, signal } = this.#invocation;
     const startedAt = runtime.clock.now();
     const last = this.#last;
+    // The full run that follows a change may still be in progress at the next poll.
+    this.#last = null;
     if (last === null || startedAt + this.#pace.everyMs > last.at + QUICK_POLL_WINDOW_MS) return null;
     if ((await openInventory()).inventory.digest !== last.inventory.digest) return null;
     const recovered = recoveredSince(last);
@@ -62,6 +65,7 @@ export class QuickPoller {
       return null;
     if (!(await this.#areClustersUnchanged(last))) return null;
     recordQuickPoll(this.#folder, startedAt);
+    this.#last = last;
     return last.run;
   }
 

@@ -2,18 +2,22 @@
 
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Clock } from '../../util/clock.ts';
-import {
-  EXIT,
-  InputError,
-  rethrowUnlessExpected,
-  type ExitCode,
-  type ProxwardenError,
-} from '../../util/errors.ts';
-import { HOUR_MS } from '../../util/units.ts';
+import { InputError, type ExitCode } from '../../util/errors.ts';
+import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { parseDurationFlag } from '../arguments/end-time.ts';
+import { Series, type IterationResult, type SeriesDeps, type Turn } from './series.ts';
 
 const MAX_DURATION_MS = HOUR_MS;
+/** After this many intervals, the next poll starts although a run has not ended. */
+const PATIENCE = 1.5;
+/** The next command's first poll may come this many intervals after the last one. */
+const PATIENCE_AT_END = 1.8;
+/** What `--for 55s` leaves of its minute. */
+const SLACK_MS = 5_000;
+/** Well within the unit's TimeoutStartSec. */
+const MAX_OVERTIME_MS = 10 * MINUTE_MS;
+const NEWS_EVERY_MS = 250;
 
 export interface RepeatSchedule {
   readonly forMs: number;
@@ -55,70 +59,105 @@ export function scheduleFromIntervals(
   return everyMs > forMs ? null : parseSchedule({ for: forFlag, every: `${everyMs}ms` });
 }
 
-export interface IterationResult {
-  readonly code: ExitCode;
-  /** No other run may follow. */
-  readonly last: boolean;
-  /** The delay (ms) after which another run can count new failures; undefined: keep to the schedule. */
-  readonly soonMs?: number | undefined;
-}
-
 /**
- * Repeats `run` at a fixed interval, and starts no run that would end too late, judging by the longest so far. Most
- * errors go to `failed`, and the series continues; usage errors, an invalid inventory and bugs end it. So does the
- * signal: between runs with the code so far, during a run with that run's error. Returns the most severe exit code.
+ * Repeats `run` at a fixed interval, and starts no run that would end too late, judging by the longest so far. The
+ * signal ends the series: between runs with the code so far, during a run with that run's error.
  */
 export async function repeatRuns(
   { forMs, everyMs }: RepeatSchedule,
-  { clock, signal, failed }: { clock: Clock; signal: AbortSignal; failed: (error: ProxwardenError) => void },
-  run: () => Promise<IterationResult>,
+  deps: SeriesDeps,
+  run: (turn: Turn) => Promise<IterationResult>,
 ): Promise<ExitCode> {
+  const { clock } = deps;
+  const series = new Series(deps);
   const startedAt = clock.now();
-  const codes: ExitCode[] = [];
-  let longest = 0;
-  for (;;) {
+  for (let longest = 0; ;) {
     const at = clock.now();
-    const {
-      code,
-      last,
-      soonMs = Infinity,
-    } = await run().catch((error: unknown): IterationResult => {
-      rethrowUnlessExpected(error, signal);
-      if (error.exitCode === EXIT.usage) throw error;
-      failed(error);
-      return { code: error.exitCode, last: false };
-    });
-    codes.push(code);
+    const result = await series.start(run);
     const now = clock.now();
     longest = Math.max(longest, now - at);
-    // Runs start at fixed intervals after the first. A run that overruns its interval skips the missed ticks.
-    const nextTick = startedAt + (Math.floor((now - startedAt) / everyMs) + 1) * everyMs;
-    const next = soonMs < everyMs ? now + soonMs : nextTick;
+    const next = nextStart(result, { startedAt, everyMs, now });
     // If the clock is set back, this must still end in time.
-    if (last || now < at || next + longest > startedAt + forMs) break;
-    try {
-      await waitingFor('the next run', clock.sleep(next - now, signal));
-    } catch (error) {
-      if (!signal.aborted) throw error;
-      break;
-    }
-    // The clock was set back meanwhile.
-    if (clock.now() < now) break;
+    if (series.mustEnd() || now < at || next + longest > startedAt + forMs) break;
+    if (!(await waitForNext(next, result, deps))) break;
   }
-  return mostSevereCode(codes);
+  return series.end();
 }
 
-/** Most severe first. `locked` comes last, because it says nothing about the guests. */
-const EXIT_CODE_PRIORITY: readonly ExitCode[] = [
-  EXIT.failed,
-  EXIT.usage,
-  EXIT.blocked,
-  EXIT.inconclusive,
-  EXIT.unhealthy,
-  EXIT.ok,
-  EXIT.locked,
-];
+/**
+ * Like `repeatRuns`, for a scheduler that starts no second process beside this one, so that a slow run must not delay
+ * the next poll. Once a run has acted, the next one starts beside it. Until then, `interimPoll` fills the gap. A command
+ * that is still running when its successor is due takes over that period too, because the scheduler may skip it.
+ */
+export async function repeatWithoutGaps(
+  { forMs, everyMs }: RepeatSchedule,
+  deps: SeriesDeps & { readonly interimPoll: (signal: AbortSignal) => Promise<void> },
+  run: (turn: Turn) => Promise<IterationResult>,
+): Promise<ExitCode> {
+  const { clock } = deps;
+  const series = new Series(deps);
+  const startedAt = clock.now();
+  const [patienceMs, periodMs] = [PATIENCE * everyMs, forMs + Math.min(SLACK_MS, everyMs / 2)];
+  while (!series.mustEnd()) {
+    let polledAt = clock.now();
+    const running = series.start(run);
+    let result = await within(clock, patienceMs, running);
+    while (result === null && !series.hasActed() && !series.mustEnd()) {
+      polledAt = clock.now();
+      series.startInterim(deps.interimPoll);
+      result = await within(clock, patienceMs, running);
+    }
+    const now = clock.now();
+    if (series.mustEnd() || now < polledAt || now > startedAt + forMs + MAX_OVERTIME_MS) break;
+    const next = Math.min(nextStart(result, { startedAt, everyMs, now }), polledAt + patienceMs);
+    const successorAt = nextTick(startedAt, periodMs, now);
+    const wouldOverrun = next + (now - polledAt) + everyMs / 10 >= successorAt;
+    if (wouldOverrun && !series.isBusy() && successorAt - polledAt <= PATIENCE_AT_END * everyMs) break;
+    if (!(await waitForNext(next, result, deps))) break;
+  }
+  return series.end();
+}
 
-function mostSevereCode(codes: readonly ExitCode[]): ExitCode {
-  return EXIT_CODE_PRIORITY.find((code) => codes.includes(code)) ?? EXIT.failed;
+/** Runs start at fixed intervals after the first. A run that overruns its interval skips the missed ticks. */
+function nextStart(
+  result: IterationResult | null,
+  { startedAt, everyMs, now }: Readonly<Record<'startedAt' | 'everyMs' | 'now', number>>,
+): number {
+  const soonMs = result?.hasNews?.() === true ? 0 : (result?.soonMs ?? Infinity);
+  return soonMs < everyMs ? now + soonMs : nextTick(startedAt, everyMs, now);
+}
+
+function nextTick(first: number, everyMs: number, now: number): number {
+  return first + (Math.floor((now - first) / everyMs) + 1) * everyMs;
+}
+
+/** Null: `work` is still in progress. */
+async function within<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T | null> {
+  const timer = new AbortController();
+  try {
+    return await Promise.race([work, clock.sleep(ms, timer.signal).then(() => null)]);
+  } finally {
+    timer.abort();
+  }
+}
+
+/** Waits until `next`, or for news. False: the signal has aborted, or the clock was set back. */
+async function waitForNext(
+  next: number,
+  result: IterationResult | null,
+  { clock, signal }: SeriesDeps,
+): Promise<boolean> {
+  const since = clock.now();
+  const hasNews = (): boolean => result?.hasNews?.() === true;
+  const stepMs = result?.hasNews === undefined ? Infinity : NEWS_EVERY_MS;
+  const wait = async (): Promise<void> => {
+    for (let now = since; now >= since && now < next && !hasNews(); now = clock.now())
+      await clock.sleep(Math.min(next - now, stepMs), signal);
+  };
+  try {
+    await waitingFor('the next run', wait());
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+  return !signal.aborted && clock.now() >= since;
 }

@@ -11,11 +11,12 @@ import { stateDir } from '../directories.ts';
 import { hostBootTime } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
+import type { Turn } from './series.ts';
 
 export async function runIsolated(
   session: Session,
   isolation: Isolation,
-  options: RunOptions,
+  options: RunOptions & { readonly turn: Turn },
   tasks: readonly HousekeepingTask[],
 ): Promise<RunResult> {
   const { inventory, runtime, state, args, invocation } = session;
@@ -30,7 +31,9 @@ export async function runIsolated(
   const isAsking = alert.action !== undefined && state.read().needs[alert.key]?.toldAt != null;
   const waiting = { ...result, decisions: isAsking ? decisions : [] };
   const own = tasks.filter(({ takesConfirmations }) => takesConfirmations === true);
-  errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true })));
+  const { turn } = options;
+  turn.markActed();
+  errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true, turn })));
   const text = `${alert.text.startsWith(alert.title) ? '' : `${alert.title}: `}${alert.text} → ${alert.next ?? ''}`;
   return { ...result, problems: [{ kind: 'sight', text }, ...errors.map(internalProblem)] };
 }

@@ -23,6 +23,7 @@ import type { Session } from '../session.ts';
 import { handOver, waitForTakeOver } from './handover.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
 import { runIsolated } from './run-isolated.ts';
+import type { Turn } from './series.ts';
 
 /** Alerts wait this long for the housekeeping, so that its findings usually share their message. */
 const ALERT_WAIT_MS = 2_000;
@@ -30,9 +31,10 @@ const ALERT_WAIT_MS = 2_000;
 /** Checks the services and the cluster, decides, acts and notifies. Rejects only if there is no result at all. */
 export async function runOnce(
   session: Session,
-  options: RunOptions,
+  options: RunOptions & { readonly turn: Turn },
   tasks: readonly HousekeepingTask[],
 ): Promise<RunResult & { readonly hasHandedOver: boolean }> {
+  const { turn } = options;
   const operations = trackOperations(session, options.detach);
   const poll = async ({ count }: { readonly count: boolean }): Promise<DecidedPoll> => {
     const checked = await checkGuests(session, options, count);
@@ -46,16 +48,21 @@ export async function runOnce(
     return { ...(await runIsolated(session, session.isolation, options, tasks)), hasHandedOver: false };
 
   const errors = await prepare(session);
-  const counted = await whileResuming(session, operations.execute, () => poll({ count: true }));
+  // A lease names only the process, so it does not keep this run from taking an operation of the earlier one.
+  const resumable = session.operations
+    .running()
+    .filter((op) => !(turn.overlaps && session.operations.hasOwner(op)));
+  const counted = await whileResuming(session, resumable, operations.execute, () => poll({ count: true }));
   // Guests that were queued behind a resumed operation do not wait for the next run, which may be a long time away.
   const hasQueueMoved = operations.outcomes.length > 0 && counted.decisions.some(isQueued);
   const result = resultOf(session, hasQueueMoved ? await poll({ count: false }) : counted, operations);
   errors.push(...(await handOver(session, operations.setAside, result.decisions)));
+  turn.markActed();
 
   const isFull = options.only === undefined;
-  const housekeeping = (): Promise<string[]> => keepHouse(session, tasks, { result, counted, isFull });
+  const housekeeping = (): Promise<string[]> => keepHouse(session, tasks, { result, counted, isFull, turn });
   // A run that polls only some guests knows nothing about the alerts of the others.
-  errors.push(...(await (isFull ? notifyAround(session, result, housekeeping) : housekeeping())));
+  errors.push(...(await (isFull ? notifyAround(session, result, turn, housekeeping) : housekeeping())));
   await waitForTakeOver(session, operations.setAside);
   return {
     ...result,
@@ -80,6 +87,7 @@ async function prepare(session: Session): Promise<string[]> {
 async function notifyAround(
   session: Session,
   result: RunResult,
+  turn: Turn,
   housekeeping: () => Promise<string[]>,
 ): Promise<string[]> {
   const { notifier, operations, runtime, state, signal } = session;
@@ -96,6 +104,8 @@ async function notifyAround(
   );
   errors.push(...(await housekeeping().finally(() => finished.abort())));
   const after = state.read();
-  if (after !== alerted) errors.push(...(await sendAlerts(session, { ...result, state: after }, running)));
+  // An outdated observation would resolve the alerts of the later run.
+  if (after !== alerted && !turn.isOvertaken())
+    errors.push(...(await sendAlerts(session, { ...result, state: after }, running)));
   return errors;
 }

@@ -196,6 +196,9 @@ test('--print shows the units even if they cannot be installed, and gives the re
   assert.match(printed.stdout, /proxwarden\.service\n[^]*ExecStart=[^]*proxwarden\.timer/);
   assert.match(printed.stderr, /private \/tmp; these files cannot be installed/);
   assert.match(printed.stdout, /^ExecStart=.* --for 55s --every 10s /m);
+  assert.match(printed.stdout, /^OnUnitActiveSec=1min\n#.*\nOnUnitInactiveSec=10s$/m);
+  assert.match(printed.stdout, /^After=.* pve-cluster.service$/m);
+  assert.doesNotMatch(printed.stdout, /^(OnCalendar=|(Wants|Requires)=.*pve-cluster)/m);
   const slow = await inProcess(['install', '--systemd', '--print', '--every', '1m', ...at]);
   assert.doesNotMatch(slow.stdout, /--every/);
   assert.match(slow.stderr, /dns has `interval: 10s`.* detected after 3 min instead of 30 s/);

@@ -73,13 +73,13 @@ export function serviceFiles(
     kind === 'systemd'
       ? [
           { name: 'proxwarden.service', text: serviceUnit(config) },
-          { name: 'proxwarden.timer', text: TIMER_TEXT },
+          { name: 'proxwarden.timer', text: timerUnit(config) },
         ]
       : [{ name: 'proxwarden', text: cronFile(config) }];
   return sync === null ? polls : [...polls, ...syncFiles(kind, config, sync)];
 }
 
-/** Late in the minute, so that the next run starts with the new commit. */
+/** Late in the minute, so that cron's next run starts with the new commit. */
 const SYNC_SECOND = 45;
 
 function syncFiles(
@@ -94,7 +94,7 @@ function syncFiles(
   const unit = `${head}[Unit]
 Description=ProxWarden: update the inventory from git
 Wants=network-online.target
-After=network-online.target
+After=network-online.target pve-cluster.service
 
 [Service]
 Type=oneshot
@@ -115,7 +115,8 @@ ReadWritePaths=${systemdQuote(clone)}${isSharedInventory(inventory) ? ' /etc/pve
 Description=ProxWarden sync, every minute
 
 [Timer]
-OnCalendar=*:*:${SYNC_SECOND}
+# In local time, the hour that repeats when summer time ends would be skipped.
+OnCalendar=*:*:${SYNC_SECOND} UTC
 AccuracySec=1s
 
 [Install]
@@ -137,20 +138,22 @@ export function pathHiddenByPrivateTmp(
   return paths.find((path) => /^\/(var\/)?tmp\//.test(path)) ?? null;
 }
 
-const TIMER_TEXT = `[Unit]
+function timerUnit({ every }: ServiceConfig): string {
+  return `[Unit]
 Description=ProxWarden, every minute
 
 [Timer]
-OnCalendar=minutely
-AccuracySec=1s
-# A fixed offset of a few seconds, because failure counts need evenly spaced runs.
-RandomizedDelaySec=${SPREAD_S}s
-FixedRandomDelay=true
-Persistent=true
+# Neither summer time nor a change of the clock affects these timers.
+OnActiveSec=1s
+OnUnitActiveSec=1min
+# After a run that has ended early, or was still active when the timer elapsed.
+OnUnitInactiveSec=${every ?? '1min'}
+AccuracySec=100ms
 
 [Install]
 WantedBy=timers.target
 `;
+}
 
 /** Shorter than the minute between invocations, so that one's last run does not overlap the next one's first. */
 export const RUN_DURATION = '55s';
@@ -166,7 +169,8 @@ function serviceUnit(config: ServiceConfig): string {
   return `[Unit]
 Description=ProxWarden: check guests and fail over if needed
 Wants=network-online.target
-After=network-online.target time-sync.target
+# pve-cluster is not required, because the service also alerts when that has failed.
+After=network-online.target time-sync.target pve-cluster.service
 
 [Service]
 Type=oneshot

@@ -12,7 +12,7 @@ import { ActBench } from '../../act/bench.ts';
 import { tempFolder } from '../../observe/probe-helpers.ts';
 
 const SECOND = 1_000;
-const RUN = { code: EXIT.ok, last: false };
+const RUN = { code: EXIT.ok };
 
 /** A full run that started at NOW, with these results. */
 function ran(t: TestContext, found: Partial<RunResult> = {}) {

@@ -6,8 +6,9 @@ import {
   repeatRuns,
   parseSchedule,
   scheduleFromIntervals,
-  type IterationResult,
+  repeatWithoutGaps,
 } from '../../../../lib/cli/run/repeat.ts';
+import type { IterationResult } from '../../../../lib/cli/run/series.ts';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../../../lib/util/errors.ts';
 import { containerOf } from '../../../unit/decide/parts.ts';
@@ -41,7 +42,7 @@ async function play(
       at.push((clock.now() - begun) / 1000);
       await clock.sleep(ms, stop.signal);
       if (end instanceof Error) throw end;
-      return typeof end === 'number' ? { code: end, last: false } : end;
+      return typeof end === 'number' ? { code: end } : end;
     },
   );
   const code = await clock.run(done);
@@ -63,7 +64,7 @@ test('runs start on schedule, skip the slots that they miss, and end before the 
 });
 
 test('a failing guest is polled again as soon as the next failure can be counted', async () => {
-  const hurry = { code: EXIT.unhealthy, last: false, soonMs: 5_000 };
+  const hurry = { code: EXIT.unhealthy, soonMs: 5_000 };
   const { at } = await play([
     [1000, EXIT.ok],
     [2000, hurry],
@@ -87,7 +88,7 @@ test('setting the clock back between two runs does not extend the schedule', asy
   const { signal } = new AbortController();
   const done = repeatRuns(PACE, { clock, signal, failed: assert.ifError }, async () => {
     runs += 1;
-    return { code: EXIT.ok, last: false };
+    return { code: EXIT.ok };
   });
   assert.deepEqual([await virtual.run(done), runs], [EXIT.ok, 1]);
 });
@@ -116,18 +117,50 @@ test('a failed run is reported and the next one starts, but an invalid inventory
   await assert.rejects(play([[0, new TypeError('a bug')]]), /a bug/);
 });
 
-test('a run that hands over an operation is the last, because its leases are released when the process exits', async () => {
-  const { at, code } = await play([
-    [0, EXIT.ok],
-    [0, { code: EXIT.unhealthy, last: true }],
-  ]);
-  assert.deepEqual([at, code], [[0, 10], EXIT.unhealthy]);
-});
-
 test('SIGTERM ends the loop at once, with the exit code between runs and with an error during a run', async () => {
   const between = await play([[1000, EXIT.unhealthy]], 15_000);
   assert.deepEqual([between.at, between.code, between.tookMs], [[0, 10], EXIT.unhealthy, 15_000]);
   await assert.rejects(play([[5000, EXIT.ok]], 12_000), /SIGTERM/);
+});
+
+test('the service leaves no gap of 20 s, whichever stage of whichever run is slow', async () => {
+  for (const usualMs of [100, 4000, 9000, 14_000, 31_000])
+    for (const [actMs, restMs] of [
+      [0, 0],
+      [12_000, 0],
+      [113_000, 0],
+      [0, 12_000],
+      [0, 113_000],
+      [20_000, 20_000],
+    ] as const)
+      for (let slow = 0; slow < 6; slow += 1) {
+        const clock = new VirtualClock();
+        const begun = clock.now();
+        const polls: number[] = [];
+        let [runs, acting] = [0, 0];
+        const interimPoll = async (signal: AbortSignal): Promise<void> => {
+          polls.push(clock.now() - begun);
+          await clock.sleep(usualMs, signal);
+        };
+        const deps = { clock, signal: new AbortController().signal, failed: assert.ifError, interimPoll };
+        const done = repeatWithoutGaps(PACE, deps, async (turn) => {
+          const isSlow = runs++ === slow;
+          polls.push(clock.now() - begun);
+          assert.equal(++acting, 1);
+          await clock.sleep(usualMs + (isSlow ? actMs : 0));
+          acting -= 1;
+          turn.markActed();
+          await clock.sleep(isSlow ? restMs : 0);
+          return { code: EXIT.ok, soonMs: slow % 2 === 0 ? 5000 : undefined };
+        });
+        await clock.run(done);
+        const tookMs = clock.now() - begun;
+        // The timer starts the next command.
+        polls.push(Math.max(tookMs, 60_000));
+        const gaps = polls.slice(1).map((at, n) => at - (polls[n] ?? 0));
+        assert.ok(Math.max(...gaps) <= 18_000 && tookMs < 720_000, polls.join(' '));
+        if (usualMs + actMs + restMs <= 4000) assert.ok(tookMs < 60_000, polls.join(' '));
+      }
 });
 
 test('without --every the interval comes from the inventory', () => {

@@ -1,0 +1,126 @@
+/** The runs of one process. They may overlap, but only one at a time decides and acts. */
+
+import type { Clock } from '../../util/clock.ts';
+import { EXIT, ProxwardenError, type ExitCode } from '../../util/errors.ts';
+
+/** What a run must know about the others of its process. */
+export interface Turn {
+  /** An earlier run had not ended when this one started. */
+  readonly overlaps: boolean;
+  /** The housekeeping tasks that are in progress in any run. */
+  readonly busyTasks: Set<string>;
+  /** Called when only the alerts and the housekeeping are left. The next run may then start. */
+  readonly markActed: () => void;
+  /** A later run has acted, so this one's observation is outdated. */
+  readonly isOvertaken: () => boolean;
+}
+
+export interface IterationResult {
+  readonly code: ExitCode;
+  /** The delay (ms) after which another run can count new failures; undefined: keep to the schedule. */
+  readonly soonMs?: number | undefined;
+  /** Whether something has happened that the next run should act on at once. */
+  readonly hasNews?: (() => boolean) | undefined;
+}
+
+export interface SeriesDeps {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Receives the errors after which the series continues. */
+  readonly failed: (error: ProxwardenError) => void;
+}
+
+export function onlyTurn(): Turn {
+  return { overlaps: false, busyTasks: new Set(), markActed: () => undefined, isOvertaken: () => false };
+}
+
+/** Most severe first. `locked` comes last, because it says nothing about the guests. */
+const EXIT_CODE_PRIORITY: readonly ExitCode[] = [
+  EXIT.failed,
+  EXIT.usage,
+  EXIT.blocked,
+  EXIT.inconclusive,
+  EXIT.unhealthy,
+  EXIT.ok,
+  EXIT.locked,
+];
+
+/** More would only add to the load of whatever makes them slow. */
+const MAX_INTERIM_POLLS = 4;
+
+export class Series {
+  readonly #deps: SeriesDeps;
+  readonly #runs = new Set<Promise<unknown>>();
+  readonly #interimPolls = new Set<Promise<unknown>>();
+  readonly #ended = new AbortController();
+  readonly #codes = new Set<ExitCode>();
+  readonly #fatal: unknown[] = [];
+  readonly #busyTasks = new Set<string>();
+  #lastStarted = 0;
+  #lastActed = 0;
+
+  constructor(deps: SeriesDeps) {
+    this.#deps = deps;
+  }
+
+  isBusy(): boolean {
+    return this.#runs.size > 0;
+  }
+
+  /** Usage errors, an invalid inventory, bugs and the signal end a series. */
+  mustEnd(): boolean {
+    return this.#fatal.length > 0 || this.#deps.signal.aborted;
+  }
+
+  hasActed(): boolean {
+    return this.#lastActed === this.#lastStarted;
+  }
+
+  /** Never rejects. */
+  start(run: (turn: Turn) => Promise<IterationResult>): Promise<IterationResult> {
+    const number = ++this.#lastStarted;
+    const turn: Turn = {
+      overlaps: this.isBusy(),
+      busyTasks: this.#busyTasks,
+      markActed: () => void (this.#lastActed = number),
+      isOvertaken: () => this.#lastActed > number,
+    };
+    const result: Promise<IterationResult> = run(turn)
+      .catch((error: unknown) => ({ code: this.#fail(error) }))
+      .then((ended) => {
+        this.#codes.add(ended.code);
+        this.#runs.delete(result);
+        return ended;
+      });
+    this.#runs.add(result);
+    return result;
+  }
+
+  /** Starts a poll that the end of the series cancels. */
+  startInterim(poll: (signal: AbortSignal) => Promise<void>): void {
+    if (this.#interimPolls.size >= MAX_INTERIM_POLLS) return;
+    const signal = AbortSignal.any([this.#deps.signal, this.#ended.signal]);
+    const polled: Promise<unknown> = poll(signal)
+      .catch((error: unknown) => signal.aborted || this.#fail(error))
+      .finally(() => this.#interimPolls.delete(polled));
+    this.#interimPolls.add(polled);
+  }
+
+  /** Waits for all runs. Returns the most severe exit code, or throws the error that has ended the series. */
+  async end(): Promise<ExitCode> {
+    await Promise.all(this.#runs);
+    this.#ended.abort();
+    await Promise.all(this.#interimPolls);
+    if (this.#fatal.length > 0) throw this.#fatal[0];
+    return EXIT_CODE_PRIORITY.find((code) => this.#codes.has(code)) ?? EXIT.failed;
+  }
+
+  #fail(error: unknown): ExitCode {
+    if (error instanceof ProxwardenError && error.exitCode !== EXIT.usage && !this.#deps.signal.aborted) {
+      this.#deps.failed(error);
+      return error.exitCode;
+    }
+    this.#fatal.push(error);
+    return EXIT.failed;
+  }
+}
