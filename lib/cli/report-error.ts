@@ -8,6 +8,7 @@ import {
   OtherInstanceError,
   EXIT,
   messageOf,
+  NodeAsGuestError,
   ProxwardenError,
   PveError,
   type ExitCode,
@@ -26,6 +27,17 @@ export function isDebug(argv: readonly string[]): boolean {
       ['--debug', '--debug=true', '--log-level=debug'].includes(word) ||
       (word === '--log-level' && argv[i + 1] === 'debug'),
   );
+}
+
+const COMMANDS_WITH_NODE = new Set(['failover', 'failback', 'maintenance', 'cleanup']);
+
+/** The advice that needs the words of the refused command. */
+function correctedCommand(error: Error, argv: readonly string[], command = ''): { readonly hint?: string } {
+  if (error instanceof OtherInstanceError)
+    return { hint: `run \`${commandLineOf({ words: argv })}\` on ${error.node}` };
+  if (!(error instanceof NodeAsGuestError) || !COMMANDS_WITH_NODE.has(command)) return {};
+  const at = argv.findIndex((word, i) => word === error.node && argv[i - 1] !== '--confirm-off');
+  return { hint: `for all its guests, run \`${commandLineOf({ words: argv.toSpliced(at, 0, '--node') })}\`` };
 }
 
 export function reportError(
@@ -50,11 +62,7 @@ export function reportError(
     );
   }
   if (error instanceof ProxwardenError && !interrupted) {
-    const there =
-      error instanceof OtherInstanceError
-        ? { hint: `run \`${commandLineOf({ words: argv })}\` on ${error.node}` }
-        : {};
-    printFailure(io, { ...toCommandFailure(error), ...there });
+    printFailure(io, { ...toCommandFailure(error), ...correctedCommand(error, argv, command) });
     const title = `proxwarden ${command ?? ''}`.trim();
     const annotations =
       error instanceof InventoryError

@@ -9,6 +9,7 @@ import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts
 import { withPinnedFiles } from '../inventory/pin-files.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import { findWorldWritable } from '../inventory/read/files.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 import { isTransition, type Event, type Reporter } from '../model/events.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { haveSameName, memberName, onHost, ownNode } from '../model/inventory/mutual.ts';
@@ -28,7 +29,7 @@ import { noticeOf } from '../tell/notify/notices.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
 import { createReporter } from '../tell/progress/reporter.ts';
-import { InputError, rethrowUnlessExpected, StateError } from '../util/errors.ts';
+import { InputError, rethrowUnlessExpected, StateError, NodeAsGuestError } from '../util/errors.ts';
 import { getOwn } from '../util/lists.ts';
 import { plainText } from '../util/text.ts';
 import type { Invocation } from './command.ts';
@@ -356,9 +357,18 @@ export function requireGuest(inventory: Inventory, name: string): ProtectedGuest
   const guest = getOwn(inventory.guests, name);
   if (guest === undefined) {
     const names = Object.keys(inventory.guests);
+    const known = `the inventory has ${names.join(', ') || 'no guests'}`;
+    const nodes = [
+      ...Object.values(inventory.clusters).flatMap((c) =>
+        Object.keys(c.nodes).map((node) => ({ cluster: c.name, node })),
+      ),
+      ...Object.values(inventory.guests).flatMap((each) => each.nodes),
+    ];
+    if (nodes.some((at) => name === at.node || name === nodeKey(at)))
+      throw new NodeAsGuestError(`${name} is a node, not a guest (${known})`, name);
     const suggestion = closestMatch(name, names);
     throw new InputError(
-      `unknown guest ${plainText(name, 80)} (the inventory has ${names.join(', ') || 'no guests'})`,
+      `unknown guest ${plainText(name, 80)} (${known})`,
       suggestion === undefined ? {} : { hint: `did you mean ${suggestion}?` },
     );
   }

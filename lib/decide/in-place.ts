@@ -81,7 +81,11 @@ export function fallbackStartReason(guestCase: GuestCase): string | null {
  * With `auto: false` on an online node, the advice is the start or restart that ProxWarden would have tried first. If a
  * safety gate forbids that, it forbids a failover too, and is reported instead.
  */
-export function withInPlaceAdvice(guestCase: GuestCase, gates: readonly Gate[], futileMove: Gate | null): readonly Gate[] {
+export function withInPlaceAdvice(
+  guestCase: GuestCase,
+  gates: readonly Gate[],
+  futileMove: Gate | null,
+): readonly Gate[] {
   const {
     guest,
     copies: { current },

@@ -65,6 +65,15 @@ export class InputError extends ProxwardenError {
   }
 }
 
+/** A node was named where a guest is expected. */
+export class NodeAsGuestError extends InputError {
+  readonly node: string;
+  constructor(message: string, node: string) {
+    super(message);
+    this.node = node;
+  }
+}
+
 /** Acting would be unsafe, or a plan is stale: an operator has to act. Exit 4. */
 export class BlockedError extends ProxwardenError {
   constructor(message: string, extra: ErrorDetails = {}) {

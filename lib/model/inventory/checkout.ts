@@ -46,8 +46,8 @@ export const SyncRecord = z.object({
   files: z.record(z.string(), z.string().nullable()),
   /** The protected guests at that commit, for noticing what a manual checkout has dropped. */
   protected: z.array(z.string()).optional(),
-  /** The remote's default branch, and when it was read. */
-  remoteHead: z.object({ ref: z.string(), at: z.number() }).optional(),
+  /** The remote's default branch, when it was read, and the branch that this host followed then. */
+  remoteHead: z.object({ ref: z.string(), at: z.number(), followed: z.string().optional() }).optional(),
   ranAt: z.number(),
   /** A schedule has run it, so more runs are expected. Removing the schedule deletes the record. */
   isScheduled: z.boolean().optional(),

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { replaceToken } from '../../../lib/features/setup/cli/init/access/replace-token.ts';
 import { updateClusterPrivileges } from '../../../lib/features/setup/cli/init/access/update-privileges.ts';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
@@ -152,6 +153,20 @@ test('refuses the password login if root has a second factor', async (t) => {
     users: (world.users ?? []).map((user) => ({ ...user, secondFactor: true })),
   }));
   await assert.rejects(init(sit('first', { passwordFile })), /second factor/);
+});
+
+test('with a second factor, --new-token names the commands that replace the token', async (t) => {
+  const user = { secondFactor: false };
+  const plain = await rootStage(t, (world) => ({
+    ...world,
+    users: (world.users ?? []).slice(0, 1).map((root) => Object.assign(user, root)),
+  }));
+  await init(plain.sit('first', { passwordFile: plain.passwordFile }));
+  const context = plain.sit('first', { tokenFile: undefined, passwordFile: plain.passwordFile });
+  user.secondFactor = true;
+  await assert.rejects(replaceToken(context), {
+    hint: /pveum user token add proxwarden@pve cli --privsep 0/,
+  });
 });
 
 test('uninstall --cluster removes nothing while something still needs the token', async (t) => {

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { remoteOf } from '../../../lib/features/setup/install/git.ts';
 import { partialDownloads } from '../../../lib/features/sync/act/leftovers.ts';
+import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
 import { listen } from '../observe/probe-helpers.ts';
 import { follow, git, guest, repository, write } from './repository.ts';
 
@@ -68,6 +69,22 @@ test('an emptied repository gets its branch back, and a new default branch is re
   });
   await sync();
   assert.match(titles()?.at(-1) ?? '', /default branch .* has changed/);
+});
+
+test('a clone that was left on the branch of a pull request is reported once', async (t) => {
+  const { clone, sync } = repository(t);
+  await sync();
+  shell(clone, 'git switch -qc proposal && git push -qu origin HEAD');
+  const file = '.git/proxwarden/sync.json';
+  for (let hour = 0; hour < 2; hour += 1) {
+    write(clone, {
+      [file]: readFileSync(join(clone, file), 'utf8').replace(/(?<="remoteHead"[^}]*"at": )\d+/, '0'),
+    });
+    await sync();
+  }
+  const [warning, ...others] = readSyncRecord(clone)?.messages.filter(({ isWarning }) => isWarning) ?? [];
+  assert.deepEqual(others, []);
+  assert.match(`${warning?.text} ${warning?.next}`, /follows origin\/proposal.* switch main`/);
 });
 
 test('a broken download leaves no file, and a commit that unpacks to too much is refused', async (t) => {

@@ -56,7 +56,7 @@ export async function planDrill(
   const only = options.on === undefined ? undefined : parseTarget(wanted, options.on);
   const original = await observeSideCopySource(context, wanted, options.backup);
   const { observation, current, backup } = original;
-  const { config, removed, cores } = trimForTest(
+  const { config, removed, program, cores } = trimForTest(
     wanted,
     original.config,
     observation.clusters[current.cluster]?.mayChangeCores,
@@ -102,7 +102,10 @@ export async function planDrill(
     backup,
     nets: withLinksDown(place.nets),
     without: [...without, ...lossLabels(fits.map(({ setting }) => setting))],
-    edits: { fits, isRoot: wanted.failover.restoreVia !== 'api' },
+    edits: {
+      fits: [...fits, ...program.map((setting) => ({ setting, isKept: true }))],
+      isRoot: wanted.failover.restoreVia !== 'api',
+    },
     standby,
   };
 }

@@ -34,7 +34,9 @@ export function testCopyOf(
   rights: RestorePrivileges,
 ): TestCopy {
   const { devices, mounts, raw } = config;
-  const given = [...mounts, ...devices].map(({ key }) => key);
+  // The root shell puts the `lxc.init` lines back before the start.
+  const putBack = guest.failover.restoreVia === 'api' ? [] : ['lxc.init'];
+  const given = [...[...mounts, ...devices].map(({ key }) => key), ...putBack];
   const acceptLoss = [
     ...new Set([...guest.failover.acceptLoss, ...given, ...backupOmissions(config).map(({ name }) => name)]),
   ];

@@ -2,6 +2,7 @@
 
 import { isDispensable } from '../../../decide/target/fit.ts';
 import { hostSettings, needsRootRestore } from '../../../decide/target/host-settings.ts';
+import { keyRule } from '../../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { HostSetting } from '../../../model/cluster/host-settings.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -11,6 +12,8 @@ export interface Trim {
   readonly config: ArchivedConfig;
   /** Removed after the restore, even if the node has them: they may reach what the original uses. */
   readonly removed: readonly HostSetting[];
+  /** The raw lines that start the container's program. The restore drops them, and the root shell puts them back. */
+  readonly program: readonly HostSetting[];
   /** Lowered to the node's processors. */
   readonly cores: readonly HostSetting[];
 }
@@ -29,13 +32,16 @@ export function trimForTest(
     ({ kind }) => kind === 'cores' && failover.fewerCores === true && (hasShell || mayChangeCores),
   );
   const keeps = (key: string): boolean => removed.every(({ name }) => name !== key);
-  const { devices, hookscript, vm } = config;
+  const { devices, hookscript, raw, vm } = config;
+  const program = raw.filter(({ key }) => hasShell && keyRule('lxc', key)?.startsProgram !== undefined);
   return {
+    program: program.map((line) => ({ kind: 'raw', name: line.key, lines: [line], paths: [] })),
     removed,
     cores,
     config: {
       ...config,
       devices: devices.filter(({ key }) => keeps(key)),
+      raw: raw.filter((line) => !program.includes(line)),
       hookscript: keeps('hookscript') ? hookscript : null,
       vm: vm && {
         ...vm,

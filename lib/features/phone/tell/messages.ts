@@ -140,7 +140,9 @@ function guestLine(
   const estimate = estimator.wayBack(action, null);
   const takes = estimate === null ? '' : ` in about ${formatSpan(estimate.restoreMs + estimate.answerMs)},`;
   const isOld = lostMs > (inventory.guests[container]?.backup.maxAgeMs ?? Infinity);
-  return `${container} moves to ${action.target.node}${takes} and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}.`;
+  const { lacks = [] } = action;
+  const lack = lacks.length === 0 ? '' : ` Its copy will lack ${listed(lacks, Infinity)}.`;
+  return `${container} moves to ${action.target.node}${takes} and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}.${lack}`;
 }
 
 /** A message for all targets. With `asksAgain`, it has a new Review button wherever buttons are enabled. */

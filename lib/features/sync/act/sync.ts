@@ -22,6 +22,7 @@ import {
   ProxwardenError,
 } from '../../../util/errors.ts';
 import { redact } from '../../../util/redact.ts';
+import { shellWord } from '../../../util/text.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import {
   appliedMessage,
@@ -146,24 +147,33 @@ async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
   }
 }
 
-/** If the old branch stays, every fetch succeeds, while pull requests are merged into the new one. */
+/**
+ * Reports once that this host no longer follows the default branch, whichever of the two has changed. Every fetch still
+ * succeeds then, while pull requests are merged elsewhere.
+ */
 async function watchDefaultBranch(context: SyncContext, upstream: Upstream): Promise<void> {
   const { git, clock, dryRun } = context;
   const [known, at] = [readSyncRecord(git.clone)?.remoteHead, clock.now()];
   if (dryRun || (known !== undefined && Math.abs(at - known.at) < HOUR_MS)) return;
   const { head: ref = known?.ref ?? '' } = await readBranches(git, upstream.remote);
+  const isSwitched = known?.ref === ref;
   const message = {
     at,
-    event: ref,
+    event: `${ref} ${upstream.remoteRef}`,
     isWarning: true,
-    title: "the default branch of the inventory's repository has changed",
+    title: isSwitched
+      ? "the inventory's clone has left the default branch"
+      : "the default branch of the inventory's repository has changed",
     text: `Merges into ${branchName(ref)} are not applied, because this host follows ${upstream.name}.`,
-    next: followAdvice(git, upstream, ref),
+    next: isSwitched
+      ? `unless that is intended, run ${git.advice(`switch ${shellWord(branchName(ref))}`)}`
+      : followAdvice(git, upstream, ref),
   };
-  const hasChanged = known?.ref === upstream.remoteRef && ref !== known.ref;
+  const wasOnDefault = known !== undefined && known.ref === (known.followed ?? upstream.remoteRef);
+  const hasChanged = wasOnDefault && ref !== upstream.remoteRef;
   updateRecord(context, (record) => ({
     ...(hasChanged ? withMessage(record, message) : record),
-    remoteHead: { ref, at },
+    remoteHead: { ref, at, followed: upstream.remoteRef },
   }));
 }
 

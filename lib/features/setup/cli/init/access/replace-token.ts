@@ -8,6 +8,7 @@ import { tokenTerms } from '../../../../../model/cluster/policies.ts';
 import { newTokenCommand } from '../../../../../model/cluster/token-advice.ts';
 import type { Cluster } from '../../../../../model/inventory/inventory.ts';
 import { InputError } from '../../../../../util/errors.ts';
+import { shellWord } from '../../../../../util/text.ts';
 import { readAccessConfig } from '../../../install/privileges/apply.ts';
 import { readCreatedResources } from '../../../install/privileges/created-resources.ts';
 import { planPrivileges } from '../../../install/privileges/plan.ts';
@@ -23,7 +24,7 @@ import {
   resolveTokenPath,
   storeToken,
 } from './token-file.ts';
-import { requiredAccess, selectCluster, withRootClient } from './update-privileges.ts';
+import { GRANT_MANUALLY, requiredAccess, selectCluster, withRootClient } from './update-privileges.ts';
 
 /** Returns a report. Throws ProxwardenErrors that explain what to do. */
 export async function replaceToken(context: InitContext): Promise<string> {
@@ -36,7 +37,8 @@ export async function replaceToken(context: InitContext): Promise<string> {
   const created = readCreatedResources(context.stateDir)[cluster.name];
   const user = stored?.user ?? created?.user ?? PROXWARDEN_USER;
   const name = stored?.name ?? created?.tokens.at(-1);
-  return withRootClient(cluster, context, async (root) => {
+  const manualAdvice = manualReplacement(user, name ?? 'cli', variable ?? `${path} (mode 600)`);
+  return withRootClient(cluster, { ...context, manualAdvice }, async (root) => {
     const existing = await readAccessConfig(root, signal);
     const old = existing.users.get(user)?.find((token) => token.name === name);
     const terms = tokenTerms((await root.inspect.policies({ signal })).token, runtime.clock.now());
@@ -69,6 +71,13 @@ export async function replaceToken(context: InitContext): Promise<string> {
         : `set ${variable} to its content wherever ProxWarden runs`;
     return `wrote the new token ${id} to ${path}; ${next}`;
   });
+}
+
+function manualReplacement(user: string, name: string, place: string): string {
+  const token = `${shellWord(user)} ${shellWord(name)}`;
+  const isSeparated = user !== PROXWARDEN_USER;
+  const commands = `pveum user token remove ${token}; pveum user token add ${token} --privsep ${Number(isSeparated)}`;
+  return `run \`${commands}\` as root on a node, and put ${user}!${name}=VALUE, with the value that it shows, in ${place}${isSeparated ? `; after that, ${GRANT_MANUALLY}` : ''}`;
 }
 
 /** The file for the new token, and the variable from which the inventory reads it, if any. Throws InputError. */

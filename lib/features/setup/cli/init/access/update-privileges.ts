@@ -28,6 +28,12 @@ const PVE8_NOTE =
 const SDN_NOTE =
   'If guests use SDN vnets, repeat the line with /sdn/zones/localnetwork for each of their zones.';
 
+export const GRANT_MANUALLY =
+  'run `proxwarden init --rights --print`, then run the printed commands as root on a node';
+
+const WITHOUT_SECOND_FACTOR =
+  'disable it under Datacenter → Permissions → Two Factor, repeat this command, and enable it again';
+
 /** The commands for a manual setup, since root may have two-factor authentication. */
 export function initialSetupCommands({
   flags: { backupStorage, restoreStorage },
@@ -92,7 +98,7 @@ export function requiredAccess(inventory: Inventory | null, cluster: Cluster): R
 /** Returns the result as a sentence. Throws ProxwardenErrors that explain what to do. */
 export async function updateClusterPrivileges(context: InitContext): Promise<string> {
   const { cluster, tokenId, storages, optional } = await currentToken(context);
-  const changed = await withRootClient(cluster, context, (root) =>
+  const changed = await withRootClient(cluster, { ...context, manualAdvice: GRANT_MANUALLY }, (root) =>
     grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages, optional }, context),
   );
   if (!changed) return `${tokenId} already has all required privileges in ${cluster.name}`;
@@ -135,8 +141,11 @@ export async function withRootClient<T>(
     invocation,
     log,
     rootPasswords,
+    manualAdvice = WITHOUT_SECOND_FACTOR,
   }: Pick<InitContext, 'asker' | 'invocation' | 'log' | 'rootPasswords'> & {
     readonly flags: Pick<InitContext['flags'], 'passwordFile'>;
+    /** How an operator does the work if root has a second factor. */
+    readonly manualAdvice?: string;
   },
   work: (root: ReturnType<typeof createPveClient>, password: string) => Promise<T>,
 ): Promise<T> {
@@ -157,7 +166,7 @@ export async function withRootClient<T>(
       if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
       if (isSecondFactor(error))
         throw new InputError(error.message, {
-          hint: 'run `proxwarden init --rights --print`, then run the printed commands as root on a node',
+          hint: manualAdvice,
           cause: error,
         });
       if (flags.passwordFile !== undefined || asker === null) throw error;
