@@ -101,6 +101,17 @@ export class Lab implements LabControl {
     this.#world.nodes.remove(node);
   }
 
+  /** A node that was removed joins again, with a new installation. It is still off. */
+  addNode(node: string): void {
+    this.#world.nodes.add(node);
+  }
+
+  /** `rm -r /etc/pve/nodes/NODE`. */
+  removeConfigs(node: string): void {
+    const { cfs } = this.#world;
+    for (const vmid of cfs.list(node)) cfs.remove(node, vmid);
+  }
+
   setDevice(device: 'votes' | 'away'): void {
     this.#world.nodes.setDevice(device);
   }

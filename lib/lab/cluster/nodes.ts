@@ -51,6 +51,13 @@ export class Nodes extends Membership {
     this.#revote(() => this.votes.removed(name));
   }
 
+  /** `pvecm add` on a new machine with the name of a removed node. */
+  add(name: string): void {
+    this.get(name).removed = false;
+    this.core.event(`node ${name}: added to the cluster`);
+    this.#revote(() => this.votes.added(name));
+  }
+
   /** Takes the QDevice host offline or brings it back online. */
   setDevice(device: 'votes' | 'away'): void {
     if (this.device === null || device === this.device) return;

@@ -49,6 +49,10 @@ export class Votes {
     this.#byNode.delete(node);
   }
 
+  added(node: string): void {
+    this.#byNode.set(node, 1);
+  }
+
   booted(node: string): void {
     this.#alone.delete(node);
     this.deaf.delete(node);
