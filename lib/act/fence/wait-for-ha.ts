@@ -1,6 +1,6 @@
 /** Waits for the HA manager, which carries out a request only in its later rounds. */
 
-import { lrmOf, showsArmed } from '../../decide/nodes/watchdog-record.ts';
+import { showsArmed, showsDisarmed } from '../../decide/nodes/watchdog-record.ts';
 import type { HaManagerStatus } from '../../model/cluster/ha.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { FailedError } from '../../util/errors.ts';
@@ -40,11 +40,8 @@ export function waitUntilArmed(context: HaContext, api: PveApi, nodes: readonly 
   );
 }
 
-/** The manager reports `disarmed` once the LRMs have the order. An LRM is armed until it has released its lock. */
 export function waitUntilDisarmed(context: HaContext, api: PveApi, nodes: readonly string[]): Promise<void> {
   return waitForHa(context, api, 'disarm the watchdogs', (status) =>
-    status.disarm === 'disarmed'
-      ? nodes.filter((node) => lrmOf(status, node)?.state !== 'wait_for_agent_lock')
-      : ['the manager'],
+    status.disarm === undefined ? ['the manager'] : nodes.filter((node) => !showsDisarmed(status, node)),
   );
 }

@@ -11,23 +11,28 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import type { WatchdogPoll, WatchdogRecord } from '../../model/state/watchdog.ts';
 import { formatDuration } from '../../util/units.ts';
 import { isGuardEnforced, supportsHaRules } from '../copies/ha-guard.ts';
 import {
   FENCED_AFTER_MS,
+  isFrequent,
   lrmOf,
   nextRecord,
   offlineMs,
-  POLL_OVERLAP_MS,
   reportsArmed,
-  STAYS_ARMED_MS,
+  wasArmedBefore,
+  WATCHDOG_EVERY_MS,
 } from './watchdog-record.ts';
 
 /** Without quorum, a node's API starts about 140 s after its reset. A server's self-test may add minutes. */
 const API_WAIT_MS = 180_000;
+/** The service records a poll at least once a minute. */
+const SERVICE_SILENT_MS = 120_000;
+const TOO_SLOW = `watchdog fencing needs a poll every ${formatDuration(WATCHDOG_EVERY_MS)}, and ProxWarden polls less often`;
 
 export interface WatchdogInput {
-  readonly state: Pick<State, 'watchdogs' | 'bootChecks'>;
+  readonly state: Pick<State, 'watchdogs' | 'bootChecks' | 'everyMs' | 'lastRunAt'>;
   readonly cluster: Pick<Cluster, 'lowerVotes' | 'shell'>;
   readonly view: ClusterView;
 }
@@ -46,53 +51,92 @@ export function updateWatchdogs(
   known: State['watchdogs'],
   view: ClusterView,
   nodes: readonly string[],
+  everyMs: number | undefined,
 ): void {
   for (const { name: node } of view.nodes) {
     const place = nodeKey({ cluster: view.cluster, node });
-    if (nodes.includes(node)) known[place] = nextRecord(known[place], view, node);
+    if (nodes.includes(node)) known[place] = nextRecord(known[place], view, node, everyMs);
     else delete known[place];
   }
+}
+
+/** The records after those of this host's polls that nobody has recorded yet, up to the time `until`. */
+export function withPolls(
+  known: State['watchdogs'],
+  polls: readonly WatchdogPoll[],
+  until: number,
+): State['watchdogs'] {
+  const records = { ...known };
+  for (const poll of polls.filter(({ at }) => at <= until))
+    for (const { name: node } of poll.nodes) {
+      const place = nodeKey({ cluster: poll.cluster, node });
+      const { polledAt = Infinity, armedAt = 0 } = records[place] ?? {};
+      if (poll.at > Math.max(polledAt, armedAt))
+        records[place] = nextRecord(records[place], poll, node, WATCHDOG_EVERY_MS);
+    }
+  return records;
 }
 
 /** Reads a node's watchdog as a fence: "off" once the node has certainly reset itself. */
 export function readWatchdog(input: WatchdogInput, name: string): WatchdogRead {
   const { state, view } = input;
   const node = view.nodes.find((each) => each.name === name);
-  const obstacle = setupObstacle(input, name) ?? statusObstacle(view, name);
-  if (obstacle !== null) return { power: node?.online === true ? 'on' : 'unknown', detail: obstacle };
-  const { armedAt, offline, status } = nextRecord(
-    state.watchdogs[nodeKey({ cluster: view.cluster, node: name })],
-    view,
-    name,
-  );
-  if (node?.online === true) {
-    if (armedAt !== 0) return { power: 'on', detail: 'its watchdog is armed', isArmed: true };
-    const why =
-      status?.isSpent === true
-        ? 'its HA service (LRM) has written no current status'
-        : 'it has no started HA resource';
-    return { power: 'on', detail: `its watchdog may not be armed, because ${why}` };
-  }
-  if (armedAt === 0 || offline === null)
-    return unknown('its watchdog was not seen armed before the node stopped responding');
-  const unseenMs = offline.since - armedAt;
-  if (unseenMs > STAYS_ARMED_MS || unseenMs < -POLL_OVERLAP_MS)
-    return unknown(
-      `its watchdog was last seen armed ${formatDuration(Math.abs(unseenMs))} before the node went offline, and may have been disarmed in between`,
-    );
-  const passedMs = offlineMs(offline, view);
-  const leftMs = FENCED_AFTER_MS - passedMs;
-  if (leftMs > 0)
-    return {
-      ...unknown(`its watchdog was armed, and the node counts as fenced in ${formatDuration(leftMs)}`),
-      dueAt: view.at + leftMs,
-    };
+  const record = nextRecord(state.watchdogs[nodeKey({ cluster: view.cluster, node: name })], view, name);
+  const obstacle = setupObstacle(input, name) ?? statusObstacle(view, name, record);
+  if (node?.online === true)
+    return obstacle === null ? readOnline(state, record) : { power: 'on', detail: obstacle };
+  if (obstacle !== null) return unknown(obstacle);
+  if (record.offline?.hasExpired !== true) return readUnexpired(input, record);
+  const passedMs = offlineMs(record.offline, view);
+  const apiLeftMs = FENCED_AFTER_MS + API_WAIT_MS - passedMs;
   return {
     power: 'off',
     detail: `its watchdog was armed, and has had ${formatDuration(passedMs)} without quorum to reset the node`,
     // The ping contradicts the proof until the node's API reports its guests.
-    ...(node?.pingAnswers === true && -leftMs < API_WAIT_MS ? { dueAt: view.at + leftMs + API_WAIT_MS } : {}),
+    ...(node?.pingAnswers === true && apiLeftMs > 0 ? { dueAt: view.at + apiLeftMs } : {}),
   };
+}
+
+function readOnline(state: WatchdogInput['state'], record: WatchdogRecord): WatchdogRead {
+  if (record.armedAt !== 0)
+    return isPolledSlowly(state, record)
+      ? { power: 'on', detail: TOO_SLOW, needsFasterPolls: true }
+      : { power: 'on', detail: 'its watchdog is armed', isArmed: true };
+  const why =
+    record.status?.isSpent === true
+      ? 'its HA service (LRM) has written no current status'
+      : 'it has no started HA resource';
+  return { power: 'on', detail: `its watchdog may not be armed, because ${why}` };
+}
+
+function readUnexpired({ state, view }: WatchdogInput, record: WatchdogRecord): WatchdogRead {
+  const { armedAt, offline } = record;
+  if (armedAt === 0 || offline === null)
+    return unknown(
+      'its watchdog was not seen armed before the node stopped responding, or may have been disarmed since',
+    );
+  if (isPolledSlowly(state, record)) return unknown(TOO_SLOW);
+  if (!wasArmedBefore(offline, armedAt))
+    return unknown(
+      'its watchdog proves nothing after a blackout or another long gap in the polls, so a failover needs your confirmation',
+    );
+  if (offline.wasRunning !== true)
+    return unknown(
+      'its watchdog may have been disarmed, because an HA resource was changed or polls were missed as the node failed',
+    );
+  const leftMs = Math.max(FENCED_AFTER_MS - offlineMs(offline, view), 0);
+  return {
+    ...unknown(`its watchdog was armed, and the node counts as fenced in ${formatDuration(leftMs)}`),
+    dueAt: view.at + leftMs,
+  };
+}
+
+/** The last run alone does not show this: it may have been a manual one, beside the service. */
+export function isPolledSlowly(
+  { everyMs, lastRunAt }: WatchdogInput['state'],
+  record: WatchdogRecord | undefined,
+): boolean {
+  return !isFrequent(everyMs) && (lastRunAt ?? 0) - (record?.polledAt ?? 0) > SERVICE_SILENT_MS;
 }
 
 /** On 8.x the owner's own HA guests arm the watchdog, and `doctor` only warns of a missing boot hold. */
@@ -110,9 +154,13 @@ function setupObstacle({ state, cluster, view }: WatchdogInput, node: string): s
   return check?.lacksHold === true ? 'its boot hold has been removed' : null;
 }
 
-function statusObstacle({ lrms, quorate }: ClusterView, node: string): string | null {
+function statusObstacle(
+  { lrms, quorate }: ClusterView,
+  node: string,
+  { offline }: WatchdogRecord,
+): string | null {
   if (lrms === null || !quorate) return 'the state of the HA manager could not be read';
-  if (lrms.disarm !== undefined) return 'the watchdogs are disarmed';
+  if (lrms.disarm !== undefined && offline?.hasExpired !== true) return 'the watchdogs are disarmed';
   const lrm = lrmOf(lrms, node);
   if (lrm !== undefined && reportsArmed(lrm))
     return lrms.masterAt === null ? 'there is no active HA manager' : null;

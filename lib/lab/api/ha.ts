@@ -302,6 +302,7 @@ function managerStatus({ world, node: viewer }: Call): unknown {
             node: cfs.find(resource.vmid) ?? '',
             state: ha.disarmed === 'freeze' ? 'freeze' : resource.state === 'started' ? 'started' : 'stopped',
             uid: resource.sid,
+            ...(watchdog.showsRunning(resource.sid) ? { running: 1 } : {}),
           },
         ]),
       ),

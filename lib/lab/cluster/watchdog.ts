@@ -11,6 +11,8 @@ const TIMES = {
   /** Until the lock of a failed LRM expires, and until a restarted LRM with started resources is active again. */
   lock: 120_000,
   restart: 40_000,
+  /** How long the manager waits for an offline node before it fences its resources. */
+  fence: 60_000,
 } as const;
 
 /**
@@ -18,7 +20,7 @@ const TIMES = {
  * responding.
  */
 export interface LrmReport {
-  readonly state: 'active' | 'wait_for_agent_lock';
+  readonly state: 'active' | 'wait_for_agent_lock' | 'maintenance';
   readonly mode: 'active' | 'shutdown' | 'restart' | 'maintenance' | 'disarm';
   /** Seconds, by the node's clock. */
   readonly timestamp: number;
@@ -36,6 +38,10 @@ export class Watchdog {
   readonly #modes = new Map<string, LrmReport['mode']>();
   /** Nodes that had a started resource when they last had quorum. */
   readonly #serving = new Set<string>();
+  /** By resource: the node that has reported it as running since its last change of state. */
+  readonly #running = new Map<string, string>();
+  /** Since when a manager with quorum has seen each node offline. */
+  readonly #missed = new Map<string, number>();
   /** LRMs that cannot get their lock yet. */
   readonly #waiting = new Map<string, () => void>();
   readonly #resets = new Map<string, () => void>();
@@ -55,6 +61,12 @@ export class Watchdog {
     return this.#frozen.get(node) ?? this.#live(node);
   }
 
+  /** Whether the manager's status shows the resource with `running: 1`. */
+  showsRunning(sid: string): boolean {
+    this.look();
+    return this.#running.has(sid);
+  }
+
   /** Updates the watchdogs after a change of entries or membership. */
   look(): void {
     const { nodes, ha, cfs, core } = this.#world;
@@ -69,7 +81,7 @@ export class Watchdog {
       if (isInformed && own.some(({ state }) => state === 'started')) this.#serving.add(name);
       else if (isInformed) this.#serving.delete(name);
       const mayLock = this.#armed.has(name) || (api && isInformed && !this.#waiting.has(name));
-      if (isInformed && ha.disarmed !== null) this.#armed.delete(name);
+      if (isInformed && (ha.disarmed !== null || this.#restsInMaintenance(name))) this.#armed.delete(name);
       else if (own.length > 0 && quorate && mayLock) this.#armed.set(name, null);
       else if (quorate && this.#armed.get(name) === null) this.#armed.set(name, core.now());
       if (quorate) {
@@ -82,6 +94,30 @@ export class Watchdog {
           core.after(TIMES.reset - TIMES.loss, () => this.#reset(name)),
         );
     }
+    this.#updateRunning();
+  }
+
+  #updateRunning(): void {
+    const { nodes, ha, cfs, core } = this.#world;
+    const hasManager = nodes.all().some(({ name, member }) => member && nodes.quorate(name));
+    for (const { name, member } of nodes.all())
+      if (member || !hasManager) this.#missed.delete(name);
+      else if (!this.#missed.has(name)) this.#missed.set(name, core.now());
+    const before = new Map(this.#running);
+    this.#running.clear();
+    for (const { sid, vmid, state } of ha.resources.values()) {
+      const node = nodes.find(cfs.find(vmid) ?? '');
+      if (node === undefined || state !== 'started' || ha.disarmed !== null) continue;
+      const { name } = node;
+      const reports = nodes.quorate(name) && connected(node) && this.#isArmed(name);
+      const isFenced = core.since(this.#missed.get(name) ?? core.now()) >= TIMES.fence;
+      if (!isFenced && (reports || before.get(sid) === name)) this.#running.set(sid, name);
+    }
+  }
+
+  /** Once its resources have left, an LRM in maintenance closes its watchdog. */
+  #restsInMaintenance(node: string): boolean {
+    return this.#world.ha.maintained.has(node) && !this.#serving.has(node);
   }
 
   /** The node has stopped responding: freezes its LRM status as the other nodes see it. */
@@ -139,11 +175,11 @@ export class Watchdog {
 
   #live(node: string): LrmReport {
     const { disarmed, maintained } = this.#world.ha;
-    const mode = disarmed !== null ? 'disarm' : maintained.has(node) ? 'maintenance' : 'active';
+    const mode = maintained.has(node) ? 'maintenance' : disarmed !== null ? 'disarm' : 'active';
     // A clean shutdown leaves the state `active` behind.
     const isActive = this.#modes.has(node) ? this.#serving.has(node) : this.#isArmed(node);
     return {
-      state: isActive ? 'active' : 'wait_for_agent_lock',
+      state: isActive ? 'active' : this.#restsInMaintenance(node) ? 'maintenance' : 'wait_for_agent_lock',
       mode: this.#modes.get(node) ?? mode,
       timestamp: this.#world.core.seconds(),
     };

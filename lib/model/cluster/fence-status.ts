@@ -12,6 +12,8 @@ export const FenceStatus = z.object({
   detail: z.string(),
   /** When the fence will report off if the node is still not responding by then. */
   dueAt: z.number().optional(),
+  /** For an armed watchdog: it proves nothing at the present poll interval. */
+  needsFasterPolls: z.boolean().optional(),
   /** For the watchdog of an online node: it would fence the node if that failed now. */
   isArmed: z.literal(true).optional(),
 });

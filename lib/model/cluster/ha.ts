@@ -44,7 +44,17 @@ export const HaManagerStatus = z.object({
   masterAt: z.number().nullable(),
   words: z.array(LrmStatus),
   /** The manager's resources, in its own states: `started`, `freeze`, `migrate` … */
-  services: z.array(z.object({ sid: z.string(), node: z.string(), state: z.string() })).default([]),
+  services: z
+    .array(
+      z.object({
+        sid: z.string(),
+        node: z.string(),
+        state: z.string(),
+        /** The node itself has reported the resource as running, since its last change of state. */
+        isRunning: z.boolean().optional(),
+      }),
+    )
+    .default([]),
   /** `disarming` or `disarmed`; absent: HA is armed. */
   disarm: z.string().optional(),
 });

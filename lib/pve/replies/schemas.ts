@@ -194,7 +194,9 @@ export const HaManagerReply = z.looseObject({
   manager_status: z.looseObject({
     timestamp: lenient(seconds),
     node_status: omitted(z.record(z.string(), text), {}),
-    service_status: lenient(z.record(z.string(), lenient(z.looseObject({ node: text, state: text })))),
+    service_status: lenient(
+      z.record(z.string(), lenient(z.looseObject({ node: text, state: text, running: lenient(flag) }))),
+    ),
     disarm: omitted(z.looseObject({ state: lenient(text) })),
     node_request: omitted(z.record(z.string(), omitted(z.looseObject({ maintenance: omitted(flag) }))), {}),
   }),

@@ -88,7 +88,9 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
             : [{ node, state, mode: mode ?? 'unknown', timestamp }],
         ),
         services: Object.entries(manager.service_status ?? {}).flatMap(([sid, service]) =>
-          service === undefined ? [] : [{ sid, node: service.node, state: service.state }],
+          service === undefined
+            ? []
+            : [{ sid, node: service.node, state: service.state, isRunning: service.running === true }],
         ),
         ...(manager.disarm === undefined ? {} : { disarm: manager.disarm.state ?? 'unknown' }),
       };

@@ -16,7 +16,11 @@ interface Poll {
   readonly master?: number;
   readonly state?: string;
   readonly mode?: string;
-  readonly service?: { readonly node: string; readonly state: string };
+  readonly service?: { readonly node: string; readonly state: string; readonly isRunning?: boolean };
+  /** No poll lies between the previous one and this one. Default: one every ten seconds while pve1 is offline. */
+  readonly followsGap?: true;
+  readonly everyMs?: number;
+  readonly entry?: string;
   readonly disarm?: string;
   readonly but?: (w: World, state: WatchdogInput['state']) => unknown;
 }
@@ -25,34 +29,49 @@ const on = (time: number, rest: Partial<Poll> = {}): Poll => ({ at: time, online
 const off = (time: number, rest: Partial<Poll> = {}): Poll => ({ at: time, online: false, ...rest });
 const outage = (from: number, rest: Partial<Poll> = {}): Poll[] => [off(from, rest), off(from + 180, rest)];
 
+function withRepeats(polls: readonly Poll[]): Poll[] {
+  return polls.flatMap((poll, index) => {
+    const next = polls[index + 1];
+    if (poll.online || next?.online !== false || next.followsGap === true) return [poll];
+    const length = Math.max(Math.ceil((next.at - poll.at) / 10), 1);
+    return Array.from({ length }, (_, n) => ({ ...poll, at: poll.at + 10 * n }));
+  });
+}
+
 /** The reading at the last poll. Each poll is recorded, as by a scheduled run. */
 function readingAfter(polls: readonly Poll[], version: string): string {
-  const known: WatchdogInput['state'] = { watchdogs: {} };
-  const readings = polls.map(({ wrote = 0, state = 'active', mode = 'active', service, disarm, ...poll }) => {
-    const w = poll.online ? world() : world().dies('pve1');
-    const { view } = w;
-    const sid = 'vm:999980001';
-    view.version = version;
-    view.at = NOW + poll.at * 1000;
-    view.ha.push({ sid, state: 'started', group: null, comment: sentinelComment('pve1') });
-    view.lrms = {
-      masterAt: NOW + (poll.master ?? poll.at) * 1000,
-      words: [{ node: 'pve1', state, mode, timestamp: NOW / 1000 + wrote }],
-      services: [{ sid, node: 'pve1', state: 'started', ...service }],
-      disarm,
-    };
-    poll.but?.(w, known);
-    const input: WatchdogInput = { state: known, view, cluster: { shell: { kind: 'local' } } };
-    const read = readWatchdog(input, 'pve1');
-    updateWatchdogs(known.watchdogs, view, ['pve1']);
-    assert.deepEqual(readWatchdog(input, 'pve1'), read);
-    return `${read.power}: ${read.detail}`;
-  });
+  const known: WatchdogInput['state'] = { watchdogs: {}, lastRunAt: NOW };
+  const readings = withRepeats(polls).map(
+    ({ wrote = 0, state = 'active', mode = 'active', service, disarm, ...poll }) => {
+      const w = poll.online ? world() : world().dies('pve1');
+      const { view } = w;
+      const sid = 'vm:999980001';
+      view.version = version;
+      view.at = NOW + poll.at * 1000;
+      view.ha.push({ sid, state: poll.entry ?? 'started', group: null, comment: sentinelComment('pve1') });
+      view.lrms = {
+        masterAt: NOW + (poll.master ?? poll.at) * 1000,
+        words: [{ node: 'pve1', state, mode, timestamp: NOW / 1000 + wrote }],
+        services: [{ sid, node: 'pve1', state: 'started', isRunning: true, ...service }],
+        disarm,
+      };
+      known.everyMs = poll.everyMs ?? 10_000;
+      poll.but?.(w, known);
+      const input: WatchdogInput = { state: known, view, cluster: { shell: { kind: 'local' } } };
+      const read = readWatchdog(input, 'pve1');
+      updateWatchdogs(known.watchdogs, view, ['pve1'], known.everyMs);
+      assert.deepEqual(readWatchdog(input, 'pve1'), read);
+      return `${read.power}: ${read.detail}`;
+    },
+  );
   return readings.at(-1) ?? '';
 }
 
 const FENCED = /^off: /;
 const NOT_ARMED = /^unknown: .* was not seen armed/;
+const UNWATCHED = /^unknown: .* polls were missed/;
+const silent: Partial<Poll> = { service: { node: 'pve1', state: 'started', isRunning: false } };
+const rewritten: Partial<Poll> = { but: (_, { watchdogs }) => delete watchdogs['home/pve1']?.polledAt };
 const unread: Partial<Poll> = { but: (w) => (w.view.lrms = null) };
 
 const TABLE: readonly (readonly [string, RegExp, readonly Poll[]])[] = [
@@ -99,7 +118,7 @@ const TABLE: readonly (readonly [string, RegExp, readonly Poll[]])[] = [
     [on(0), off(60), off(300, { disarm: 'disarmed' }), off(400)],
   ],
   ['nine minutes without a poll', FENCED, [on(0), ...outage(540)]],
-  ['more than nine minutes', /^unknown: .* disarmed in between/, [on(0), ...outage(541)]],
+  ['more than nine minutes', /^unknown: .* blackout .* confirmation/, [on(0), ...outage(541)]],
   ['back with the status from before its boot', NOT_ARMED, [on(0), off(10), on(40), on(50), ...outage(60)]],
   [
     'back with a new status',
@@ -116,10 +135,54 @@ const TABLE: readonly (readonly [string, RegExp, readonly Poll[]])[] = [
   ['a read failed while the node was back', NOT_ARMED, [on(0), off(10), on(50, unread), ...outage(60)]],
   ['another host records an earlier poll late', FENCED, [on(0), off(10), on(8), off(190)]],
   ['another host’s clock is a little behind', FENCED, [on(10), ...outage(8)]],
+  ['an earlier release has rewritten the record', NOT_ARMED, [on(0), ...outage(60, rewritten)]],
   [
-    'an earlier release has rewritten the record',
+    'an earlier release has rewritten an expired proof',
     NOT_ARMED,
-    [on(0), ...outage(60, { but: (_, { watchdogs }) => delete watchdogs['home/pve1']?.status })],
+    [on(0), ...outage(10), off(200, rewritten)],
+  ],
+  ['seen armed after that release', FENCED, [on(0), on(10, rewritten), ...outage(20)]],
+  ...[
+    ...['stopped', 'disabled', 'ignored'].map((entry) => ({ entry })),
+    ...['request_stop', 'stopped', 'error'].map((state) => ({ service: { node: 'pve1', state } })),
+    { disarm: 'disarmed' },
+  ].flatMap((order): typeof TABLE => [
+    [`${JSON.stringify(order)} just before the failure`, NOT_ARMED, [on(0), on(10, order), ...outage(20)]],
+    [
+      `${JSON.stringify(order)} at one poll of the wait`,
+      NOT_ARMED,
+      [on(0), off(10), off(50, order), ...outage(60)],
+    ],
+    [`${JSON.stringify(order)} after the wait`, FENCED, [on(0), ...outage(10), ...outage(200, order)]],
+    [
+      `${JSON.stringify(order)} after the wait, then a new status`,
+      NOT_ARMED,
+      [on(0), ...outage(10), off(200, order), ...outage(210, { wrote: 205 })],
+    ],
+  ]),
+  ['online after the wait', NOT_ARMED, [on(0), ...outage(10), on(200), ...outage(210)]],
+  ['the sentinel was started again unknown to the node', UNWATCHED, [on(0), ...outage(10, silent)]],
+  ['running only at the first offline poll', FENCED, [on(0), off(10), off(20, silent), off(190, silent)]],
+  [
+    'running only with an earlier status',
+    UNWATCHED,
+    [on(0), off(10), ...outage(20, { ...silent, wrote: 15 })],
+  ],
+  ['a gap of 30 s', FENCED, [on(0), off(10), off(40, { ...silent, followsGap: true }), off(190, silent)]],
+  ['a longer gap', UNWATCHED, [on(0), off(10), off(41, { ...silent, followsGap: true }), off(300, silent)]],
+  [
+    'a gap, then fresh evidence',
+    /fenced in 40 s$/,
+    [on(0), off(10), off(50, { followsGap: true }), off(190)],
+  ],
+  ['a gap of failed reads', UNWATCHED, [on(0), off(10), off(20, unread), ...outage(60, silent)]],
+  ['a gap after the wait', FENCED, [on(0), ...outage(10), off(3600, { ...silent, followsGap: true })]],
+  ['slow polls, beforehand', /^on: .* every 10 s/, [on(0, { everyMs: 20_000 })]],
+  ['slow polls', /^unknown: .* every 10 s/, [on(0, { everyMs: 20_000 }), ...outage(10, { everyMs: 20_000 })]],
+  [
+    'a slow host beside the service',
+    FENCED,
+    [on(0), off(10), off(90, { everyMs: 60_000 }), off(95), off(190)],
   ],
 ];
 for (const [what, expected, polls] of TABLE)
