@@ -1,24 +1,42 @@
-/** The housekeeping for nodes that their watchdog fences: verifies the boot hold, and reports resets. */
+/** The housekeeping for nodes that their watchdog fences: counts the votes, verifies the boot hold, and reports resets. */
 
+import { quorateWithout } from '../../decide/nodes/quorum-without.ts';
 import { watchdogNodes } from '../../decide/nodes/watchdog.ts';
+import { beforeNetworkWork } from '../../decide/remedies/watchdog.ts';
 import { HOLD_INSTALLED } from '../../model/cluster/boot-hold.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
 import { shellOutput, type NodeAddress } from '../../observe/nodes/shell-reads.ts';
 import { orUnknown } from '../../util/errors.ts';
+import { capitalize } from '../../util/text.ts';
 import { formatMoment, MINUTE_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 
 const CHECK_EVERY_MS = 10 * MINUTE_MS;
 
 export async function watchWatchdogs(context: ActContext, { clusters }: Observation): Promise<void> {
+for (const view of Object.values(clusters)) if (view.quorate && watchdogNodes(context.inventory.clusters[view.cluster]).length > 0) await recordNeededVoters(context, view);
   for (const cluster of Object.values(context.inventory.clusters))
     for (const { name: node, online, apiAnswers, ip } of clusters[cluster.name]?.nodes ?? []) {
       if (!online || apiAnswers !== true || !watchdogNodes(cluster).includes(node)) continue;
       await reportReset(context, cluster.name, node);
       if (cluster.shell !== null && ip != null) await checkBootHold(context, cluster, { node, host: ip });
     }
+}
+
+/** If a read fails, the last result stays. */
+async function recordNeededVoters({ state, apis, signal }: ActContext, { cluster, nodes }: ClusterView): Promise<void> {
+  const inspect = apis.get(cluster)?.inspect;
+  if (inspect === undefined) return;
+  const read = await orUnknown(Promise.all([inspect.votes({ signal }), inspect.qdevice({ signal })]), signal);
+  if (read === undefined) return;
+  const [votes, qdevice] = read;
+  const needed = nodes.flatMap(({ name, online }) => (online && !quorateWithout(nodes, name, { votes, qdevice }) ? [name] : [])).toSorted();
+  if (needed.join() === (state.read().neededVoters?.[cluster] ?? []).join()) return;
+  await state.update((s) => {
+    s.neededVoters = { ...s.neededVoters, [cluster]: needed };
+  });
 }
 
 /** If the shell fails, the last result stays. The daily check reports such a shell. */
@@ -69,6 +87,6 @@ async function reportReset(
       level: 'warn',
       container: null,
       title: `${node} was reset`,
-      text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}), and has rejoined the cluster. Unless it lost power, its watchdog reset it for lack of quorum. Before network work, run \`proxwarden fence disarm ${cluster}\``,
+      text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}), and has rejoined the cluster. Unless it lost power, its watchdog reset it for lack of quorum. ${capitalize(beforeNetworkWork(cluster))}`,
     });
 }

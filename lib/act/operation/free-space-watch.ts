@@ -12,8 +12,8 @@ import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { formatSize } from '../../util/units.ts';
-import { runShellCommand, shellOf } from './shell.ts';
 import type { OperationContext } from './steps.ts';
+import { stopTask } from './stop-task.ts';
 
 /** The next read comes before even a very fast restore could reach the stop level. */
 const FASTEST_BYTES_PER_MS = (5 * 1024 ** 3) / 1000;
@@ -147,18 +147,9 @@ class FreeSpaceWatch {
   /** Stops the task. That is idempotent, so a failed request is repeated after the next read. */
   async #stop(free: number): Promise<void> {
     const context = this.#context;
-    const { api, cluster, task, upid } = this.#restore;
     this.stoppedFor ??= `${this.#storage} had only ${formatSize(free)} free, and a full storage damages its other guests`;
     try {
-      // A token may stop only its own tasks.
-      if (task.owner === undefined) await api.stopTask(upid, { signal: context.signal });
-      else
-        await runShellCommand(context, api, {
-          shell: shellOf(context, cluster, 'restoreVia: shell'),
-          nodes: [task.node],
-          what: `stopping the ${taskName(task)}`,
-          order: { kind: 'stop-task', upid },
-        });
+await stopTask(context, this.#restore.api, this.#restore);
     } catch (error) {
       rethrowUnlessExpected(error, context.signal);
       this.#report(

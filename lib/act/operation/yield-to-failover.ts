@@ -1,9 +1,10 @@
-/** Stops a task that can wait as soon as a failover needs the guest, the node, the storage or the time. */
+/** Stops a task that can wait as soon as a failover needs the guest, the node, the storage or the time, or has no more use for it. */
 
 import type { StepRecord } from '../../model/operation.ts';
 import { ProxwardenError } from '../../util/errors.ts';
 import { CancelledError } from './outcome.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
+import { stopTask } from './stop-task.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 
@@ -15,7 +16,7 @@ export async function yieldingToFailover<T>(
   context: OperationContext,
   record: StepRecord,
   cluster: string,
-  failover: () => string | null | Promise<string | null>,
+  failover: (signal: AbortSignal) => string | null | Promise<string | null>,
   work: () => Promise<T>,
 ): Promise<T> {
   const { clock } = context.runtime;
@@ -23,10 +24,10 @@ export async function yieldingToFailover<T>(
   let real: string | null = null;
   const watch = async (): Promise<void> => {
     while (!over.signal.aborted) {
-      const upid = record.task?.upid ?? null;
-      real = await failover();
-      if (real !== null && upid !== null)
-        return (await quorateApi(context, cluster)).stopTask(upid, { signal: over.signal });
+real = await failover(over.signal);
+const { task } = record;
+if (real !== null && task?.upid != null)
+return stopTask({ ...context, signal: over.signal }, await quorateApi(context, cluster), { cluster, task, upid: task.upid });
       await clock.sleep(POLL_INTERVAL_MS, over.signal);
     }
   };

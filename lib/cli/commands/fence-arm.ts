@@ -1,12 +1,14 @@
-/** `proxwarden fence disarm` and `fence arm`: suspend the HA watchdogs for planned network work. */
+/** `proxwarden fence disarm` and `fence arm`: suspend the HA watchdogs for network work, or while a vote is missing. */
 
 import { viewOf } from '../../act/fence/overview.ts';
 import { waitUntilArmed, waitUntilDisarmed } from '../../act/fence/wait-for-ha.ts';
 import { quorateApi } from '../../act/operation/steps.ts';
 import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
+import { rearmingAdvice } from '../../decide/nodes/watchdog-advice.ts';
+import { disarmCommand } from '../../decide/remedies/watchdog.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import { BlockedError, InputError } from '../../util/errors.ts';
-import { listed } from '../../util/text.ts';
+import { capitalize, listed } from '../../util/text.ts';
 import type { Session } from '../session.ts';
 import { printErr } from '../terminal/print.ts';
 import { askYesNo, prompterFor } from '../terminal/prompt.ts';
@@ -75,7 +77,7 @@ export async function setWatchdogs(
   );
   return {
     cluster,
-    text: `The watchdogs of ${cluster} are disarmed, so they reset and fence no node. After the network work, run \`proxwarden fence arm ${cluster}\`.`,
+    text: `The watchdogs of ${cluster} are disarmed, so they reset and fence no node. ${capitalize(rearmingAdvice(session.state.read(), cluster))}.`,
   };
 }
 
@@ -88,6 +90,6 @@ async function confirmFreeze(
   const asker = prompterFor(invocation);
   if (asker === null || !(await askYesNo(asker, 'Disarm them anyway?', false)))
     throw new InputError('the watchdogs were not disarmed', {
-      hint: `to confirm, run \`proxwarden fence disarm ${cluster} --yes ${cluster}\``,
+      hint: `to confirm, run \`${disarmCommand(cluster)} --yes ${cluster}\``,
     });
 }

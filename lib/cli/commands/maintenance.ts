@@ -1,8 +1,10 @@
 /** `proxwarden maintenance`: starts, lists and ends the maintenance of guests and nodes. */
 
 import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../decide/begin-suspension.ts';
+import { noSpareVoteWarning } from '../../decide/nodes/watchdog-advice.ts';
+import { disarmWithoutSpareVote } from '../../decide/remedies/watchdog.ts';
 import { endMaintenance } from '../../decide/suspensions.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
@@ -23,7 +25,7 @@ import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
 import { requireGuest, openInventoryOrFallback } from '../session.ts';
-import { printOut } from '../terminal/print.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
 
 const ACTIONS = ['begin', 'list', 'end'];
@@ -114,8 +116,18 @@ async function begin(
   else
     for (const line of [...lines.map(({ text }) => text), ...inHand.map(runningOperationLine)])
       printOut(io, line);
+printWarnings(io, keys.filter((key) => key.includes('/')).flatMap((key) => resetWarning(state, key) ?? []));
   await work.announce(lines);
   return EXIT.ok;
+}
+
+/** Null unless a reboot of this node would make a watchdog reset another one. */
+function resetWarning(state: State, place: string): string | null {
+  const { cluster, node } = parseNodeKey(place);
+  const isAnyArmed = Object.entries(state.watchdogs).some(([key, { armedAt, offline }]) => parseNodeKey(key).cluster === cluster && armedAt !== 0 && offline === null);
+  const disarm = disarmWithoutSpareVote(state, cluster);
+  if (disarm === null || !isAnyArmed || state.neededVoters?.[cluster]?.includes(node) !== true) return null;
+  return `${noSpareVoteWarning([node])}; first ${disarm.text}`;
 }
 
 function pick({ maintenance: all }: State, keys: readonly string[]): Record<string, Suspension> {

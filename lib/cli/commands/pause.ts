@@ -1,6 +1,7 @@
 /** `proxwarden pause`: stops all automatic actions. */
 
 import { mergeSuspensions } from '../../decide/begin-suspension.ts';
+import { beforeNetworkWork } from '../../decide/remedies/watchdog.ts';
 import { pauseText } from '../../decide/suspensions.ts';
 import type { Suspension } from '../../model/state/state.ts';
 import { openOperations } from '../../state/operations.ts';
@@ -54,7 +55,7 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
     ]);
   if (Object.values(state.watchdogs).some(({ armedAt }) => armedAt !== 0))
     printWarnings(io, [
-      'a pause does not disarm the HA watchdogs; before network work, run `proxwarden fence disarm`',
+      `a pause does not disarm the HA watchdogs; ${beforeNetworkWork()}`,
     ]);
   await warnThatStateIsLocal(args, invocation);
   if (JSON.stringify(before) !== JSON.stringify(paused))

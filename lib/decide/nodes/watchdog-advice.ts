@@ -4,6 +4,7 @@ import { isAtLeast } from '../../model/cluster/node-version.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
+import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { supportsHaRules } from '../copies/ha-guard.ts';
 
@@ -14,6 +15,18 @@ export function resetWarning(nodes: readonly string[]): string {
 
 export const QDEVICE_RISK =
   'a reset node stays on with outdated configs. While the other node reboots, the QDevice can give it quorum, and it then starts its originals with old data';
+
+export const FASTER_POLLS = 'run `proxwarden install --every 10s`';
+
+/** `needed`: the nodes without any one of which the cluster has no quorum. */
+export function noSpareVoteWarning(needed: readonly string[]): string {
+  return `if ${needed.join(' or ')} reboots or fails now, the cluster loses quorum, and the watchdogs reset the remaining nodes with all their guests`;
+}
+
+export function rearmingAdvice({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): string {
+  const when = (neededVoters?.[cluster] ?? []).length > 0 ? 'once the missing vote is back' : 'after any network work';
+  return `${when}, run \`proxwarden fence arm ${cluster}\``;
+}
 
 /** Null: no node is newer than the measured versions. */
 export function unmeasuredWarning({ version, nodes }: ClusterView): string | null {

@@ -132,11 +132,11 @@ function readUnexpired({ state, view }: WatchdogInput, record: WatchdogRecord): 
 }
 
 /** The last run alone does not show this: it may have been a manual one, beside the service. */
-export function isPolledSlowly(
+function isPolledSlowly(
   { everyMs, lastRunAt }: WatchdogInput['state'],
-  record: WatchdogRecord | undefined,
+  { polledAt = 0 }: WatchdogRecord,
 ): boolean {
-  return !isFrequent(everyMs) && (lastRunAt ?? 0) - (record?.polledAt ?? 0) > SERVICE_SILENT_MS;
+  return !isFrequent(everyMs) && (lastRunAt ?? 0) - polledAt > SERVICE_SILENT_MS;
 }
 
 /** On 8.x the owner's own HA guests arm the watchdog, and `doctor` only warns of a missing boot hold. */

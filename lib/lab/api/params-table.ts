@@ -36,6 +36,7 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
     acme:props acmedomain[n]:props ballooning-target:int(0,100) delete:pve-configid-list description:str<65536
     digest:str<40 node!:pve-node startall-onboot-delay:int(0,300) wakeonlan:props`,
   'GET /nodes/{node}/query-url-metadata': 'node!:pve-node url!:str verify-certificates:bool',
+  'GET /nodes/{node}/services': 'node!:pve-node',
   'GET /nodes/{node}/netstat': 'node!:pve-node',
   'GET /nodes/{node}/network': `
     node!:pve-node

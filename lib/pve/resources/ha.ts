@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { PveApi } from '../api.ts';
-import { getCall } from '../calls.ts';
+import { getCall, path } from '../calls.ts';
 import * as calls from '../ha-calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import type { CallOptions, Call } from '../http/transport.ts';
@@ -12,6 +12,7 @@ import {
   HaResourcesReply,
   HaRulesReply,
   HaStatusReply,
+  ServicesReply,
 } from '../replies/schemas.ts';
 
 type Methods = Pick<
@@ -22,6 +23,7 @@ type Methods = Pick<
   | 'haRules'
   | 'haIgnoresEntries'
   | 'haLrms'
+  | 'haServicesRun'
   | 'haCanDisarm'
   | 'setHaArmed'
   | 'createHaGroup'
@@ -95,6 +97,11 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
         ...(manager.disarm === undefined ? {} : { disarm: manager.disarm.state ?? 'unknown' }),
       };
     },
+async haServicesRun(node, options) {
+const call = getCall(`reading the services of ${node}`, node, path('nodes', node, 'services'));
+const services = await read(call, ServicesReply, options);
+return ['pve-ha-lrm', 'pve-ha-crm'].every((name) => services.some((unit) => unit.service === name && unit.state === 'running' && unit['unit-state'] !== 'disabled'));
+},
     async haCanDisarm(options) {
       return (await read(ARMED_CALL, HaStatusReply, options)).some(({ type }) => type === 'fencing');
     },

@@ -112,6 +112,7 @@ export const DRIVES: {
   permissions: [(api) => api.permissions()],
   haResources: [(api) => api.haResources()],
   haGroups: [(api) => api.haGroups()],
+  haServicesRun: [(api) => api.haServicesRun('pve1')],
   haCanDisarm: [(api) => api.haCanDisarm()],
   setHaArmed: [(api) => api.setHaArmed(true), (api) => api.setHaArmed(false)],
   createSentinel: [(api) => api.createSentinel({ node: 'pve1', vmid: 999_980_001 })],

@@ -2,6 +2,7 @@
 
 import { isGuardEnforced, supportsHaRules } from '../../../decide/copies/ha-guard.ts';
 import { quorateWithout, type VoteFacts } from '../../../decide/nodes/quorum-without.ts';
+import { lrmOf } from '../../../decide/nodes/watchdog-record.ts';
 import type { ClusterView, GuestView } from '../../../model/cluster/observation.ts';
 import { SENTINEL_VMIDS, sentinelName, sentinelsIn, type Sentinel } from '../../../model/cluster/sentinel.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
@@ -12,7 +13,12 @@ export interface WatchdogFacts extends VoteFacts {
   readonly view: ClusterView;
   readonly canDisarm: boolean;
   readonly hasTwoNode: boolean;
+  /** The nodes on which systemd shows an HA service as stopped or disabled. */
+  readonly withoutHa: readonly string[];
 }
+
+/** An LRM writes its status every few seconds, even while it is idle. The rest allows for a wrong clock. */
+const LRM_SILENT_MS = 300_000;
 
 /** Every reason why the cluster cannot use watchdog fencing now, each with its remedy. */
 export function watchdogObstacles(
@@ -24,6 +30,10 @@ export function watchdogObstacles(
   const absent = view.nodes.flatMap((node) =>
     node.online && node.apiAnswers === true && node.maintenance !== true ? [] : [node.name],
   );
+const stopped = view.nodes.flatMap(({ name: node, online }) => {
+const wroteAt = (lrmOf(view.lrms, node)?.timestamp ?? Infinity) * 1000;
+return online && (facts.withoutHa.includes(node) || view.at - wroteAt > LRM_SILENT_MS) ? [node] : [];
+});
   const hasRules = isGuardEnforced(view) && supportsHaRules(view.version ?? '') && view.haGroups.length === 0;
   return [
     all.some((node) => !quorateWithout(all, node.name, facts)) &&
@@ -33,6 +43,7 @@ export function watchdogObstacles(
       'with lowerVotes, a node can have quorum alone (remove that from the inventory)',
     !(hasRules && canDisarm) && 'it needs HA rules and disarm-ha on all nodes (use Proxmox VE 9.2)',
     absent.length > 0 && `all nodes must be online and out of maintenance (check ${listed(absent)})`,
+stopped.length > 0 && `the HA services are stopped or disabled on ${listed(stopped, Infinity)} (run \`systemctl enable --now pve-ha-lrm pve-ha-crm\` there)`,
     view.lrms?.disarm !== undefined && `HA is disarmed (run \`proxwarden fence arm ${name}\`)`,
   ].filter((text) => typeof text === 'string');
 }

@@ -2,7 +2,7 @@
 
 import { lowestEpochOf } from '../../../../decide/copies/next-copy.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
-import { armingAdvice } from '../../../../decide/nodes/watchdog-advice.ts';
+import { armingAdvice, FASTER_POLLS } from '../../../../decide/nodes/watchdog-advice.ts';
 import { hasMisreported, waitsForRehearsal } from '../../../../decide/nodes/wrong-plug.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
@@ -148,7 +148,7 @@ function checkMissingFences({ name: cluster, config, view, containers }: Cluster
             'fence-not-armed',
             about,
             `the HA watchdog cannot fence the node (${read.detail}); if the node failed now, ${who} ${manual ? 'would wait for your confirmation' : 'could not be failed over'}`,
-            armingAdvice(view, node),
+            read.needsFasterPolls === true ? FASTER_POLLS : armingAdvice(view, node),
           ),
           level: manual ? 'warn' : 'fail',
         },

@@ -10,6 +10,7 @@ import {
 } from '../../../../decide/nodes/watchdog-advice.ts';
 import { FENCED_AFTER_MS } from '../../../../decide/nodes/watchdog-record.ts';
 import { nodesWithArmedWatchdog, watchdogNodes } from '../../../../decide/nodes/watchdog.ts';
+import { beforeNetworkWork } from '../../../../decide/remedies/watchdog.ts';
 import { sentinelsIn } from '../../../../model/cluster/sentinel.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatDuration } from '../../../../util/units.ts';
@@ -36,7 +37,7 @@ export function checkWatchdogs({ name, config, view, facts }: ClusterContext): D
     add(
       'watchdog-resets',
       `${resetWarning(armed)}. A failover that relies on the watchdog starts ${formatDuration(FENCED_AFTER_MS)} after its node goes offline`,
-      hasRules ? `before network work, run \`proxwarden fence disarm ${name}\`` : null,
+      hasRules ? beforeNetworkWork(name) : null,
     );
   if (armed.length > 0 && view.nodes.length === 2 && facts.qdevice !== null)
     add('watchdog-qdevice', QDEVICE_RISK, 'power off a failed node when you are alerted, or add smart plugs');

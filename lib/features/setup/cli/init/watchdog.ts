@@ -9,6 +9,7 @@ import {
   unmeasuredWarning,
 } from '../../../../decide/nodes/watchdog-advice.ts';
 import { FENCED_AFTER_MS } from '../../../../decide/nodes/watchdog-record.ts';
+import { beforeNetworkWork } from '../../../../decide/remedies/watchdog.ts';
 import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import { withReadings } from '../../../../model/cluster/reading.ts';
 import { sentinelsIn, type Sentinel } from '../../../../model/cluster/sentinel.ts';
@@ -97,19 +98,21 @@ async function readFacts(
   const nodes = view.nodes.flatMap(({ name, ip, online }) =>
     online && ip != null ? [{ name, host: ip }] : [],
   );
-  const [versions, lrms, canDisarm, votes, devices, shells] = await Promise.all([
+  const [versions, lrms, canDisarm, votes, devices, shells, withoutHa] = await Promise.all([
     readVersions(view, {}, { api, cluster, runtime, signal }, { staleMs: 0 }),
     api.haLrms({ signal }),
     api.haCanDisarm({ signal }),
     api.inspect.votes({ signal }),
     readQdeviceByNode(api, view.endpoints, { signal }),
     checkRootShells({ cluster, nodes, runtime, signal }),
+Promise.all(view.nodes.map(async ({ name, apiAnswers }) => apiAnswers !== true || (await api.haServicesRun(name, { signal })) ? [] : [name])),
   ]);
   return {
     ...summarizeQdevice(devices, shells),
     view: { ...withReadings(view, versions), lrms },
     votes,
     canDisarm,
+withoutHa: withoutHa.flat(),
     hasTwoNode: shells?.some(({ twoNode }) => twoNode === true) === true,
   };
 }
@@ -120,6 +123,7 @@ function explain(view: ClusterView, { log }: InitContext): void {
   );
   const warnings = [
     `${resetWarning(namesOf(view))}. The restart of a switch can be enough`,
+'if a node stays off after a blackout of the whole cluster, its failover can still need your confirmation',
     view.nodes.length === 2 ? QDEVICE_RISK : null,
     unmeasuredWarning(view),
   ];
@@ -161,7 +165,7 @@ async function install(setup: Setup, context: InitContext): Promise<string> {
     isListed
       ? `${cluster.file} lists ha-watchdog as their fence.`
       : 'Action required: in the inventory, add ha-watchdog and manual to nodes.NODE.fence for each of them.',
-    'Before network work, run `proxwarden fence disarm`. A pause does not disarm the watchdogs.',
+    `${capitalize(beforeNetworkWork())}. A pause does not disarm the watchdogs.`,
     ...(isManual && !context.flags.auto
       ? ['Automatic failover is still off. To enable it, run `proxwarden init --auto`.']
       : []),

@@ -1,0 +1,44 @@
+/** Stops a restore when the failed node rejoins. The original then takes precedence, so the copy would never start. */
+
+import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import type { Copy, FailoverAction } from '../../../model/decision.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { hasRequestedStart } from '../../../model/phase.ts';
+import { orUnknown } from '../../../util/errors.ts';
+import { hasRejoined } from '../../operation/rejoined.ts';
+import type { OperationContext } from '../../operation/steps.ts';
+import { yieldingToFailover } from '../../operation/yield-to-failover.ts';
+
+const POLL_MS = 10_000;
+
+/** Runs `restore`. Throws its error, or CancelledError if it was stopped. */
+export function unlessOriginalReturns<T>(
+  context: OperationContext,
+  record: StepRecord,
+  { copy, action }: { readonly copy: AttemptCopy; readonly action: FailoverAction },
+  restore: () => Promise<T>,
+): Promise<T> {
+  const { from, sourceAlive, retire, ownVmid } = action;
+  // A stopped restore to the guest's own vmid would take that vmid's permissions with it.
+  if (sourceAlive || retire === 'config-moved' || ownVmid !== undefined || hasRequestedStart(context.op)) return restore();
+  const reasonToStop = async (signal: AbortSignal): Promise<string | null> => {
+    await context.runtime.clock.sleep(POLL_MS, signal);
+    return (await orUnknown(canRunAgain(context, from, signal), signal)) === true
+      ? `${from.node} is back online, with newer data than the backup`
+      : null;
+  };
+  return yieldingToFailover(context, record, copy.cluster, reasonToStop, restore);
+}
+
+async function canRunAgain(context: OperationContext, original: Copy, signal: AbortSignal): Promise<boolean> {
+  const { cluster, node, vmid } = original;
+  const api = context.apis.get(cluster);
+  if (api === undefined) return false;
+  // The cluster's list comes first, because a request for a failed node would block an API worker.
+  const { nodes, storages } = await api.resources({ signal });
+  if (!nodes.some(({ name, status }) => name === node && status === 'online')) return false;
+  if (!(await hasRejoined(context, original, { signal }))) return false;
+  const { status, lock, storages: needed = [] } = await api.guestDetail(node, vmid, { signal });
+  const isActive = (name: string): boolean => storages.some((each) => each.node === node && each.storage === name && each.active);
+  return status !== null && lock === null && needed.every(isActive);
+}

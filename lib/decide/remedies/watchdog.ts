@@ -1,0 +1,22 @@
+/** The advice to disarm the HA watchdogs, which is right only before network work or without a spare vote. Pure. */
+
+import type { Advice } from '../../model/remedy.ts';
+import type { State } from '../../model/state/state.ts';
+
+export function beforeNetworkWork(cluster?: string): string {
+  return `before network work, run \`${disarmCommand(cluster)}\``;
+}
+
+export function disarmCommand(cluster?: string): string {
+  return `proxwarden fence disarm${cluster === undefined ? '' : ` ${cluster}`}`;
+}
+
+/** Null while the cluster can lose any one node. */
+export function disarmWithoutSpareVote({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): Advice | null {
+  if ((neededVoters?.[cluster] ?? []).length === 0) return null;
+  const command = disarmCommand(cluster);
+  return {
+    text: `run \`${command}\`. That freezes Proxmox HA, which then starts and recovers none of its guests until you arm it again`,
+    remedies: [{ kind: 'disarm', subject: cluster, command }],
+  };
+}
