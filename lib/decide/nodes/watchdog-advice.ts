@@ -23,8 +23,13 @@ export function noSpareVoteWarning(needed: readonly string[]): string {
   return `if ${needed.join(' or ')} reboots or fails now, the cluster loses quorum, and the watchdogs reset the remaining nodes with all their guests`;
 }
 
-export function rearmingAdvice({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): string {
-  const when = (neededVoters?.[cluster] ?? []).length > 0 ? 'once the missing vote is back' : 'after any network work';
+/** Whether the cluster would keep quorum without any one of its nodes, as last read. */
+export function hasSpareVote({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): boolean {
+return (neededVoters?.[cluster] ?? []).length === 0;
+}
+
+export function rearmingAdvice(state: Pick<State, 'neededVoters'>, cluster: string): string {
+const when = hasSpareVote(state, cluster) ? 'after any network work' : 'once the missing vote is back';
   return `${when}, run \`proxwarden fence arm ${cluster}\``;
 }
 

@@ -6,7 +6,7 @@
  */
 
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
@@ -29,7 +29,7 @@ import {
 const API_WAIT_MS = 180_000;
 /** The service records a poll at least once a minute. */
 const SERVICE_SILENT_MS = 120_000;
-const TOO_SLOW = `watchdog fencing needs a poll every ${formatDuration(WATCHDOG_EVERY_MS)}, and ProxWarden polls less often`;
+export const POLLS_TOO_SLOW = `watchdog fencing needs a poll every ${formatDuration(WATCHDOG_EVERY_MS)}, and ProxWarden polls less often`;
 
 export interface WatchdogInput {
   readonly state: Pick<State, 'watchdogs' | 'bootChecks' | 'everyMs' | 'lastRunAt'>;
@@ -37,7 +37,7 @@ export interface WatchdogInput {
   readonly view: ClusterView;
 }
 
-type WatchdogRead = Omit<FenceStatus, 'node' | 'driver' | 'at'>;
+export type WatchdogRead = Omit<FenceStatus, 'node' | 'driver' | 'at'>;
 
 /** The nodes whose fences include the watchdog. */
 export function watchdogNodes(cluster: Pick<Cluster, 'nodes'> | undefined): string[] {
@@ -84,7 +84,7 @@ export function readWatchdog(input: WatchdogInput, name: string): WatchdogRead {
   const record = nextRecord(state.watchdogs[nodeKey({ cluster: view.cluster, node: name })], view, name);
   const obstacle = setupObstacle(input, name) ?? statusObstacle(view, name, record);
   if (node?.online === true)
-    return obstacle === null ? readOnline(state, record) : { power: 'on', detail: obstacle };
+    return obstacle === null ? readOnline(input, record) : { power: 'on', detail: obstacle };
   if (obstacle !== null) return unknown(obstacle);
   if (record.offline?.hasExpired !== true) return readUnexpired(input, record);
   const passedMs = offlineMs(record.offline, view);
@@ -97,10 +97,10 @@ export function readWatchdog(input: WatchdogInput, name: string): WatchdogRead {
   };
 }
 
-function readOnline(state: WatchdogInput['state'], record: WatchdogRecord): WatchdogRead {
+function readOnline({ state, view }: WatchdogInput, record: WatchdogRecord): WatchdogRead {
   if (record.armedAt !== 0)
-    return isPolledSlowly(state, record)
-      ? { power: 'on', detail: TOO_SLOW, needsFasterPolls: true }
+    return isPolledSlowly(state, view.cluster)
+      ? { power: 'on', detail: POLLS_TOO_SLOW, needsFasterPolls: true }
       : { power: 'on', detail: 'its watchdog is armed', isArmed: true };
   const why =
     record.status?.isSpent === true
@@ -115,7 +115,7 @@ function readUnexpired({ state, view }: WatchdogInput, record: WatchdogRecord): 
     return unknown(
       'its watchdog was not seen armed before the node stopped responding, or may have been disarmed since',
     );
-  if (isPolledSlowly(state, record)) return unknown(TOO_SLOW);
+  if (isPolledSlowly(state, view.cluster)) return unknown(POLLS_TOO_SLOW);
   if (!wasArmedBefore(offline, armedAt))
     return unknown(
       'its watchdog proves nothing after a blackout or another long gap in the polls, so a failover needs your confirmation',
@@ -132,11 +132,9 @@ function readUnexpired({ state, view }: WatchdogInput, record: WatchdogRecord): 
 }
 
 /** The last run alone does not show this: it may have been a manual one, beside the service. */
-function isPolledSlowly(
-  { everyMs, lastRunAt }: WatchdogInput['state'],
-  { polledAt = 0 }: WatchdogRecord,
-): boolean {
-  return !isFrequent(everyMs) && (lastRunAt ?? 0) - polledAt > SERVICE_SILENT_MS;
+export function isPolledSlowly({ everyMs, lastRunAt, watchdogs }: WatchdogInput['state'], cluster: string): boolean {
+const times = Object.entries(watchdogs).map(([place, { polledAt = 0 }]) => parseNodeKey(place).cluster === cluster ? polledAt : 0);
+return !isFrequent(everyMs) && (lastRunAt ?? 0) - Math.max(0, ...times) > SERVICE_SILENT_MS;
 }
 
 /** On 8.x the owner's own HA guests arm the watchdog, and `doctor` only warns of a missing boot hold. */

@@ -2,6 +2,7 @@
 
 import type { Advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
+import { hasSpareVote } from '../nodes/watchdog-advice.ts';
 
 export function beforeNetworkWork(cluster?: string): string {
   return `before network work, run \`${disarmCommand(cluster)}\``;
@@ -12,8 +13,8 @@ export function disarmCommand(cluster?: string): string {
 }
 
 /** Null while the cluster can lose any one node. */
-export function disarmWithoutSpareVote({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): Advice | null {
-  if ((neededVoters?.[cluster] ?? []).length === 0) return null;
+export function disarmWithoutSpareVote(state: Pick<State, 'neededVoters'>, cluster: string): Advice | null {
+  if (hasSpareVote(state, cluster)) return null;
   const command = disarmCommand(cluster);
   return {
     text: `run \`${command}\`. That freezes Proxmox HA, which then starts and recovers none of its guests until you arm it again`,

@@ -1,50 +1,103 @@
-/** Alerts for watchdogs that would fence no node, and for nodes that they have reset. Pure. */
+/** Alerts for watchdogs that would fence no node or reset a working one, and for nodes that they have reset. Pure. */
 
 import type { RunResult } from '../../act/check-and-failover.ts';
-import { armingAdvice, QDEVICE_RISK } from '../../decide/nodes/watchdog-advice.ts';
-import { readWatchdog, watchdogNodes, type WatchdogInput } from '../../decide/nodes/watchdog.ts';
+import { isQueued } from '../../decide/gate.ts';
+import { armingAdvice, FASTER_POLLS, hasSpareVote, noSpareVoteWarning, QDEVICE_RISK, rearmingAdvice } from '../../decide/nodes/watchdog-advice.ts';
+import { isPolledSlowly, nodesWithArmedWatchdog, POLLS_TOO_SLOW, readWatchdog, watchdogNodes, type WatchdogInput, type WatchdogRead } from '../../decide/nodes/watchdog.ts';
+import { ensureOff } from '../../decide/remedies/failed-node.ts';
+import { disarmWithoutSpareVote } from '../../decide/remedies/watchdog.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { NodeView } from '../../model/cluster/observation.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
+import type { Operation } from '../../model/operation.ts';
+import { advice, nextStep } from '../../model/remedy.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, WEEK_MS } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
+
+type Input = WatchdogInput & Pick<RunResult, 'state'>;
 
 /** A node arms itself within about two minutes of a reboot or an update. */
 const UNARMED_MS = 10 * MINUTE_MS;
 
-export function watchdogAlerts({ state, observation }: RunResult, { clusters }: Inventory): Alert[] {
+export function watchdogAlerts(result: RunResult, { clusters }: Inventory, running: readonly Operation[]): Alert[] {
+  const { state, observation, decisions } = result;
+  const isRecovering =
+    running.some(({ kind }) => kind === 'failover') || decisions.some((decision) => decision.kind === 'failover' || isQueued(decision));
   return Object.values(clusters).flatMap((cluster): Alert[] => {
     const [view, names] = [observation.clusters[cluster.name], watchdogNodes(cluster)];
     if (view === undefined || names.length === 0) return [];
-    const key = `disarmed ${cluster.name}`;
-    // The network work itself hides the cluster, which must not read as "armed again".
-    if (view.lrms === null ? Object.hasOwn(state.needs, key) : view.lrms.disarm !== undefined)
-      return [
-        {
-          key,
-          container: null,
-          title: `the watchdogs of ${cluster.name} are disarmed`,
-          text: 'no watchdog would fence a failed node',
-          next: `after the network work, run \`proxwarden fence arm ${cluster.name}\``,
-          delayMs: UNARMED_MS,
-          reminderMs: 6 * HOUR_MS,
-        },
-      ];
-    return view.nodes
-      .filter(({ name }) => names.includes(name))
-      .flatMap((node) => nodeAlert({ state, cluster, view }, node) ?? []);
+    const input = { state, cluster, view };
+    const disarmed = disarmedAlert(input);
+    const reads = names.map((node) => readWatchdog(input, node));
+    const nodes = view.nodes.filter(({ name, online }) => names.includes(name) && (disarmed === null || !online));
+    return [
+      disarmed ?? spareVoteAlert(input, reads, isRecovering),
+      slowPollsAlert(input),
+      ...nodes.map((node) => nodeAlert(input, node)),
+    ].filter((alert) => alert !== null);
   });
 }
 
+function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null {
+  const key = `disarmed ${cluster}`;
+  // The network work itself hides the cluster, which must not read as "armed again".
+  if (lrms === null ? !Object.hasOwn(state.needs, key) : lrms.disarm === undefined) return null;
+  const canArm = hasSpareVote(state, cluster);
+  return {
+    key,
+    container: null,
+    title: `the watchdogs of ${cluster} are disarmed`,
+    text: canArm ? 'the cluster has a spare vote, but no watchdog would fence a failed node' : 'Proxmox HA is frozen, and the cluster has no spare vote',
+    next: rearmingAdvice(state, cluster),
+    // The return of the vote is news.
+    parts: canArm ? ['spare vote'] : [],
+    delayMs: UNARMED_MS,
+    reminderMs: canArm ? 6 * HOUR_MS : WEEK_MS,
+  };
+}
+
+function spareVoteAlert({ state, view }: Input, reads: readonly WatchdogRead[], isRecovering: boolean): Alert | null {
+  const { cluster } = view;
+  const key = `no-spare-vote ${cluster}`;
+  const disarm = disarmWithoutSpareVote(state, cluster);
+  // Disarming would withdraw a proof that has not expired yet.
+  const isEarly = isRecovering || reads.some(({ dueAt }) => dueAt !== undefined);
+  const isArmed = view.lrms === null ? Object.hasOwn(state.needs, key) : nodesWithArmedWatchdog(view).length > 0;
+  if (disarm === null || !isArmed) return null;
+  // Without a proof, the missing node may only be rebooting.
+  const delayMs = reads.some(({ power }) => power === 'off') ? 0 : UNARMED_MS;
+  return {
+    key,
+    container: null,
+    title: `${cluster} has no spare vote`,
+    text: noSpareVoteWarning(state.neededVoters?.[cluster] ?? []),
+    ...(isEarly || !view.quorate ? { delayMs: Infinity } : { delayMs, ...nextStep(advice`bring the missing node or QDevice back, or ${disarm}`) }),
+    reminderMs: WEEK_MS,
+  };
+}
+
+function slowPollsAlert({ state, view: { cluster } }: Input): Alert | null {
+  if (!isPolledSlowly(state, cluster)) return null;
+  return {
+    key: `slow-polls ${cluster}`,
+    container: null,
+    title: `the watchdogs of ${cluster} need faster polls`,
+    text: `${POLLS_TOO_SLOW}, so a failover that relies on it needs your confirmation`,
+    next: FASTER_POLLS,
+    delayMs: UNARMED_MS,
+    reminderMs: Infinity,
+  };
+}
+
 function nodeAlert(
-  input: WatchdogInput & Pick<RunResult, 'state'>,
+  input: Input,
   { name: node, online, isIsolated }: NodeView,
 ): Alert | null {
   const { view } = input;
   const place = nodeKey({ cluster: view.cluster, node });
-  const { power, detail, isArmed } = readWatchdog(input, node);
+  const { power, detail, isArmed, needsFasterPolls } = readWatchdog(input, node);
   const common = { container: null, reminderMs: DAY_MS };
-  if (online && isArmed !== true)
+  if (online && isArmed !== true && needsFasterPolls !== true)
     return {
       ...common,
       key: `unarmed ${place}`,
@@ -57,13 +110,14 @@ function nodeAlert(
   // Neither a failed read nor another host's slower poll ends the alert.
   const isOpen = !online && Object.hasOwn(input.state.needs, reset.key);
   if (power !== 'off' && !isOpen) return null;
+const off = ensureOff({ observation: { clusters: { [view.cluster]: view } } }, { cluster: view.cluster, node });
   // One of two nodes has quorum only through a QDevice.
-  if (view.nodes.length === 2)
+  if (view.nodes.length === 2 && off !== null)
     return {
       ...reset,
-      title: `make sure that ${node} is powered off`,
+      title: off.text,
       text: QDEVICE_RISK,
-      next: `power off ${node}. After the repair, power it on only while the other node is online`,
+      ...nextStep(advice`${off}. After the repair, power it on only while the other node is online`),
     };
   return isIsolated === true || isOpen
     ? {
