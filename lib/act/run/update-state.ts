@@ -23,7 +23,7 @@ import { otherInstance } from '../../decide/instances.ts';
 import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
-import { updateWatchdogs, watchdogNodes } from '../../decide/nodes/watchdog.ts';
+import { updateWatchdogs, watchdogNodes, withPolls } from '../../decide/nodes/watchdog.ts';
 import { setupMarks } from '../../decide/setup-marks.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
@@ -39,6 +39,7 @@ import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
+import { readWatchdogPolls } from '../../state/watchdog-polls.ts';
 import { formatSince, WEEK_MS } from '../../util/units.ts';
 import { VERSION } from '../../util/version.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -137,6 +138,7 @@ export async function applyObservation(
     if (s.batteries !== undefined || Object.keys(batteries).length > 0) s.batteries = batteries;
     recordMissedFailovers(s, observation);
     recordClusters(s, inventory, observation, now);
+    recordWatchdogs(s, context, observation, everyMs);
     if (count) {
       s.lastRunAt = now;
       s.ahead ??= { at: now, found: [], marks: setupMarks(inventory, observation, s) };
@@ -204,7 +206,15 @@ export async function markFailoversDown(context: ActContext, decisions: readonly
     reportGuestChanges(context, name, before, after.containers[name] ?? before, true, runtime.clock.now());
 }
 
-/** Records what each cluster reports about its nodes: versions, stops, watchdogs, quorum. */
+function recordWatchdogs(s: State, { inventory, state }: ActContext, { clusters, at }: Observation, everyMs: number | undefined): void {
+  const polls = readWatchdogPolls(state.local, at);
+  for (const view of Object.values(clusters)) {
+    s.watchdogs = withPolls(s.watchdogs, polls, view.at);
+    updateWatchdogs(s.watchdogs, view, watchdogNodes(inventory.clusters[view.cluster]), everyMs);
+  }
+}
+
+/** Records what each cluster reports about its nodes: versions, stops, quorum. */
 function recordClusters(s: State, inventory: Inventory, observation: Observation, now: number): void {
   for (const view of Object.values(observation.clusters)) {
     recordNodeStops(s, view, observation.at);
@@ -212,7 +222,6 @@ function recordClusters(s: State, inventory: Inventory, observation: Observation
     for (const node of view.nodes)
       if (node.version !== undefined)
         s.nodeVersions[nodeKey({ cluster: view.cluster, node: node.name })] = node.version;
-    updateWatchdogs(s.watchdogs, view, watchdogNodes(inventory.clusters[view.cluster]));
     updateKnownVmids(s, inventory, view);
     const { standalone } = view;
     if (view.via !== null) {
