@@ -4,12 +4,8 @@ import { supportsHaRules } from '../../decide/copies/ha-guard.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
-import type { WatchdogPoll } from '../../model/state/watchdog.ts';
 import type { PveReads } from '../../pve/api.ts';
-import { firstQuorate } from '../../pve/quorate.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-
-const WATCHDOG_READ_MS = 4_000;
 
 interface HaState {
   readonly entries: HaEntry[];
@@ -49,25 +45,6 @@ export async function readHaState(
     problems.push(problem);
     return { entries: [], groups: [], rules: [], ignores: false, maintenance: [], problem };
   }
-}
-
-/** Reads only what the proof of a watchdog needs. Null: no endpoint has quorum. Throws PveError. */
-export async function readWatchdogPoll(
-  api: PveReads,
-  about: Pick<WatchdogPoll, 'cluster' | 'at'>,
-  signal: AbortSignal,
-): Promise<WatchdogPoll | null> {
-  const options = { signal, timeoutMs: WATCHDOG_READ_MS };
-  const view = await firstQuorate(api.endpoints.map((endpoint) => api.endpointView(endpoint, options)));
-  if (view === undefined) return null;
-  api.useEndpoint(view.endpoint);
-  const [version, ha, lrms] = await Promise.all([
-    api.version(options),
-    api.haResources(options),
-    api.haLrms(options),
-  ]);
-  const nodes = view.nodes.map(({ name, online }) => ({ name, online, uptimeSeconds: null }));
-  return { ...about, version, quorate: true, standalone: view.standalone, nodes, ha, lrms };
 }
 
 /** The LRMs' states. They are read only if a watchdog is a node's fence, or would reset the survivor of two nodes. */
