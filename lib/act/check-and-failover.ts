@@ -5,7 +5,6 @@ import { decide, sharedAssess } from '../decide/decide.ts';
 import { decisionEntry } from '../decide/gate.ts';
 import { whyNoInstance } from '../decide/instances.ts';
 import { withoutSurvivorGuests } from '../decide/nodes/two-node.ts';
-import { withPolls } from '../decide/nodes/watchdog.ts';
 import { inventoryGate, maintenanceGate, pauseGate } from '../decide/suspensions.ts';
 import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
 import type { Observation } from '../model/cluster/observation.ts';
@@ -14,7 +13,6 @@ import type { State } from '../model/state/state.ts';
 import { openCheckSchedule } from '../observe/checks/schedule.ts';
 import { observe } from '../observe/observe.ts';
 import { addPartialObservation, writeObservation } from '../state/observation.ts';
-import { readWatchdogPolls } from '../state/watchdog-polls.ts';
 import { protectPreOutageBackups } from './backup/pre-outage.ts';
 import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
 import type { ActContext } from './operation/context.ts';
@@ -25,6 +23,7 @@ import { acknowledgeBoot } from './run/instance-notes.ts';
 import { loneNodeOf, recordNewerCopies } from './run/newer-copies.ts';
 import type { Executor, RunOperations } from './run/operations.ts';
 import { reconcileFindings, reconcile } from './run/reconcile.ts';
+import { stateWithSavedPolls } from './run/record-watchdogs.ts';
 import { continueRecoveries } from './run/recoveries.ts';
 import { applyObservation, markFailoversDown } from './run/update-state.ts';
 
@@ -66,10 +65,7 @@ export async function checkGuests(context: ActContext, options: RunOptions, coun
     count && !options.dryRun ? openCheckSchedule(state.local, { inventory, state: before }, poll) : null;
   let observation = await observe({
     inventory,
-    state: {
-      ...before,
-      watchdogs: withPolls(before.watchdogs, readWatchdogPolls(state.local, poll.now), poll.now),
-    },
+state: stateWithSavedPolls(context),
     apis,
     runtime,
     signal,

@@ -23,7 +23,6 @@ import { otherInstance } from '../../decide/instances.ts';
 import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
-import { updateWatchdogs, watchdogNodes, withPolls } from '../../decide/nodes/watchdog.ts';
 import { setupMarks } from '../../decide/setup-marks.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
@@ -39,7 +38,6 @@ import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
-import { readWatchdogPolls } from '../../state/watchdog-polls.ts';
 import { formatSince, WEEK_MS } from '../../util/units.ts';
 import { VERSION } from '../../util/version.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -50,6 +48,7 @@ import {
   cacheCopyFacts,
 } from './cache-observation.ts';
 import { recordNetworkPosition } from './network-position.ts';
+import { recordWatchdogs, saveWatchdogPolls } from './record-watchdogs.ts';
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
@@ -62,6 +61,7 @@ export async function applyObservation(
   { count, everyMs, moving }: { count: boolean; everyMs?: number | undefined; moving?: ReadonlySet<string> },
 ): Promise<State> {
   const { inventory, state, runtime, reporter } = context;
+saveWatchdogPolls(context, observation, everyMs);
   if (count) await recordNetworkPosition(context, observation);
   const now = runtime.clock.now();
   let before = state.read();
@@ -204,14 +204,6 @@ export async function markFailoversDown(context: ActContext, decisions: readonly
   });
   for (const { name, before } of due)
     reportGuestChanges(context, name, before, after.containers[name] ?? before, true, runtime.clock.now());
-}
-
-function recordWatchdogs(s: State, { inventory, state }: ActContext, { clusters, at }: Observation, everyMs: number | undefined): void {
-  const polls = readWatchdogPolls(state.local, at);
-  for (const view of Object.values(clusters)) {
-    s.watchdogs = withPolls(s.watchdogs, polls, view.at);
-    updateWatchdogs(s.watchdogs, view, watchdogNodes(inventory.clusters[view.cluster]), everyMs);
-  }
 }
 
 /** Records what each cluster reports about its nodes: versions, stops, quorum. */

@@ -50,7 +50,7 @@ test('the proof does not need the lock that the failed node holds', async (t) =>
   const onNodes = await clusterOf(t, 3);
   const polls = (minutes: number): string[] => [`cron on pve2, ${minutes} times ${PACE}`, 'join'];
   await onNodes('as pve2', INIT, ...polls(1));
-  await onNodes('as pve1', 'the next open of pve1 takes 70s', 'in 2s: kill pve1', 'run pause --for 1m &', 'wait 3s');
+  await onNodes('as pve1', 'doom 1 writes', 'run check-and-failover', 'expect exit killed', 'kill pve1');
   await onNodes(...polls(4), 'as pve2');
   assert.equal(onNodes.stage.state().watchdogs['home/pve1']?.offline?.hasExpired, true);
   assert.match(onNodes.stage.finish(), /priv.lock/);

@@ -2,11 +2,11 @@
 - cron
 - wait 20s
 - cut pve1
-# Too early: the threshold is reached after three minutes, and the watchdog may not have expired.
-- cron 3
+# Too early: the watchdog may not have expired.
+- cron 2 --for 55s --every 10s
 - expect exit 3
 - expect no calls
-- cron 3
+- cron 3 --for 55s --every 10s
 - expect exit 0
 - expect running web on pve2
 - mend pve1
@@ -14,6 +14,6 @@
 - expect running web on pve2
 - wait 20s
 - cut pve3
-- cron 6
+- cron 4 --for 55s --every 10s
 - expect exit 4
 - expect running db on pve3

@@ -9,7 +9,8 @@
 - cron
 - expect finding watchdog-qdevice
 - link of pve1 cut
-- cron 7
+- cron 4 --for 55s --every 10s
+- cron 3
 - expect running web on pve2
 - expect 1 mails of /make sure that pve1 is powered off/
 # The owner ignores that.

@@ -11,13 +11,14 @@
 - expect 1 mails of /pve1 restarted without a shutdown/
 - boot hold of pve1 removed
 - wait 10m
-- cron
+- cron 1 --for 55s --every 10s
 - expect audit web by-hand
 - boot hold of pve1 installed
 - cron 2
 - link of pve1 cut
 - always /GET .*nodes.pve1.lxc( |$)/ answers 500 got timeout
-- cron 5
+- cron 4 --for 55s --every 10s
+- cron
 - expect nothing runs of web
 - no faults
 # The responses of pve1 do not cancel the second attempt.

@@ -14,20 +14,20 @@
 - run init --watchdog --accept-resets --has-boot-hold
 - expect exit 0
 - expect 3 calls of /POST .*qemu/
-- cron
+- cron 1 --for 55s --every 10s
 - expect audit web automatic
 - expect finding sentinel-in-job
 - run audit
 - run pause --for 1m
 - expect said /does not disarm/
 - api PUT /cluster/ha/resources/vm:999980001 state=stopped
-- cron 2
+- cron 2 --for 55s --every 10s
 - expect audit web by-hand
 - wait 9m
 - cron
 - expect mail /watchdog would not fence pve1/
 - run init --watchdog --accept-resets --has-boot-hold
-- cron
+- cron 1 --for 55s --every 10s
 - expect audit web automatic
 - api POST /cluster/ha/resources sid=ct:103 state=started
 - run fence disarm
