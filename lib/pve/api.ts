@@ -118,6 +118,8 @@ export interface PveReads {
   haGroups(options?: CallOptions): Promise<HaGroup[]>;
   /** The last status that the HA manager and the LRMs wrote about themselves. */
   haLrms(options?: CallOptions): Promise<HaManagerStatus>;
+  /** Whether pve-ha-lrm and pve-ha-crm run on the node, and will after a reboot. */
+  haServicesRun(node: string, options?: CallOptions): Promise<boolean>;
   /** Whether the HA manager knows `disarm-ha`, which came during 9.1. */
   haCanDisarm(options?: CallOptions): Promise<boolean>;
   /** Nodes that are in HA maintenance mode, or for which it was requested. */

@@ -322,6 +322,8 @@ export const StoredState = z.object({
   watchdogs: z.record(z.string(), WatchdogRecord).default({}),
   /** By `cluster/node`, for nodes with a sentinel. */
   bootChecks: z.record(z.string(), BootCheck).optional(),
+  /** By cluster with watchdog fencing: the online nodes whose loss would cost the quorum. */
+  neededVoters: z.record(z.string(), z.array(z.string())).optional(),
   /** Starts of automatic failovers within the last hour. */
   failovers: z.array(z.number()),
   /**
