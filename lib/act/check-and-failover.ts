@@ -65,7 +65,7 @@ export async function checkGuests(context: ActContext, options: RunOptions, coun
     count && !options.dryRun ? openCheckSchedule(state.local, { inventory, state: before }, poll) : null;
   let observation = await observe({
     inventory,
-state: stateWithSavedPolls(context),
+    state: stateWithSavedPolls(context),
     apis,
     runtime,
     signal,

@@ -21,7 +21,10 @@ export function readWatchdogPolls(dir: string, now: number): WatchdogPoll[] {
 }
 
 export function addWatchdogPoll(dir: string, poll: WatchdogPoll): void {
-// The schema drops the rest of a view.
-const polls = [...readWatchdogPolls(dir, poll.at), WatchdogPoll.parse(poll)];
-writeCacheFile(join(dir, FILE), polls.toSorted((a, b) => a.at - b.at));
+  // The schema drops the rest of a view.
+  const polls = [...readWatchdogPolls(dir, poll.at), WatchdogPoll.parse(poll)];
+  writeCacheFile(
+    join(dir, FILE),
+    polls.toSorted((a, b) => a.at - b.at),
+  );
 }

@@ -16,7 +16,9 @@ import type { ActContext } from '../operation/context.ts';
 const CHECK_EVERY_MS = 10 * MINUTE_MS;
 
 export async function watchWatchdogs(context: ActContext, { clusters }: Observation): Promise<void> {
-for (const view of Object.values(clusters)) if (view.quorate && watchdogNodes(context.inventory.clusters[view.cluster]).length > 0) await recordNeededVoters(context, view);
+  for (const view of Object.values(clusters))
+    if (view.quorate && watchdogNodes(context.inventory.clusters[view.cluster]).length > 0)
+      await recordNeededVoters(context, view);
   for (const cluster of Object.values(context.inventory.clusters))
     for (const { name: node, online, apiAnswers, ip } of clusters[cluster.name]?.nodes ?? []) {
       if (!online || apiAnswers !== true || !watchdogNodes(cluster).includes(node)) continue;
@@ -26,13 +28,18 @@ for (const view of Object.values(clusters)) if (view.quorate && watchdogNodes(co
 }
 
 /** If a read fails, the last result stays. */
-async function recordNeededVoters({ state, apis, signal }: ActContext, { cluster, nodes }: ClusterView): Promise<void> {
+async function recordNeededVoters(
+  { state, apis, signal }: ActContext,
+  { cluster, nodes }: ClusterView,
+): Promise<void> {
   const inspect = apis.get(cluster)?.inspect;
   if (inspect === undefined) return;
   const read = await orUnknown(Promise.all([inspect.votes({ signal }), inspect.qdevice({ signal })]), signal);
   if (read === undefined) return;
   const [votes, qdevice] = read;
-  const needed = nodes.flatMap(({ name, online }) => (online && !quorateWithout(nodes, name, { votes, qdevice }) ? [name] : [])).toSorted();
+  const needed = nodes
+    .flatMap(({ name, online }) => (online && !quorateWithout(nodes, name, { votes, qdevice }) ? [name] : []))
+    .toSorted();
   if (needed.join() === (state.read().neededVoters?.[cluster] ?? []).join()) return;
   await state.update((s) => {
     s.neededVoters = { ...s.neededVoters, [cluster]: needed };

@@ -149,7 +149,7 @@ class FreeSpaceWatch {
     const context = this.#context;
     this.stoppedFor ??= `${this.#storage} had only ${formatSize(free)} free, and a full storage damages its other guests`;
     try {
-await stopTask(context, this.#restore.api, this.#restore);
+      await stopTask(context, this.#restore.api, this.#restore);
     } catch (error) {
       rethrowUnlessExpected(error, context.signal);
       this.#report(

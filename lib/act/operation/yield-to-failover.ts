@@ -24,10 +24,14 @@ export async function yieldingToFailover<T>(
   let real: string | null = null;
   const watch = async (): Promise<void> => {
     while (!over.signal.aborted) {
-real = await failover(over.signal);
-const { task } = record;
-if (real !== null && task?.upid != null)
-return stopTask({ ...context, signal: over.signal }, await quorateApi(context, cluster), { cluster, task, upid: task.upid });
+      real = await failover(over.signal);
+      const { task } = record;
+      if (real !== null && task?.upid != null)
+        return stopTask({ ...context, signal: over.signal }, await quorateApi(context, cluster), {
+          cluster,
+          task,
+          upid: task.upid,
+        });
       await clock.sleep(POLL_INTERVAL_MS, over.signal);
     }
   };

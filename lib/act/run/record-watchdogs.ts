@@ -15,7 +15,11 @@ export function stateWithSavedPolls({ state, runtime }: ActContext): State {
 }
 
 /** Must precede any wait for the state's lock, which the failed node may hold for two minutes. */
-export function saveWatchdogPolls(context: ActContext, { clusters }: Observation, everyMs: number | undefined): void {
+export function saveWatchdogPolls(
+  context: ActContext,
+  { clusters }: Observation,
+  everyMs: number | undefined,
+): void {
   if (!isFrequent(everyMs)) return;
   const { watchdogs } = stateWithSavedPolls(context);
   for (const view of Object.values(clusters)) {
@@ -26,7 +30,12 @@ export function saveWatchdogPolls(context: ActContext, { clusters }: Observation
 }
 
 /** Applies the saved polls, and then this one. */
-export function recordWatchdogs(s: State, { inventory, state }: ActContext, { clusters, at }: Observation, everyMs: number | undefined): void {
+export function recordWatchdogs(
+  s: State,
+  { inventory, state }: ActContext,
+  { clusters, at }: Observation,
+  everyMs: number | undefined,
+): void {
   for (const view of Object.values(clusters)) {
     const polls = readWatchdogPolls(state.local, at).filter(({ cluster }) => cluster === view.cluster);
     s.watchdogs = withPolls(s.watchdogs, polls, view.at);

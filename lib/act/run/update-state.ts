@@ -61,7 +61,7 @@ export async function applyObservation(
   { count, everyMs, moving }: { count: boolean; everyMs?: number | undefined; moving?: ReadonlySet<string> },
 ): Promise<State> {
   const { inventory, state, runtime, reporter } = context;
-saveWatchdogPolls(context, observation, everyMs);
+  saveWatchdogPolls(context, observation, everyMs);
   if (count) await recordNetworkPosition(context, observation);
   const now = runtime.clock.now();
   let before = state.read();

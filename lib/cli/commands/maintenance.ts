@@ -116,7 +116,10 @@ async function begin(
   else
     for (const line of [...lines.map(({ text }) => text), ...inHand.map(runningOperationLine)])
       printOut(io, line);
-printWarnings(io, keys.filter((key) => key.includes('/')).flatMap((key) => resetWarning(state, key) ?? []));
+  printWarnings(
+    io,
+    keys.filter((key) => key.includes('/')).flatMap((key) => resetWarning(state, key) ?? []),
+  );
   await work.announce(lines);
   return EXIT.ok;
 }
@@ -124,7 +127,10 @@ printWarnings(io, keys.filter((key) => key.includes('/')).flatMap((key) => reset
 /** Null unless a reboot of this node would make a watchdog reset another one. */
 function resetWarning(state: State, place: string): string | null {
   const { cluster, node } = parseNodeKey(place);
-  const isAnyArmed = Object.entries(state.watchdogs).some(([key, { armedAt, offline }]) => parseNodeKey(key).cluster === cluster && armedAt !== 0 && offline === null);
+  const isAnyArmed = Object.entries(state.watchdogs).some(
+    ([key, { armedAt, offline }]) =>
+      parseNodeKey(key).cluster === cluster && armedAt !== 0 && offline === null,
+  );
   const disarm = disarmWithoutSpareVote(state, cluster);
   if (disarm === null || !isAnyArmed || state.neededVoters?.[cluster]?.includes(node) !== true) return null;
   return `${noSpareVoteWarning([node])}; first ${disarm.text}`;

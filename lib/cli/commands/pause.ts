@@ -54,9 +54,7 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
       `no run has used the state directory ${dir} yet; check that your timer or cron job uses the same one (--state)`,
     ]);
   if (Object.values(state.watchdogs).some(({ armedAt }) => armedAt !== 0))
-    printWarnings(io, [
-      `a pause does not disarm the HA watchdogs; ${beforeNetworkWork()}`,
-    ]);
+    printWarnings(io, [`a pause does not disarm the HA watchdogs; ${beforeNetworkWork()}`]);
   await warnThatStateIsLocal(args, invocation);
   if (JSON.stringify(before) !== JSON.stringify(paused))
     await announce([{ container: null, text }], store.local, args, invocation);

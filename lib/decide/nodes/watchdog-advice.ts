@@ -25,11 +25,11 @@ export function noSpareVoteWarning(needed: readonly string[]): string {
 
 /** Whether the cluster would keep quorum without any one of its nodes, as last read. */
 export function hasSpareVote({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): boolean {
-return (neededVoters?.[cluster] ?? []).length === 0;
+  return (neededVoters?.[cluster] ?? []).length === 0;
 }
 
 export function rearmingAdvice(state: Pick<State, 'neededVoters'>, cluster: string): string {
-const when = hasSpareVote(state, cluster) ? 'after any network work' : 'once the missing vote is back';
+  const when = hasSpareVote(state, cluster) ? 'after any network work' : 'once the missing vote is back';
   return `${when}, run \`proxwarden fence arm ${cluster}\``;
 }
 

@@ -132,9 +132,14 @@ function readUnexpired({ state, view }: WatchdogInput, record: WatchdogRecord): 
 }
 
 /** The last run alone does not show this: it may have been a manual one, beside the service. */
-export function isPolledSlowly({ everyMs, lastRunAt, watchdogs }: WatchdogInput['state'], cluster: string): boolean {
-const times = Object.entries(watchdogs).map(([place, { polledAt = 0 }]) => parseNodeKey(place).cluster === cluster ? polledAt : 0);
-return !isFrequent(everyMs) && (lastRunAt ?? 0) - Math.max(0, ...times) > SERVICE_SILENT_MS;
+export function isPolledSlowly(
+  { everyMs, lastRunAt, watchdogs }: WatchdogInput['state'],
+  cluster: string,
+): boolean {
+  const times = Object.entries(watchdogs).map(([place, { polledAt = 0 }]) =>
+    parseNodeKey(place).cluster === cluster ? polledAt : 0,
+  );
+  return !isFrequent(everyMs) && (lastRunAt ?? 0) - Math.max(0, ...times) > SERVICE_SILENT_MS;
 }
 
 /** On 8.x the owner's own HA guests arm the watchdog, and `doctor` only warns of a missing boot hold. */

@@ -97,11 +97,15 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
         ...(manager.disarm === undefined ? {} : { disarm: manager.disarm.state ?? 'unknown' }),
       };
     },
-async haServicesRun(node, options) {
-const call = getCall(`reading the services of ${node}`, node, path('nodes', node, 'services'));
-const services = await read(call, ServicesReply, options);
-return ['pve-ha-lrm', 'pve-ha-crm'].every((name) => services.some((unit) => unit.service === name && unit.state === 'running' && unit['unit-state'] !== 'disabled'));
-},
+    async haServicesRun(node, options) {
+      const call = getCall(`reading the services of ${node}`, node, path('nodes', node, 'services'));
+      const services = await read(call, ServicesReply, options);
+      return ['pve-ha-lrm', 'pve-ha-crm'].every((name) =>
+        services.some(
+          (unit) => unit.service === name && unit.state === 'running' && unit['unit-state'] !== 'disabled',
+        ),
+      );
+    },
     async haCanDisarm(options) {
       return (await read(ARMED_CALL, HaStatusReply, options)).some(({ type }) => type === 'fencing');
     },

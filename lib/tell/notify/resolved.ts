@@ -73,9 +73,9 @@ export function resolutionOf(
     case 'disarmed':
       return general(`the watchdogs of ${subject} are no longer disarmed`);
     case 'no-spare-vote':
-return general(`a reboot no longer resets the other nodes of ${subject}`);
-case 'slow-polls':
-return general(`the poll interval of ${subject} requires no action`);
+      return general(`a reboot no longer resets the other nodes of ${subject}`);
+    case 'slow-polls':
+      return general(`the poll interval of ${subject} requires no action`);
     case 'unarmed':
       // The alert also ends when the node fails, or all watchdogs are disarmed.
       return up.has(subject) && !open.some((other) => other.startsWith('disarmed '))

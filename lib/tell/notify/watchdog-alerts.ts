@@ -2,8 +2,23 @@
 
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { isQueued } from '../../decide/gate.ts';
-import { armingAdvice, FASTER_POLLS, hasSpareVote, noSpareVoteWarning, QDEVICE_RISK, rearmingAdvice } from '../../decide/nodes/watchdog-advice.ts';
-import { isPolledSlowly, nodesWithArmedWatchdog, POLLS_TOO_SLOW, readWatchdog, watchdogNodes, type WatchdogInput, type WatchdogRead } from '../../decide/nodes/watchdog.ts';
+import {
+  armingAdvice,
+  FASTER_POLLS,
+  hasSpareVote,
+  noSpareVoteWarning,
+  QDEVICE_RISK,
+  rearmingAdvice,
+} from '../../decide/nodes/watchdog-advice.ts';
+import {
+  isPolledSlowly,
+  nodesWithArmedWatchdog,
+  POLLS_TOO_SLOW,
+  readWatchdog,
+  watchdogNodes,
+  type WatchdogInput,
+  type WatchdogRead,
+} from '../../decide/nodes/watchdog.ts';
 import { ensureOff } from '../../decide/remedies/failed-node.ts';
 import { disarmWithoutSpareVote } from '../../decide/remedies/watchdog.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -19,17 +34,24 @@ type Input = WatchdogInput & Pick<RunResult, 'state'>;
 /** A node arms itself within about two minutes of a reboot or an update. */
 const UNARMED_MS = 10 * MINUTE_MS;
 
-export function watchdogAlerts(result: RunResult, { clusters }: Inventory, running: readonly Operation[]): Alert[] {
+export function watchdogAlerts(
+  result: RunResult,
+  { clusters }: Inventory,
+  running: readonly Operation[] = [],
+): Alert[] {
   const { state, observation, decisions } = result;
   const isRecovering =
-    running.some(({ kind }) => kind === 'failover') || decisions.some((decision) => decision.kind === 'failover' || isQueued(decision));
+    running.some(({ kind }) => kind === 'failover') ||
+    decisions.some((decision) => decision.kind === 'failover' || isQueued(decision));
   return Object.values(clusters).flatMap((cluster): Alert[] => {
     const [view, names] = [observation.clusters[cluster.name], watchdogNodes(cluster)];
     if (view === undefined || names.length === 0) return [];
     const input = { state, cluster, view };
     const disarmed = disarmedAlert(input);
     const reads = names.map((node) => readWatchdog(input, node));
-    const nodes = view.nodes.filter(({ name, online }) => names.includes(name) && (disarmed === null || !online));
+    const nodes = view.nodes.filter(
+      ({ name, online }) => names.includes(name) && (disarmed === null || !online),
+    );
     return [
       disarmed ?? spareVoteAlert(input, reads, isRecovering),
       slowPollsAlert(input),
@@ -47,7 +69,9 @@ function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null 
     key,
     container: null,
     title: `the watchdogs of ${cluster} are disarmed`,
-    text: canArm ? 'the cluster has a spare vote, but no watchdog would fence a failed node' : 'Proxmox HA is frozen, and the cluster has no spare vote',
+    text: canArm
+      ? 'the cluster has a spare vote, but no watchdog would fence a failed node'
+      : 'Proxmox HA is frozen, and the cluster has no spare vote',
     next: rearmingAdvice(state, cluster),
     // The return of the vote is news.
     parts: canArm ? ['spare vote'] : [],
@@ -56,13 +80,18 @@ function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null 
   };
 }
 
-function spareVoteAlert({ state, view }: Input, reads: readonly WatchdogRead[], isRecovering: boolean): Alert | null {
+function spareVoteAlert(
+  { state, view }: Input,
+  reads: readonly WatchdogRead[],
+  isRecovering: boolean,
+): Alert | null {
   const { cluster } = view;
   const key = `no-spare-vote ${cluster}`;
   const disarm = disarmWithoutSpareVote(state, cluster);
   // Disarming would withdraw a proof that has not expired yet.
   const isEarly = isRecovering || reads.some(({ dueAt }) => dueAt !== undefined);
-  const isArmed = view.lrms === null ? Object.hasOwn(state.needs, key) : nodesWithArmedWatchdog(view).length > 0;
+  const isArmed =
+    view.lrms === null ? Object.hasOwn(state.needs, key) : nodesWithArmedWatchdog(view).length > 0;
   if (disarm === null || !isArmed) return null;
   // Without a proof, the missing node may only be rebooting.
   const delayMs = reads.some(({ power }) => power === 'off') ? 0 : UNARMED_MS;
@@ -71,7 +100,9 @@ function spareVoteAlert({ state, view }: Input, reads: readonly WatchdogRead[], 
     container: null,
     title: `${cluster} has no spare vote`,
     text: noSpareVoteWarning(state.neededVoters?.[cluster] ?? []),
-    ...(isEarly || !view.quorate ? { delayMs: Infinity } : { delayMs, ...nextStep(advice`bring the missing node or QDevice back, or ${disarm}`) }),
+    ...(isEarly || !view.quorate
+      ? { delayMs: Infinity }
+      : { delayMs, ...nextStep(advice`bring the missing node or QDevice back, or ${disarm}`) }),
     reminderMs: WEEK_MS,
   };
 }
@@ -89,10 +120,7 @@ function slowPollsAlert({ state, view: { cluster } }: Input): Alert | null {
   };
 }
 
-function nodeAlert(
-  input: Input,
-  { name: node, online, isIsolated }: NodeView,
-): Alert | null {
+function nodeAlert(input: Input, { name: node, online, isIsolated }: NodeView): Alert | null {
   const { view } = input;
   const place = nodeKey({ cluster: view.cluster, node });
   const { power, detail, isArmed, needsFasterPolls } = readWatchdog(input, node);
@@ -110,7 +138,10 @@ function nodeAlert(
   // Neither a failed read nor another host's slower poll ends the alert.
   const isOpen = !online && Object.hasOwn(input.state.needs, reset.key);
   if (power !== 'off' && !isOpen) return null;
-const off = ensureOff({ observation: { clusters: { [view.cluster]: view } } }, { cluster: view.cluster, node });
+  const off = ensureOff(
+    { observation: { clusters: { [view.cluster]: view } } },
+    { cluster: view.cluster, node },
+  );
   // One of two nodes has quorum only through a QDevice.
   if (view.nodes.length === 2 && off !== null)
     return {

@@ -11,40 +11,114 @@ const service = (minutes: number): string => `cron ${minutes} ${PACE}`;
 const sentinel = (state: string): string => `api PUT /cluster/ha/resources/vm:999980001 state=${state}`;
 const play = (steps: readonly StoryStep[], home: Home = {}): Promise<void> =>
   playHome({ failover: 'auto: true', ...home }, ['boot hold of pve1 installed', INIT, service(1), ...steps]);
-const alerted = (key: string, expected: boolean): StoryStep => (stage) =>
-  assert.equal(stage.state().needs[key]?.toldAt != null, expected, key);
+const alerted =
+  (key: string, expected: boolean): StoryStep =>
+  (stage) =>
+    assert.equal(stage.state().needs[key]?.toldAt != null, expected, key);
 const NO_RESTORE = 'expect 0 calls of /POST .nodes.pve..lxc /';
 
 test('a sentinel that is stopped and started again between two polls proves nothing', () =>
-  play([sentinel('stopped'), 'cut pve1', 'restart the LRM of pve1', sentinel('started'), service(4), NO_RESTORE]));
+  play([
+    sentinel('stopped'),
+    'cut pve1',
+    'restart the LRM of pve1',
+    sentinel('started'),
+    service(4),
+    NO_RESTORE,
+  ]));
 
 test('slow polls are announced once, and prove nothing', () =>
-  play(['cron 3', 'expect finding fence-not-armed', 'expect audit web by-hand', 'wait 10m', 'cron', alerted('slow-polls home', true),
-    alerted('unarmed home/pve1', false), 'kill pve1', 'cron 5', NO_RESTORE, 'expect mail /failover --node pve1/']));
+  play([
+    'cron 3',
+    'expect finding fence-not-armed',
+    'expect audit web by-hand',
+    'wait 10m',
+    'cron',
+    alerted('slow-polls home', true),
+    alerted('unarmed home/pve1', false),
+    'kill pve1',
+    'cron 5',
+    NO_RESTORE,
+    'expect mail /failover --node pve1/',
+  ]));
 
 test('the alert after a long blackout explains why it needs a confirmation', () =>
-  play(['kill pve1', 'kill pve2', 'kill pve3', 'wait 20m', 'revive pve2', 'revive pve3', service(4), NO_RESTORE, 'expect mail /blackout[^]*failover --node pve1/']));
+  play([
+    'kill pve1',
+    'kill pve2',
+    'kill pve3',
+    'wait 20m',
+    'revive pve2',
+    'revive pve3',
+    service(4),
+    NO_RESTORE,
+    'expect mail /blackout[^]*failover --node pve1/',
+  ]));
 
 test('the missing spare vote is reported after the failover, and so is its return', () =>
-  play(['kill pve1', service(3), alerted('no-spare-vote home', false), service(3), 'expect running web on pve2', alerted('no-spare-vote home', true),
-    'run maintenance --node pve3 --for 1m', 'expect said /fence disarm/', 'expect 0 calls of /arm-ha/', 'run fence disarm', 'cron', 'wait 10m', 'cron',
-    'revive pve1', 'cron 2', 'expect 1 mails of /has a spare vote[^]*fence arm/', 'expect 1 calls of /arm-ha/']));
+  play([
+    'kill pve1',
+    service(3),
+    alerted('no-spare-vote home', false),
+    service(3),
+    'expect running web on pve2',
+    alerted('no-spare-vote home', true),
+    'run maintenance --node pve3 --for 1m',
+    'expect said /fence disarm/',
+    'expect 0 calls of /arm-ha/',
+    'run fence disarm',
+    'cron',
+    'wait 10m',
+    'cron',
+    'revive pve1',
+    'cron 2',
+    'expect 1 mails of /has a spare vote[^]*fence arm/',
+    'expect 1 calls of /arm-ha/',
+  ]));
 
 test('a lost QDevice leaves no spare vote', () =>
-  play(['qdevice gone', 'cron', alerted('no-spare-vote home', false), 'wait 10m', 'cron', alerted('no-spare-vote home', true)],
-    { world: { nodes: ['pve1', 'pve2'], qdevice: { host: '10.0.0.9' } } }));
+  play(
+    [
+      'qdevice gone',
+      'cron',
+      alerted('no-spare-vote home', false),
+      'wait 10m',
+      'cron',
+      alerted('no-spare-vote home', true),
+    ],
+    { world: { nodes: ['pve1', 'pve2'], qdevice: true } },
+  ));
 
-test('disarming works while a node is in maintenance', () => play(['maintain pve3', 'wait 30s', 'run fence disarm', 'expect exit 0']));
+test('disarming works while a node is in maintenance', () =>
+  play(['maintain pve3', 'wait 30s', 'run fence disarm', 'expect exit 0']));
 
-const RESTORING = ['cut pve1', service(4), 'wait 40s', 'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/'];
+const RESTORING = [
+  'cut pve1',
+  service(4),
+  'wait 40s',
+  'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/',
+];
 const SLOW = { throughputMiB: 2 };
 
 for (const kind of KINDS)
   test(`a restore is stopped when the original returns (${kind})`, () =>
-    play([...RESTORING, 'mend pve1', 'wait 90s', 'expect running web on pve1', 'expect copies web 1'], { kind, world: SLOW }));
+    play([...RESTORING, 'mend pve1', 'wait 90s', 'expect running web on pve1', 'expect copies web 1'], {
+      kind,
+      world: SLOW,
+    }));
 
 test('a guest is failed over again if its original returns and does not start', () =>
-  play([...RESTORING, 'always /POST .*pve1.*status.start/ answers 500 broken', 'mend pve1', 'wait 90s', 'cron 25', 'expect running web on pve2'], { world: SLOW }));
+  play(
+    [
+      ...RESTORING,
+      'always /POST .*pve1.*status.start/ answers 500 broken',
+      'mend pve1',
+      'wait 90s',
+      'cron 25',
+      'expect running web on pve2',
+    ],
+    { world: SLOW },
+  ));
 
 test('the proof does not need the lock that the failed node holds', async (t) => {
   const onNodes = await clusterOf(t, 3);

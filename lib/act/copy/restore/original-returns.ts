@@ -20,7 +20,8 @@ export function unlessOriginalReturns<T>(
 ): Promise<T> {
   const { from, sourceAlive, retire, ownVmid } = action;
   // A stopped restore to the guest's own vmid would take that vmid's permissions with it.
-  if (sourceAlive || retire === 'config-moved' || ownVmid !== undefined || hasRequestedStart(context.op)) return restore();
+  if (sourceAlive || retire === 'config-moved' || ownVmid !== undefined || hasRequestedStart(context.op))
+    return restore();
   const reasonToStop = async (signal: AbortSignal): Promise<string | null> => {
     await context.runtime.clock.sleep(POLL_MS, signal);
     return (await orUnknown(canRunAgain(context, from, signal), signal)) === true
@@ -39,6 +40,7 @@ async function canRunAgain(context: OperationContext, original: Copy, signal: Ab
   if (!nodes.some(({ name, status }) => name === node && status === 'online')) return false;
   if (!(await hasRejoined(context, original, { signal }))) return false;
   const { status, lock, storages: needed = [] } = await api.guestDetail(node, vmid, { signal });
-  const isActive = (name: string): boolean => storages.some((each) => each.node === node && each.storage === name && each.active);
+  const isActive = (name: string): boolean =>
+    storages.some((each) => each.node === node && each.storage === name && each.active);
   return status !== null && lock === null && needed.every(isActive);
 }

@@ -25,7 +25,9 @@ export async function restoreCopy(
 ): Promise<string> {
   for (;;)
     try {
-      return await unlessOriginalReturns(context, record, { copy, action }, () => restoreOnce(context, record, copy, action));
+      return await unlessOriginalReturns(context, record, { copy, action }, () =>
+        restoreOnce(context, record, copy, action),
+      );
     } catch (error) {
       if (error instanceof PveError) await clearPartialVm(context, copy);
       if (!(await prepareRestoreRetry(context, record, action, error))) throw error;

@@ -30,10 +30,10 @@ export function watchdogObstacles(
   const absent = view.nodes.flatMap((node) =>
     node.online && node.apiAnswers === true && node.maintenance !== true ? [] : [node.name],
   );
-const stopped = view.nodes.flatMap(({ name: node, online }) => {
-const wroteAt = (lrmOf(view.lrms, node)?.timestamp ?? Infinity) * 1000;
-return online && (facts.withoutHa.includes(node) || view.at - wroteAt > LRM_SILENT_MS) ? [node] : [];
-});
+  const stopped = view.nodes.flatMap(({ name: node, online }) => {
+    const wroteAt = (lrmOf(view.lrms, node)?.timestamp ?? Infinity) * 1000;
+    return online && (facts.withoutHa.includes(node) || view.at - wroteAt > LRM_SILENT_MS) ? [node] : [];
+  });
   const hasRules = isGuardEnforced(view) && supportsHaRules(view.version ?? '') && view.haGroups.length === 0;
   return [
     all.some((node) => !quorateWithout(all, node.name, facts)) &&
@@ -43,7 +43,8 @@ return online && (facts.withoutHa.includes(node) || view.at - wroteAt > LRM_SILE
       'with lowerVotes, a node can have quorum alone (remove that from the inventory)',
     !(hasRules && canDisarm) && 'it needs HA rules and disarm-ha on all nodes (use Proxmox VE 9.2)',
     absent.length > 0 && `all nodes must be online and out of maintenance (check ${listed(absent)})`,
-stopped.length > 0 && `the HA services are stopped or disabled on ${listed(stopped, Infinity)} (run \`systemctl enable --now pve-ha-lrm pve-ha-crm\` there)`,
+    stopped.length > 0 &&
+      `the HA services are stopped or disabled on ${listed(stopped, Infinity)} (run \`systemctl enable --now pve-ha-lrm pve-ha-crm\` there)`,
     view.lrms?.disarm !== undefined && `HA is disarmed (run \`proxwarden fence arm ${name}\`)`,
   ].filter((text) => typeof text === 'string');
 }

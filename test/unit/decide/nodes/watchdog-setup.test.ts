@@ -9,8 +9,31 @@ import { world } from '../world.ts';
 
 const view = { ...world().view, version: '9.2.11' };
 const two = { ...view, nodes: view.nodes.slice(0, 2) };
-const FACTS: WatchdogFacts = { view, votes: null, qdevice: null, canDisarm: true, hasTwoNode: false, withoutHa: [] };
-const wrote = (secondsAgo: number): Partial<WatchdogFacts> => ({ view: { ...view, lrms: { masterAt: null, services: [], words: [{ node: 'pve3', state: 'wait_for_agent_lock', mode: 'active', timestamp: view.at / 1000 - secondsAgo }] } } });
+const FACTS: WatchdogFacts = {
+  view,
+  votes: null,
+  qdevice: null,
+  canDisarm: true,
+  hasTwoNode: false,
+  withoutHa: [],
+};
+const wrote = (secondsAgo: number): Partial<WatchdogFacts> => ({
+  view: {
+    ...view,
+    lrms: {
+      masterAt: null,
+      services: [],
+      words: [
+        {
+          node: 'pve3',
+          state: 'wait_for_agent_lock',
+          mode: 'active',
+          timestamp: view.at / 1000 - secondsAgo,
+        },
+      ],
+    },
+  },
+});
 
 for (const [what, facts, expected] of [
   ['three nodes', {}, /^$/],
@@ -21,9 +44,9 @@ for (const [what, facts, expected] of [
   ['two_node', { view: two, hasTwoNode: true }, /three votes.*two_node/],
   ['Proxmox VE 8', { view: { ...view, version: '8.4.21' } }, /HA rules/],
   ['a version without disarm-ha', { canDisarm: false }, /disarm-ha/],
-['disabled HA services', { withoutHa: ['pve2'] }, /on pve2 .*systemctl enable --now/],
-['an idle LRM', wrote(10), /^$/],
-['an old LRM status', wrote(600), /on pve3 .*systemctl enable --now/],
+  ['disabled HA services', { withoutHa: ['pve2'] }, /on pve2 .*systemctl enable --now/],
+  ['an idle LRM', wrote(10), /^$/],
+  ['an old LRM status', wrote(600), /on pve3 .*systemctl enable --now/],
   ['an offline node', { view: world().dies('pve3').view }, /check pve3/],
 ] as const)
   test(`the obstacles to watchdog fencing with ${what}`, () => {

@@ -71,9 +71,14 @@ const FENCED = /^off: /;
 const NOT_ARMED = /^unknown: .* was not seen armed/;
 const UNWATCHED = /^unknown: .* polls were missed/;
 const silent: Partial<Poll> = { service: { node: 'pve1', state: 'started', isRunning: false } };
-const rewritten: Partial<Poll> = { but: (_, { watchdogs }) => {
-const record = watchdogs['home/pve1'];
-delete record?.polledAt; delete record?.offline?.wasRunning; delete record?.offline?.hasExpired; } };
+const rewritten: Partial<Poll> = {
+  but: (_, { watchdogs }) => {
+    const record = watchdogs['home/pve1'];
+    delete record?.polledAt;
+    delete record?.offline?.wasRunning;
+    delete record?.offline?.hasExpired;
+  },
+};
 const unread: Partial<Poll> = { but: (w) => (w.view.lrms = null) };
 
 const TABLE: readonly (readonly [string, RegExp, readonly Poll[]])[] = [

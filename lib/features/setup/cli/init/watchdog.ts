@@ -105,14 +105,18 @@ async function readFacts(
     api.inspect.votes({ signal }),
     readQdeviceByNode(api, view.endpoints, { signal }),
     checkRootShells({ cluster, nodes, runtime, signal }),
-Promise.all(view.nodes.map(async ({ name, apiAnswers }) => apiAnswers !== true || (await api.haServicesRun(name, { signal })) ? [] : [name])),
+    Promise.all(
+      view.nodes.map(async ({ name, apiAnswers }) =>
+        apiAnswers !== true || (await api.haServicesRun(name, { signal })) ? [] : [name],
+      ),
+    ),
   ]);
   return {
     ...summarizeQdevice(devices, shells),
     view: { ...withReadings(view, versions), lrms },
     votes,
     canDisarm,
-withoutHa: withoutHa.flat(),
+    withoutHa: withoutHa.flat(),
     hasTwoNode: shells?.some(({ twoNode }) => twoNode === true) === true,
   };
 }
@@ -123,7 +127,7 @@ function explain(view: ClusterView, { log }: InitContext): void {
   );
   const warnings = [
     `${resetWarning(namesOf(view))}. The restart of a switch can be enough`,
-'if a node stays off after a blackout of the whole cluster, its failover can still need your confirmation',
+    'if a node stays off after a blackout of the whole cluster, its failover can still need your confirmation',
     view.nodes.length === 2 ? QDEVICE_RISK : null,
     unmeasuredWarning(view),
   ];
