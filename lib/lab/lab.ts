@@ -223,6 +223,7 @@ export class Lab implements LabControl {
     | 'notesOf'
     | 'add'
     | 'addDisk'
+    | 'disks'
     | 'harmed'
     | 'isFull'
     | 'archives'
