@@ -4,6 +4,7 @@ import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { advice } from '../model/remedy.ts';
 import { formatDuration } from '../util/units.ts';
 import type { GuestCase } from './decision-input.ts';
 import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
@@ -15,11 +16,11 @@ import { graceLeftMs, graceOverlapMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
 import { unprovenFailureOf } from './health/unproven-checks.ts';
 import { knownOffline } from './health/verdict.ts';
-import { failoverNodeCommand } from './nodes/failover-advice.ts';
 import { silentPeerGate } from './nodes/silent-peer.ts';
 import { freshOffReading } from './proof/evidence.ts';
 import { mayRestartAlone } from './proof/lone-restart.ts';
 import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
+import { failOver } from './remedies/failed-node.ts';
 import { inventoryGate, maintenanceGate, pauseGate, type SuspensionInput } from './suspensions.ts';
 
 /** The gates for a pause, a maintenance and an invalid inventory. */
@@ -67,7 +68,7 @@ export function allAutomaticGates(guestCase: GuestCase): Gate[] {
  * fence reports that the node is off, so it cannot recover. `mayOverlap`: also if a failover may already begin.
  */
 export function graceGate(guestCase: GuestCase, mayOverlap = false): Gate | null {
-  const { inventory, guest, copies, record, observation, now } = guestCase;
+  const { guest, copies, record, observation, now } = guestCase;
   const { current } = copies;
   const what = current === null ? 'the guest' : guestLabel(current);
   const flip = `wait, or run \`proxwarden failover ${guest.name}\``;
@@ -86,9 +87,8 @@ export function graceGate(guestCase: GuestCase, mayOverlap = false): Gate | null
   if (isSilent && view !== undefined && freshOffReading(view, current?.node ?? '', now) !== null) return null;
   const [who, key] = isSilent ? [current?.node ?? 'its node', 'nodeGrace'] : ['the service', 'serviceGrace'];
   const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
-  const advice =
-    isSilent && current !== null ? `wait, or run \`${failoverNodeCommand(inventory, current)}\`` : flip;
-  return waitGate('grace', `${who} has ${left} left to recover (${key})`, advice);
+  const next = isSilent && current !== null ? advice`wait, or ${failOver(guestCase, current)}` : null;
+  return waitGate('grace', `${who} has ${left} left to recover (${key})`, next ?? flip);
 }
 
 /** Waits for a running guest that is busy. The cluster's list keeps showing the last load of one that is not running. */

@@ -11,6 +11,7 @@ import { type FailoverAction, type Gate, type Copy } from '../model/decision.ts'
 import { INTERNAL } from '../model/internal.ts';
 import { backupStoragesText } from '../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { advice, type AdvicePart } from '../model/remedy.ts';
 import { formatDuration } from '../util/units.ts';
 import {
   LATEST_BACKUP,
@@ -30,17 +31,17 @@ import { homeOf } from './copies/home.ts';
 import { copyName } from './copies/names.ts';
 import { configMoveGate } from './copies/same-vmid.ts';
 import type { GuestCase } from './decision-input.ts';
-import { fail, waitGate, pass } from './gate.ts';
-import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
+import { fail, pass, waitGate, withFlip } from './gate.ts';
 import { whyNotFence, fenceBackoffReason } from './nodes/may-fence.ts';
-import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { mayHaveWrittenUntil } from './nodes/unreachable-since.ts';
 import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
 import { decideRetirement } from './proof/autostart-block.ts';
 import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
-import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
+import { adviceToRaiseProof, isProofSufficient, proofOf } from './proof/proof.ts';
 import { failoverCommand } from './refusal.ts';
+import { afterCableCheck, ensureOff, failOver } from './remedies/failed-node.ts';
+import { awaitingConfirmation } from './remedies/prove-off.ts';
 import { sourceStoppedBy } from './source-gate.ts';
 import type { Blocker, RestoreIssue } from './target/issue.ts';
 import type { Placement } from './target/placement.ts';
@@ -123,7 +124,7 @@ export function proofGate(
       copy: other,
       observation: seen,
       probes: how.isSource ? probes : [],
-      confirmCommand: how.isSource ? failoverNodeCommand(input.inventory, other) : undefined,
+      isSource: how.isSource,
       signOfLife: input.signOfLife,
       inventory: input.inventory,
       state: input.state,
@@ -146,24 +147,28 @@ export function proofGate(
     how.fence.add(where);
     return pass('proof', `${text}; ${other.node} will be fenced first`);
   }
-  const unproven = (gate: typeof waitGate, detail: string, flip: string): Gate => ({
-    ...gate('proof', `${insufficientProofText(proof, other, guest)}; ${detail}`, flip),
-    [INTERNAL]: { unproven: { copy: other, summary: proofSummary(proof, other, guest.cluster) } },
-  });
+  const unproven = (gate: typeof waitGate, detail: string, flip: AdvicePart): Gate =>
+    withFlip(
+      {
+        ...gate('proof', `${insufficientProofText(proof, other, guest)}; ${detail}`, null),
+        [INTERNAL]: { unproven: { copy: other, summary: proofSummary(proof, other, guest.cluster) } },
+      },
+      flip,
+    );
   const due = pendingWatchdog(view, other.node);
   if (
     due !== null &&
     isProofSufficient(prove(withWatchdogOff(observation, view, other.node)), guest.failover)
   )
-    return unproven(waitGate, due.detail, `wait, or power off ${other.node} manually`);
+    return unproven(waitGate, due.detail, advice`wait, or ${ensureOff(input, other)}`);
   const gate = unproven(
     fail,
     `${fenced}${watchdogText(view, other.node)}`,
-    stepsToRaiseProof(proof, guest.failover).join('; '),
+    adviceToRaiseProof(proof, guest.failover),
   );
   if (how.isSource && backoff === null && whyNotFence(input, view, other.node, true) === null) {
-    const step = `run \`${failoverNodeCommand(input.inventory, other)}\`, which powers ${other.node} off`;
-    return { ...gate, confirms: where, flip: inspectNodeAdvice(other.node, step) };
+    const step = advice`${failOver(input, other)}, which powers ${other.node} off`;
+    return withFlip({ ...gate, confirms: where }, afterCableCheck(other.node, step));
   }
   const confirmed = withConfirmation(input, other);
   if (confirmed === null || !isProofSufficient(prove(confirmed), guest.failover)) return gate;

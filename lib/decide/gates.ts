@@ -7,7 +7,9 @@ import type { ClusterView } from '../model/cluster/observation.ts';
 import { outdatedCopy } from '../model/cluster/outdated-view.ts';
 import type { SurvivingNode } from '../model/cluster/two-node.ts';
 import type { Gate, Copy } from '../model/decision.ts';
+import { type Target } from '../model/inventory/inventory.ts';
 import { peerOf } from '../model/inventory/mutual.ts';
+import { advice } from '../model/remedy.ts';
 import { formatAgo, formatDuration } from '../util/units.ts';
 import { viewsOf } from './copies/clusters-and-vmids.ts';
 import { isAttempt } from './copies/find-copies.ts';
@@ -25,19 +27,18 @@ import { lockGate } from './lock.ts';
 import { bootOrder } from './nodes/boot-order.ts';
 import { bootGate } from './nodes/booting.ts';
 import { endpointDisagreement } from './nodes/disagreement.ts';
-import { awaitingConfirmation, failoverNodeCommand } from './nodes/failover-advice.ts';
 import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
-import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { whyNotContinueAlone } from './nodes/two-node.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
+import { afterCableCheck, failOver } from './remedies/failed-node.ts';
+import { awaitingConfirmation } from './remedies/prove-off.ts';
 
 /** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */
 export function automaticGates(input: GuestCase): Gate[] {
   const { guest, record, now } = input;
   const { name } = guest;
   const unreachable = possiblyPartitionedNode(input);
-  const cluster = Object.keys(input.inventory.clusters).length > 1 ? `${input.copies.current?.cluster}/` : '';
   const gates = [
     guest.failover.auto
       ? (declinedGate(input) ?? pass('auto', 'automatic failover is on'))
@@ -46,7 +47,7 @@ export function automaticGates(input: GuestCase): Gate[] {
           'automatic failover is off',
           unreachable === null
             ? `set failover.auto: true, or run \`proxwarden failover ${name}\``
-            : inspectNodeAdvice(unreachable, `run \`proxwarden failover --node ${cluster}${unreachable}\``),
+            : afterCableCheck(unreachable.node, failOver(input, unreachable)),
         ),
     record.error === null
       ? pass('error', 'not in the error state')
@@ -83,14 +84,16 @@ export function automaticGates(input: GuestCase): Gate[] {
 }
 
 /** The proof that a node is off was given only to start the guests of the other one. */
-function declinedGate({ inventory, state, copies: { current } }: GuestCase): Gate | null {
+function declinedGate(input: GuestCase): Gate | null {
+  const { state } = input;
+  const { current } = input.copies;
   const place = `${current?.cluster}/${current?.node}`;
   if (current === null || (state.failoverDeclinedAt?.[place] ?? 0) <= (state.lastSeenOnline[place] ?? 0))
     return null;
   return fail(
     'auto',
     `an operator has declined the failover from ${current.node}`,
-    `power on ${current.node}, or run \`${failoverNodeCommand(inventory, current)}\``,
+    advice`power on ${current.node}, or ${failOver(input, current)}`,
   );
 }
 
@@ -113,11 +116,11 @@ function isNodeOffline({ observation, copies: { current } }: GuestCase): boolean
 }
 
 /** The guest's node, if it may only be partitioned. Null: the node is online, or a fence reports that it is off. */
-function possiblyPartitionedNode(input: GuestCase): string | null {
+function possiblyPartitionedNode(input: GuestCase): Target | null {
   const { current } = input.copies;
   if (current === null || !isNodeOffline(input)) return null;
   const fences = input.observation.clusters[current.cluster]?.fences ?? [];
-  return fences.some(({ node, power }) => node === current.node && power === 'off') ? null : current.node;
+  return fences.some(({ node, power }) => node === current.node && power === 'off') ? null : current;
 }
 
 export function isNodePoweredOff(input: GuestCase): boolean {

@@ -5,13 +5,15 @@
 
 import { SAME_BOOT_MS } from '../model/cluster/two-node.ts';
 import type { Cluster } from '../model/inventory/inventory.ts';
+import { advice, nextStep, type Remedy } from '../model/remedy.ts';
 import type { Situation } from '../model/situation.ts';
 import type { State } from '../model/state/state.ts';
 import { listed } from '../util/text.ts';
 import { canaryShortfall } from './canaries.ts';
 import { nodesThatMissedFailover } from './copies/outdated-view.ts';
-import { failoverNodeCommand } from './nodes/failover-advice.ts';
 import { responseFrom } from './proof/failed-reads.ts';
+import { failOver, ifFailed, unplug } from './remedies/failed-node.ts';
+import { lowerVotes } from './remedies/safeguards.ts';
 
 export interface TwoNodes {
   readonly cluster: string;
@@ -23,6 +25,9 @@ export interface TwoNodes {
 export interface Refusal {
   readonly why: string;
   readonly next: string;
+  readonly remedies?: Remedy[];
+  /** Only the network of this node is in doubt, so an operator at a terminal may still confirm. */
+  readonly needsTerminal?: true;
 }
 
 export function twoNodesOf({ clusters }: Pick<State, 'clusters'>, node: string): TwoNodes | null {
@@ -62,11 +67,18 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
   const peer = { cluster, node: other };
   const response = responseFrom(peer, situation, new Set());
   const forbidden = whyVotesStay(inventory.clusters[cluster]);
-  const command = `run \`${forbidden === null ? failoverNodeCommand(inventory, peer) : 'pvecm expected 1'}\` on ${node}`;
-  const next = `check the network between the nodes. To continue without ${other}, unplug its power first, then ${command}`;
+  const steps =
+    forbidden === null || view === undefined
+      ? advice`${unplug(situation, peer)}, then ${failOver(situation, peer, { runOn: node })}`
+      : lowerVotes(view, nodes);
+  const check = 'check the network between the nodes';
+  const next = {
+    next: check,
+    ...nextStep(ifFailed(advice`${check}. To continue without ${other}, ${steps}`)),
+  };
   const outdated = outdatedRefusal(state, nodes);
   if (outdated !== null) return outdated;
-  if (response !== null) return { why: response, next };
+  if (response !== null) return { why: response, ...next };
   if (view?.leftAlone === undefined)
     return {
       why: view?.problems.join('; ') ?? `${cluster} has no guests`,
@@ -78,7 +90,8 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
     ? null
     : {
         why: `only ${lost.count} of ${lost.total} canaries respond, so ${node} may be the one that is disconnected`,
-        next,
+        needsTerminal: true,
+        ...next,
       };
 }
 
@@ -86,7 +99,7 @@ export function hasRebooted({ ownNode }: State, bootedAt: number): boolean {
   return Math.abs(bootedAt - (ownNode?.quorum?.bootedAt ?? Infinity)) > SAME_BOOT_MS;
 }
 
-/** Whether the other node may have run alone while this one was off. Only an operator can know that. */
+/** Whether the other node may have had quorum alone while this one was off. Only an operator can know that. */
 export function needsAttestation(state: State, bootedAt: number): boolean {
   return hasRebooted(state, bootedAt) && state.ownNode?.quorum?.online.length !== 1;
 }

@@ -8,14 +8,16 @@ import type { OutdatedEntry } from '../model/cluster/outdated-view.ts';
 import type { Decision, Gate, Copy } from '../model/decision.ts';
 import { INTERNAL } from '../model/internal.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { advice, type AdvicePart } from '../model/remedy.ts';
 import { installedNodes } from '../state/installed-nodes.ts';
 import { shellQuote } from '../system/sh.ts';
 import { formatAgo } from '../util/units.ts';
 import { homeOf } from './copies/home.ts';
 import { onlineNodesText, outdatedText } from './copies/outdated-view.ts';
 import type { GuestCase } from './decision-input.ts';
-import { fail, pass } from './gate.ts';
+import { adviceOf, fail, pass } from './gate.ts';
 import { asIfStopped } from './proof/start.ts';
+import { powerOffOutdated } from './remedies/running-node.ts';
 
 /** The copy that is current according to the outdated view, if its node responds. A recovery stops it first. */
 function olderCopyOf({ copies, observation }: GuestCase): Copy | undefined {
@@ -81,9 +83,9 @@ export function recoveryGate(
   const gate = fail(
     'outdated',
     `${outdatedText(view, entry)}${serving}`,
-    better === null ? restore : `${better}; otherwise ${restore}`,
+    advice`${better}; otherwise ${restore}` ?? restore,
   );
-  return { ...gate, [INTERNAL]: { isConfigLost: entry.cause === 'lost' } };
+  return { ...gate, [INTERNAL]: { ...gate[INTERNAL], isConfigLost: entry.cause === 'lost' } };
 }
 
 /** The recovery that preserves all data of the recorded copy; null: there is none. */
@@ -91,10 +93,10 @@ function losslessAdvice(
   { record, state }: GuestCase,
   view: ClusterView,
   { copy, cause }: OutdatedEntry,
-): string | null {
-  const outdated = onlineNodesText(view);
+): AdvicePart {
+  const outdated = view.nodes.flatMap(({ name, online }) => (online ? [name] : []));
   if (cause === 'missed')
-    return `if ${copy.node} can boot, power off ${outdated}, power on ${copy.node}, then power on ${outdated}`;
+    return advice`if ${copy.node} can boot, ${powerOffOutdated(view.cluster, outdated)}, power on ${copy.node}, then power on ${onlineNodesText(view)}`;
   // A vmid can have only one config in a cluster.
   if (record.savedConfig === undefined || guestsAt(view, copy.vmid).some(({ node }) => node !== copy.node))
     return null;
@@ -106,12 +108,12 @@ function losslessAdvice(
   return `restore the saved config with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\``;
 }
 
-function restoreAdvice({ guest: { name }, now }: GuestCase, { action, gates }: Decision): string {
+function restoreAdvice({ guest: { name }, now }: GuestCase, { action, gates }: Decision): AdvicePart {
   const command = `\`proxwarden failover ${name}\``;
   if (action?.backupAt != null)
     return `run ${command} to restore the backup of ${formatAgo(action.backupAt, now)}`;
   // The command itself asks for a confirmation that the node is powered off.
   const obstacle = gates.find(({ ok, confirms }) => !ok && confirms === undefined);
   if (obstacle === undefined) return `run ${command} to restore the newest backup`;
-  return `restore a backup with ${command}, which is blocked now (${obstacle.evidence})${obstacle.flip === null ? '' : `; ${obstacle.flip}`}`;
+  return advice`restore a backup with ${command}, which is blocked now (${obstacle.evidence})${advice`; ${adviceOf(obstacle)}` ?? ''}`;
 }

@@ -2,15 +2,16 @@
 
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
 import { isNodeOnline } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import { outdatedAt } from '../model/cluster/outdated-view.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
+import { advice } from '../model/remedy.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, pass } from './gate.ts';
 import { isGuestStoppedManually, manualStopReason } from './health/manual-stop.ts';
-import { powerOffAdvice } from './nodes/power-off-advice.ts';
+import { ifFailed } from './remedies/failed-node.ts';
+import { hungNodeAdvice } from './remedies/prove-off.ts';
 
 /**
  * Classifies the source as online (stop it and back it up), failed (prove it off and use an existing backup), or in
@@ -77,11 +78,8 @@ export function sourceStoppedBy(
   return isGuestStoppedManually(verdict) || stop !== null ? 'by-hand' : 'by-itself';
 }
 
-function unreachableSourceGate(
-  { guest, inventory, request }: GuestCase,
-  view: ClusterView,
-  current: Copy,
-): Gate {
+function unreachableSourceGate(input: GuestCase, view: ClusterView, current: Copy): Gate {
+  const { guest, request } = input;
   const { node } = current;
   if (request?.mode === 'planned')
     return fail(
@@ -93,7 +91,7 @@ function unreachableSourceGate(
     return fail(
       'source',
       `node ${node} is online in the cluster, but its API does not respond`,
-      `restart pveproxy on ${node}, or ${powerOffAdvice(inventory, nodeKey({ cluster: view.cluster, node }))}`,
+      advice`restart pveproxy on ${node}. If ${node} has failed, ${ifFailed(hungNodeAdvice(input, current))}`,
     );
   return pass('source', `node ${node} does not respond`);
 }

@@ -4,6 +4,7 @@ import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Decision } from '../model/decision.ts';
 import { clusterSuffix } from '../model/fragments.ts';
+import { type Remedy } from '../model/remedy.ts';
 import type { State } from '../model/state/state.ts';
 import { outdatedText } from './copies/outdated-view.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
@@ -27,6 +28,8 @@ export interface PollProblem {
   readonly urgent?: true;
   /** The operator's first step. */
   readonly next?: string;
+  /** The dangerous steps in `text` and `next`. */
+  readonly remedies?: readonly Remedy[];
 }
 
 export function internalProblem(text: string): PollProblem {
@@ -59,6 +62,7 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
     const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
     const isUrgent =
       (clusterDown !== null || reportsNoQuorum(view, decisions)) && !isOutageExpected(known, view);
+    const remedies = [...(view.remedies ?? []), ...(next === order?.text ? order.remedies : [])];
     return (clusterDown === null ? view.problems : [clusterDown.text]).map(
       (text, index, all): PollProblem => ({
         kind: 'sight',
@@ -66,6 +70,7 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
         text: withClusterPrefix(view, text),
         ...(isUrgent ? { urgent: true } : {}),
         ...(index === all.length - 1 && next !== null ? { next } : {}),
+        ...(index === 0 && remedies.length > 0 ? { remedies } : {}),
       }),
     );
   });

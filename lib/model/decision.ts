@@ -68,6 +68,8 @@ export interface Proof {
   readonly rests: readonly string[];
   /** The steps that would raise the level. */
   readonly raise: readonly string[];
+  /** The dangerous steps in `raise`. All are in its first entry. */
+  readonly [INTERNAL]?: readonly Remedy[];
 }
 
 /** A precondition of a decision. `flip` is the smallest change that would reverse its result. */

@@ -3,16 +3,8 @@
 import * as z from 'zod';
 
 export const Remedy = z.object({
-  kind: z.enum([
-    'power-off',
-    'confirm-off',
-    'fail-over',
-    'lower-votes',
-    'accept-risk',
-    'disarm',
-    'remove-from-ha',
-  ]),
-  /** A node (`cluster/node`). For `accept-risk` a guest, for `disarm` a cluster, for `remove-from-ha` an HA resource. */
+  kind: z.enum(['power-off', 'confirm-off', 'fail-over', 'lower-votes', 'accept-risk', 'disarm']),
+  /** A node (`cluster/node`). For `accept-risk` a guest, for `disarm` a cluster. */
   subject: z.string(),
   /** Absent: a manual step, such as pulling a power cord. */
   command: z.string().optional(),
@@ -22,6 +14,9 @@ export const Remedy = z.object({
   ifFailed: z.literal(true).optional(),
 });
 export type Remedy = z.infer<typeof Remedy>;
+
+/** No decision reads these, so a kind that only a later release knows must not make the file unreadable. */
+export const StoredRemedies = z.array(Remedy).optional().catch(undefined);
 
 export interface Advice {
   readonly text: string;

@@ -53,6 +53,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   backupLocks: 'evidence',
   onbootOff: 'evidence',
   problems: 'evidence',
+  remedies: 'evidence',
 };
 
 const NODE: Lifetimes<NodeView> = {

@@ -2,9 +2,8 @@
 
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
+import { fenceForOperation } from '../../decide/remedies/replies.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { switchesPower } from '../../model/inventory/fence.ts';
 import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
 import { shellWord } from '../../util/text.ts';
 import { formatDuration, HOUR_MS } from '../../util/units.ts';
@@ -38,15 +37,13 @@ export async function withLastBackupAdvice(
     return new ActionRequiredError(`${lead}, but there is no usable backup`, { cause: error });
   const age = Math.max(now - backup.at, 0);
   const accept = `proxwarden failover ${guest.name} --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
-  const drivers = fencesOf(inventory, from);
-  const off = drivers.some(switchesPower)
-    ? `\`proxwarden fence off ${from.node} --yes ${from.node}\``
-    : `\`proxwarden fence confirm ${from.cluster}/${from.node}\` after powering off ${from.node}`;
+  const off = fenceForOperation(inventory, from);
   // A guest that cannot be stopped keeps running until its node is off. The next run then fails it over automatically,
   // if the backup's age is acceptable.
-  const advice = failed === 'backup' ? `\`${accept}\`` : chosen === null ? `${off}, then \`${accept}\`` : off;
+  const advice =
+    failed === 'backup' ? `run \`${accept}\`` : chosen === null ? `${off}, then run \`${accept}\`` : off;
   return new ActionRequiredError(
-    `${lead}. The latest backup, ${backup.volid}, is ${formatDuration(age)} old. To use it, run ${advice}`,
+    `${lead}. The latest backup, ${backup.volid}, is ${formatDuration(age)} old. To use it, ${advice}`,
     { cause: error },
   );
 }

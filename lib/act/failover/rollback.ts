@@ -6,8 +6,8 @@
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { powerOffAdvice } from '../../decide/nodes/power-off-advice.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
+import { HIDDEN_CLUSTER_ADVICE, fenceForOperation } from '../../decide/remedies/replies.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
@@ -121,13 +121,7 @@ export async function rollBack(
     }
   }
   const stays = failures.get('undo: source');
-  if (stays instanceof HiddenClusterError)
-    throw deferredError(
-      context,
-      action,
-      stays,
-      'make that cluster reachable, or verify that it is powered off and run `proxwarden fence confirm NODE`',
-    );
+  if (stays instanceof HiddenClusterError) throw deferredError(context, action, stays, HIDDEN_CLUSTER_ADVICE);
   const [obstacle] = [
     ...unproven,
     ...proven,
@@ -245,7 +239,7 @@ export async function fenceUnreachableTarget(
 }
 
 function recoverNodeAdvice({ inventory }: OperationContext, { cluster, node }: Target): string {
-  return `bring ${node} back online, or ${powerOffAdvice(inventory, nodeKey({ cluster, node }))}`;
+  return `bring ${node} back online, or ${fenceForOperation(inventory, { cluster, node })}`;
 }
 
 /** `todo`: the operator's next step. */

@@ -1,6 +1,7 @@
 /** Records an operator's confirmation that a node is off, after checking that the node shows no sign of running. */
 
 import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
+import { afterPoweredConfirmation } from '../../decide/remedies/replies.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -147,7 +148,7 @@ async function assertNotPoweredOn(context: ConfirmContext, place: NodeRef): Prom
   throw new BlockedError(
     `${cluster}/${node} is powered on: its ${on.driver} fence device reports power on (${on.detail})`,
     {
-      hint: `run \`proxwarden fence off ${node} --yes ${node}\` first; if you have verified that the node is powered off, repeat with --despite-power`,
+      hint: afterPoweredConfirmation(context.inventory, place),
     },
   );
 }

@@ -3,10 +3,11 @@
 import { whyNotFence } from '../../decide/nodes/may-fence.ts';
 import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 import { fenceDoubt } from '../../decide/nodes/wrong-plug.ts';
+import { afterFailedFence } from '../../decide/remedies/replies.ts';
 import { nodeInMaintenance } from '../../decide/suspensions.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { FenceDriver } from '../../fence/switch.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -14,7 +15,7 @@ import { repeatUnansweredChecks } from '../../observe/checks/check-timeouts.ts';
 import { BlockedError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './shared-attempt.ts';
+import { beginFenceAttempt, endFenceAttempt } from './shared-attempt.ts';
 import { switchPower } from './switch-power.ts';
 
 const SLOW_MS = 1_000;
@@ -108,7 +109,7 @@ async function powerOff(
     );
   }
   throw new BlockedError(`cannot fence ${node}: ${failures.join('; ') || 'no fence device is configured'}`, {
-    hint: manualFenceAdvice(context, place),
+    hint: afterFailedFence(context.inventory, parseNodeKey(place)),
   });
 }
 

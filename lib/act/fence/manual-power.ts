@@ -5,6 +5,7 @@
 import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';
 import { quorateWithout } from '../../decide/nodes/quorum-without.ts';
 import { recordFenceVerified } from '../../decide/nodes/verified-fences.ts';
+import { verifyAndConfirm } from '../../decide/remedies/replies.ts';
 import { powerSwitches } from '../../fence/driver.ts';
 import type { PowerSwitch } from '../../fence/switch.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -91,7 +92,7 @@ export async function powerOffManually(context: ActContext, request: PowerReques
       return wasOnline ? `${text}${await waitUntilOffline(context, place, driver, seenBy)}` : text;
     }
     if (!driver.proves && trouble === null && read.power !== 'on')
-      return `${node} was asked to shut down (${driver.name}) and no longer responds, which does not prove that it is powered off; verify that, then run \`proxwarden fence confirm ${cluster}/${node}\``;
+      return `${node} was asked to shut down (${driver.name}) and no longer responds, which does not prove that it is powered off; ${verifyAndConfirm(context.inventory, place)}`;
     failures.push(
       `${driver.name}: ${trouble ?? 'power-off requested'}, and the power status is ${read.power} (${read.detail})`,
     );

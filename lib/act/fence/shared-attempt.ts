@@ -3,7 +3,8 @@
  * another, the others wait.
  */
 
-import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { afterFailedFence } from '../../decide/remedies/replies.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
@@ -48,19 +49,12 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
       if (waitedFor !== null && record?.failed !== undefined && record.trying === undefined)
         throw new BlockedError(
           `the failover of ${waitedFor} has just failed to fence ${place}, so fencing is not retried yet`,
-          { hint: manualFenceAdvice(context, place) },
+          { hint: afterFailedFence(context.inventory, parseNodeKey(place)) },
         );
       if (await claim(attempt, await attempt.allowed(), fenced)) return null;
     } else waitedFor = other;
     await runtime.clock.sleep(POLL_MS, signal);
   }
-}
-
-/** Advice for the operator when no fence powers a node off. The fences may keep reporting power on. */
-export function manualFenceAdvice({ inventory }: ActContext, place: string): string {
-  const isAllowed = fencesOf(inventory, parseNodeKey(place)).some(({ driver }) => driver === 'manual');
-  const allow = isAllowed ? '' : 'add `- manual` to its fence in the inventory, ';
-  return `unplug the node's power cord, ${allow}then run \`proxwarden fence confirm ${place} --despite-power\``;
 }
 
 /** Ends the attempt, so that the waiting failovers continue. */

@@ -1,12 +1,12 @@
 /** Notices stale and failed reads during one try of an operator's request, and whether the request still stands. */
 
-import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
 import {
   isStaleOrBlind,
   responseFrom,
   whyRequestIsVoid,
   type StandingRequest,
 } from '../../decide/proof/failed-reads.ts';
+import { failOverIfFailed } from '../../decide/remedies/replies.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
@@ -85,9 +85,9 @@ export class ReadWatch<Context extends ActContext> {
     const why = this.responseFrom(request) ?? whyRequestIsVoid(request, state.read());
     if (why === null) return;
     await deleteConfirmation(this.context, request);
-    const unpause = state.read().paused === null ? '' : '`proxwarden unpause` and ';
+    const unpause = state.read().paused === null ? '' : ' and `proxwarden unpause`';
     throw new RequestEndedError(`the request is void because ${why}`, {
-      hint: `run \`proxwarden status\`; if ${request.node} is down, run ${unpause}\`${failoverNodeCommand(this.context.inventory, request)}\``,
+      hint: `run \`proxwarden status\`${unpause}; ${failOverIfFailed(this.context.inventory, request)}`,
     });
   }
 }

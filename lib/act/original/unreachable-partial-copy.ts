@@ -8,9 +8,9 @@ import { isUnstarted, type Copies } from '../../decide/copies/find-copies.ts';
 import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
+import { switchOff } from '../../decide/remedies/failed-node.ts';
 import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import { fencesOf } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Proof } from '../../model/decision.ts';
@@ -88,7 +88,9 @@ function powerOffHint(
   observation: Observation,
 ): string {
   const { node } = partial;
-  return fencesOf(context.inventory, partial).some(({ driver }) => driver !== 'manual')
-    ? `run \`proxwarden fence off ${node} --yes ${node}\``
-    : (proofAt(context, guest, partial, observation).raise[0] ?? `bring ${node} back online`);
+  return (
+    switchOff({ inventory: context.inventory, observation }, partial)?.text ??
+    proofAt(context, guest, partial, observation).raise[0] ??
+    `bring ${node} back online`
+  );
 }

@@ -15,11 +15,20 @@ import { recordNewerCopies } from './newer-copies.ts';
 /** A node that boots without quorum starts its API after about two minutes. */
 const API_WITHIN_MS = 3 * MINUTE_MS;
 
-/** Lists the backups and polls. `unlisted`: the storages that did not respond. Throws BlockedError. */
+interface Checked {
+  readonly survivor: SurvivingNode;
+  /** The backup storages that did not respond. */
+  readonly unlisted: readonly string[];
+  /** Why the network of this node is in doubt; undefined: it is not. */
+  readonly networkDoubt: string | undefined;
+}
+
+/** Lists the backups and polls. `isAtTerminal`: the operator answers the question there. Throws BlockedError. */
 export async function assertMayContinueAlone(
   context: ActContext,
   nodes: TwoNodes,
-): Promise<{ readonly survivor: SurvivingNode; readonly unlisted: readonly string[] }> {
+  isAtTerminal = false,
+): Promise<Checked> {
   const { inventory, runtime, state, signal } = context;
   const refusing = `refusing to continue without ${nodes.other}`;
   const unlisted = await pollUntil(runtime.clock, signal, {
@@ -38,20 +47,29 @@ export async function assertMayContinueAlone(
   if (hasQuorum())
     throw new BlockedError(`${nodes.node} has regained quorum`, { hint: 'run `proxwarden status`' });
   const refusal = loneRefusal({ inventory, observation, state: state.read() }, nodes);
-  if (refusal !== null) throw new BlockedError(`${refusing}: ${refusal.why}`, { hint: refusal.next });
+  const { needsTerminal = false } = refusal ?? {};
+  if (refusal !== null && !(needsTerminal && isAtTerminal))
+    throw new BlockedError(`${refusing}: ${refusal.why}`, {
+      hint: `${refusal.next}${needsTerminal ? ', at a terminal' : ''}`,
+    });
   const survivor = observation.clusters[nodes.cluster]?.leftAlone;
   if (survivor === undefined) throw new Error('bug: a lone node without its view was not refused');
-  return { survivor, unlisted };
+  return { survivor, unlisted, networkDoubt: refusal?.why };
 }
 
 /**
  * Checks again, because the question may have been open for hours, and lowers the votes. No run resumes this step: after
  * an interruption the node either has quorum, or its alert still stands.
  */
-export async function continueAlone(context: ActContext, nodes: TwoNodes, by: string): Promise<void> {
+export async function continueAlone(
+  context: ActContext,
+  nodes: TwoNodes,
+  by: string,
+  isAtTerminal = false,
+): Promise<void> {
   const { runtime, state, reporter, signal } = context;
   const { cluster, node, other } = nodes;
-  const { survivor } = await assertMayContinueAlone(context, nodes);
+  const { survivor } = await assertMayContinueAlone(context, nodes, isAtTerminal);
   const confirmation = { at: runtime.clock.now(), by };
   await state.update(({ ownNode, fenceConfirmed }) => {
     fenceConfirmed[nodeKey({ cluster, node: other })] = confirmation;

@@ -5,7 +5,9 @@ import { assertMayContinueAlone, continueAlone } from '../../act/run/continue-al
 import { loneNodeOf, recordNewerCopies } from '../../act/run/newer-copies.ts';
 import { decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
 import { hasRebooted, needsAttestation, outdatedRefusal, type TwoNodes } from '../../decide/lone-node.ts';
-import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import { failoverNodeCommand } from '../../decide/remedies/failed-node.ts';
+import { afterDeclinedConfirmation, confirmByFlag } from '../../decide/remedies/replies.ts';
+import { powerOffOutdated } from '../../decide/remedies/running-node.ts';
 import { pauseText } from '../../decide/suspensions.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
@@ -28,7 +30,9 @@ export async function refuseOnOutdatedNode(session: Session): Promise<void> {
   await recordNewerCopies(session, nodes);
   const refusal = outdatedRefusal(session.state.read(), nodes);
   if (refusal !== null)
-    throw new BlockedError(refusal.why, { hint: `power off ${nodes.node}, then ${refusal.next}` });
+    throw new BlockedError(refusal.why, {
+      hint: `${powerOffOutdated(nodes.cluster, [nodes.node]).text}, then ${refusal.next}`,
+    });
 }
 
 /**
@@ -52,31 +56,36 @@ export async function confirmAlone(
     throw new BlockedError(`ProxWarden is ${pauseText(paused, runtime.clock.now())}`, {
       hint: `run \`${commandLineOf(invocation)} --despite-pause\``,
     });
-  const { unlisted } = await assertMayContinueAlone(session, nodes);
+  const asker = args.json ? null : prompterFor(invocation);
+  const { unlisted, networkDoubt } = await assertMayContinueAlone(session, nodes, asker !== null);
   if (args.dryRun) return false;
   await checkConfirmable(session, peer, args.despitePower);
 
   const bootedAt = await hostBootTime(runtime);
-  const asker = args.json ? null : prompterFor(invocation);
   const say = (text: string): void => invocation.io.err(wrapLines(text, invocation.io.columns));
   if (unlisted.length > 0) say(`The backups on ${listed(unlisted)} cannot be listed.`);
   if (hasRebooted(state.read(), bootedAt))
     say(`With quorum, ${node} starts ${await autostartText(session, nodes)}.`);
   if (needsAttestation(state.read(), bootedAt)) {
-    const doubt = `${node} has rebooted, and cannot know whether ${other} has run alone meanwhile`;
+    const doubt = `${node} has rebooted, and cannot know whether ${other} has had quorum alone meanwhile`;
     if (asker === null)
       throw new BlockedError(doubt, { hint: `power on ${other}, or run \`${command}\` at a terminal` });
     say(
-      `${doubt}. If it has, guests would start here with old data. If both lost power together, it has not.`,
+      `${doubt}. If it has, guests would start here with old data. Guests that only kept running on ${other}, without quorum, do not count.`,
     );
-    if (await asker.confirm(`Has ${other} run alone since ${node} went down?`))
+    if (
+      await asker.confirm(
+        `Has a failover or \`pvecm expected 1\` let ${other} run alone since ${node} went down?`,
+      )
+    )
       throw new BlockedError(`${node} may be outdated, so nothing was done`, { hint: `power on ${other}` });
   }
-  const isAsked = args.confirmOff !== place;
+  if (networkDoubt !== undefined) say(`Check ${other} itself: ${networkDoubt}.`);
+  const isAsked = args.confirmOff !== place || networkDoubt !== undefined;
   if (isAsked) {
     if (asker === null)
       throw new BlockedError(`nothing proves that ${other} is powered off`, {
-        hint: `unplug ${other}, then run \`${command} --confirm-off ${place}\``,
+        hint: confirmByFlag(command, peer),
       });
     const requests = (await findGuestsDownOn(session, peer)).guests.map(
       (guest) => [guest, { container: guest.name, mode: 'by-hand', despitePause: true }] as const,
@@ -85,9 +94,9 @@ export async function confirmAlone(
       confirmationPrompt(other, requests.length === 0 ? [] : await decideRequests(session, requests, peer)),
     );
     if (!(await asker.confirm(`Is ${other} powered off?`)))
-      throw new InputError('nothing was done', { hint: `power off ${other}, then run the command again` });
+      throw new InputError('nothing was done', { hint: afterDeclinedConfirmation(other) });
   }
-  await continueAlone(session, nodes, session.requestedBy?.actor ?? operatorName(runtime.env));
+  await continueAlone(session, nodes, session.requestedBy?.actor ?? operatorName(runtime.env), isAsked);
   return isAsked;
 }
 

@@ -6,8 +6,9 @@ import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
 import { stopAt, nodesAwaitingConfirmation } from '../../decide/gate.ts';
 import { outageOf, confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
 import { obstaclesOf } from '../../decide/refusal.ts';
+import { failoverNodeCommand } from '../../decide/remedies/failed-node.ts';
+import { afterDeclinedConfirmation, confirmationWarning } from '../../decide/remedies/replies.ts';
 import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Gate, Plan } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
@@ -83,7 +84,7 @@ export async function decideWithConfirmation(
       }
       io.err(wrapLines(confirmationPrompt(node, waiting), io.columns));
       if (!(await asker.confirm(`Is ${node} powered off?`)))
-        throw new InputError('nothing was done', { hint: `power off ${node}, then run the command again` });
+        throw new InputError('nothing was done', { hint: afterDeclinedConfirmation(node) });
       // Without quorum the backups are not known yet, so the plan is shown afterwards.
       for (const decision of waiting)
         if (decision.gates.some(({ gate }) => gate === 'backup')) approved.add(decision);
@@ -141,7 +142,7 @@ export function confirmationPrompt(node: string, waiting: readonly Decision[]): 
     gates.flatMap(({ gate, evidence }) => (gate === 'backup' ? [`  ${container}: ${evidence}`] : [])),
   );
   return [
-    `Nothing proves that ${node} is powered off. If it is only disconnected, its guests still run, and a failover causes split-brain. If in doubt, pull its power cord.`,
+    confirmationWarning(node),
     waiting.length === 0
       ? `"yes" continues without ${node}.`
       : `"yes" fails over ${listed(

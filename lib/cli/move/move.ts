@@ -6,6 +6,8 @@ import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
 import { isFailback } from '../../decide/gate.ts';
 import { refusalOf } from '../../decide/refusal.ts';
+import { confirmByFlag } from '../../decide/remedies/replies.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -121,5 +123,5 @@ export function planLine(plan: Plan, name: string): string {
   const place = plan.confirms?.place;
   return place === undefined
     ? `to execute this plan within 30 min, run \`${command}\``
-    : `to execute this plan within 30 min, make sure that ${place} is powered off, then run \`${command} --confirm-off ${place}\``;
+    : `to execute this plan within 30 min, ${confirmByFlag(command, parseNodeKey(place))}`;
 }

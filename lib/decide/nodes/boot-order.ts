@@ -5,13 +5,14 @@
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import { type Advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
+import { powerOffOutdated } from '../remedies/running-node.ts';
 import { poweredNodes } from './unreachable-since.ts';
 
-export interface BootOrder {
-  readonly text: string;
+export interface BootOrder extends Advice {
   /** Nodes that missed a failover and have booted: powering on any other node starts their originals. */
   readonly waiting: readonly string[];
 }
@@ -39,8 +40,8 @@ export function bootOrder(
   const waiting = outdated.filter(isUp);
   if (outdated.length === 0 || others.length === 0 || others.some(isUp)) return null;
   // A node that does not respond may be booting.
-  const first =
-    waiting.length === 0 ? `keep ${listed(outdated)} powered off` : `power off ${listed(waiting)} first`;
+  const off = powerOffOutdated(cluster, waiting);
+  const first = waiting.length === 0 ? `keep ${listed(outdated)} powered off` : `${off.text} first`;
   const guests = [...new Set(missed.map(({ guest }) => guest))];
   return {
     text: [
@@ -48,6 +49,7 @@ export function bootOrder(
       `${listed(outdated)} missed the failover of ${listed(guests)}, and can start the ${guests.length === 1 ? 'original' : 'originals'} (split-brain).`,
       'With the boot hold and no QDevice, any order is safe',
     ].join(' '),
+    remedies: off.remedies,
     waiting,
   };
 }

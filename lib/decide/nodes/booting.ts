@@ -11,12 +11,14 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
+import { advice } from '../../model/remedy.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { waitGate } from '../gate.ts';
-import { powerOffAdvice } from './power-off-advice.ts';
+import { ifFailed } from '../remedies/failed-node.ts';
+import { powerOffAdvice } from '../remedies/prove-off.ts';
 
 /**
  * A node may be configured to wait this long before it starts its guests (`startall-onboot-delay`). No task shows that.
@@ -43,7 +45,7 @@ export function bootGate(input: BootInput): Gate | null {
   // No other node can report a stand-alone node as failed, so a manual failover would be refused.
   const flip =
     view.standalone && !apiResponds(view, current.node)
-      ? `wait, or ${powerOffAdvice(input.inventory, nodeKey(current))}`
+      ? advice`wait, or if ${current.node} has failed, ${ifFailed(powerOffAdvice(input, current))}`
       : `wait, or run \`proxwarden failover ${guest.name}\``;
   return waitGate(
     'boot',

@@ -8,12 +8,12 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Gate } from '../../model/decision.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { canaryShortfall } from '../canaries.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, stoppingGate, waitGate } from '../gate.ts';
-import { plugOffCommand } from './failover-advice.ts';
-import { confirmOffAdvice } from './power-off-advice.ts';
+import { confirmOff, ensureOff, ifFailed, isPlugOn, switchOff } from '../remedies/failed-node.ts';
 import { isUnreachableStandalone } from './unreachable-cluster.ts';
 
 /** Nodes that lost power together boot within this many seconds of each other. Slower ones are not waited for. */
@@ -44,13 +44,13 @@ export function silentPeerGate(guestCase: GuestCase): Gate | null {
       `make that API reachable from ${current.node}; or, if you are sure that ${guest.name} does not run on ${peer.node}, run \`${guestCommand(current, 'start')}\``,
     );
   const place = nodeKey(peer);
-  const plugOff = plugOffCommand(inventory, observation, peer);
   const isCutOff = canaryShortfall(inventory, observation, current.cluster, { state }) !== null;
-  const step =
-    plugOff === null
-      ? `make sure that it is powered off and ${confirmOffAdvice(inventory, [place])}`
-      : `run \`${plugOff}\``;
-  const flip = `${isCutOff ? `check the network cable of ${current.node}, then ` : ''}power on ${peer.node} or check its cable. If it has failed, ${step}; the next run then starts the guests of ${current.node}`;
+  const step = ifFailed(
+    isPlugOn(guestCase, peer)
+      ? switchOff(guestCase, peer)
+      : advice`${ensureOff(guestCase, peer)} and ${confirmOff(guestCase, [peer])}`,
+  );
+  const flip = advice`${isCutOff ? `check the network cable of ${current.node}, then ` : ''}power on ${peer.node} or check its cable. If it has failed, ${step}; the next run then starts the guests of ${current.node}`;
   return { ...fail('clusters', evidence, flip), confirms: place };
 }
 

@@ -10,12 +10,13 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
 import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import { advice, type AdvicePart } from '../../model/remedy.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { formatAgo } from '../../util/units.ts';
 import { canaryRatio, canaryShortfall } from '../canaries.ts';
-import { inspectNodeAdvice } from './power-off-advice.ts';
+import { afterCableCheck, confirmOff, ensureOff, isPlugOn, switchOff } from '../remedies/failed-node.ts';
 import { maxPollGapMs } from './unreachable-since.ts';
 import { unverifiedFences } from './verified-fences.ts';
 
@@ -91,11 +92,6 @@ export function outdatedConfigsText(node: string, starts: readonly string[] | nu
   return `so the configs of ${node} may be outdated. \`pvecm expected 1\` on ${node} would start these guests, even if they now run elsewhere: ${what}`;
 }
 
-/** Like `outdatedConfigsText`, for a node that was quorate alone when it went down. */
-export function newestConfigsText(node: string, other: string, starts: readonly string[]): string {
-  return `but has the newest configs because ${other} was already offline. Make sure that ${other} is powered off, then run \`pvecm expected 1\` on ${node}, which starts ${listed(starts, LIST_MAX) || 'no guests'}`;
-}
-
 /** Why the node's configs may differ from those of the cluster; null: they are the same. */
 function whyConfigsOutdated(
   { cluster, node, bootedAt }: SurvivorFacts,
@@ -130,7 +126,7 @@ export function whyNotContinueAlone(
     readonly observation: Observation;
     readonly state: Pick<State, 'takesDown' | 'containers' | 'outside' | 'namesOutside'>;
   },
-): { readonly why: string; readonly flip: string } | null {
+): { readonly why: string; readonly flip: AdvicePart } | null {
   const { leftAlone } = view;
   if (leftAlone === undefined) return null;
   const { other } = leftAlone;
@@ -145,12 +141,13 @@ export function whyNotContinueAlone(
       why: `only ${lost.count} of ${lost.total} canaries respond, so the ProxWarden host may have a network problem`,
       flip: 'fix the network of the ProxWarden host',
     };
-  const place = nodeKey({ cluster: view.cluster, node: other });
+  const peer = { cluster: view.cluster, node: other };
   if (view.fences.some((f) => f.node === other && f.driver === 'manual' && f.power === 'off')) return null;
-  const fences = fencesOf(inventory, { cluster: view.cluster, node: other });
-  const isOn = view.fences.some((f) => f.node === other && f.power === 'on') && fences.some(switchesPower);
-  const [fence] = unverifiedFences(state, place, fences);
+  const fences = fencesOf(inventory, peer);
+  const [fence] = unverifiedFences(state, nodeKey(peer), fences);
   if (leftAlone.isHost !== true && fence === undefined && fences.some(switchesPower)) return null;
+  const seen = { inventory, observation };
+  const confirm = advice`${ensureOff(seen, peer)}, then ${confirmOff(seen, [peer])}`;
   return {
     why:
       leftAlone.isHost === true
@@ -159,7 +156,9 @@ export function whyNotContinueAlone(
           ? `${other} has no fence device that could prove that it is off`
           : `the ${fenceName(fence)} fence of ${other} has never been seen to power off that node, so it may control another device`,
     // The peer has power, so a loose cable is likelier than a failure.
-    flip: `${isOn ? inspectNodeAdvice(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `run \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}make sure that ${other} is powered off, then run \`proxwarden fence confirm ${place}\``,
+    flip: isPlugOn(seen, peer)
+      ? afterCableCheck(other, advice`${switchOff(seen, peer)}, ${confirm}`)
+      : confirm,
   };
 }
 

@@ -16,6 +16,7 @@ import {
 import { hasNoConfig } from '../copies/outdated-view.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
 import { fail, pass } from '../gate.ts';
+import { acceptReturnRisk } from '../remedies/safeguards.ts';
 
 /** The part of the state that describes unreachable nodes. */
 export type OfflineNodeState = Pick<State, 'containers' | 'lastSeenOnline'>;
@@ -148,9 +149,7 @@ export function decideRetirement(
     gate: fail(
       'return',
       `${what} would start when its node recovers (split-brain), and this cannot be prevented because ${view.pair?.plugProblem ?? obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; the guest is not known to have onboot=0 (autostart: proxwarden)' : ''}`,
-      // Accepting the risk is the last resort, and there is no risk while the node has no power.
-      obstacle.fix ??
-        `unplug ${original.node} so that it stays off, then set failover.returnRisk: accepted for ${guest.name}`,
+      obstacle.fix ?? acceptReturnRisk(view, original.node, guest.name),
     ),
   };
 }

@@ -25,8 +25,8 @@ export interface ProofInput extends Situation, WithSignsOfLife {
   readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
   /** Check results for the guest's addresses, as fresh as the observation. */
   readonly probes: readonly ProbeResult[];
-  /** The command to advise for confirming that the copy's node is off. Default: `fence confirm`. */
-  readonly confirmCommand?: string | undefined;
+  /** The copy is to be failed over, so the advice is `failover --node` instead of `fence confirm`. */
+  readonly isSource?: boolean;
 }
 
 export interface Evidence {
@@ -84,8 +84,6 @@ export interface Evidence {
   /** The other node of the pair has reached this one. */
   readonly isSeenByWitness: boolean;
   /** The inventory accepts a manual confirmation that the node is off. */
-  readonly confirmable: boolean;
-  readonly confirmCommand: string;
   /** Names two fences that contradict each other. */
   readonly conflict: string | null;
   /** A fence that reports "on". */
@@ -157,8 +155,6 @@ export function evidenceOf(input: ProofInput): Evidence {
     off: switchedOff ?? watchdog ?? confirmed ?? null,
     witness,
     isSeenByWitness: view?.pair?.witness?.result === 'online',
-    confirmable: fences.some((f) => f.driver === 'manual'),
-    confirmCommand: input.confirmCommand ?? `proxwarden fence confirm ${cluster}/${name}`,
     conflict: fenceContradiction(switches),
     on: switches.find((f) => f.power === 'on') ?? null,
     canaries: canaryShortfall(inventory, observation, cluster, { state, fromOutside }),

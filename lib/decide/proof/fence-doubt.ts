@@ -3,11 +3,13 @@
  * how an operator can resolve it. Pure.
  */
 
-import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Proof } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { advice } from '../../model/remedy.ts';
 import { listed } from '../../util/text.ts';
-import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
+import { confirmOff, ensureOff } from '../remedies/failed-node.ts';
 import type { ProofInput } from './evidence.ts';
 
 /**
@@ -15,24 +17,26 @@ import type { ProofInput } from './evidence.ts';
  * node alone.
  */
 export function withFenceDoubt(proof: Proof, input: ProofInput, asksToConfirm: boolean): Proof {
-  const { copy, observation, inventory, state } = input;
+  const { copy, observation, state } = input;
   const { cluster, node } = copy;
   const view = observation.clusters[cluster];
   if (proof.level > 1 || view?.nodes.some(({ name, online }) => name === node && !online) !== true)
     return proof;
   const doubt = fenceDoubt(state, view, node);
   if (doubt === null) return proof;
-  const places = [nodeKey({ cluster, node }), ...doubt.others];
-  const isOn = (place: string): boolean =>
-    view.fences.some((read) => read.node === parseNodeKey(place).node && read.power === 'on');
-  const message = confirmOffAdvice(inventory, places, isOn);
+  const targets = [copy, ...doubt.others.map(parseNodeKey)];
+  const confirm = confirmOff(input, targets, (target) =>
+    view.fences.some((read) => read.node === target.node && read.power === 'on'),
+  );
   const together =
-    places.length === 1
-      ? `make sure that ${node} is powered off, then ${message}`
-      : `check ${listed(places.map((place) => parseNodeKey(place).node))}; if all are powered off, ${message}; otherwise power on those that should be running`;
+    targets.length === 1
+      ? advice`${ensureOff(input, copy)}, then ${confirm}`
+      : advice`check ${listed(targets.map((target) => target.node))}; if all are powered off, ${confirm}; otherwise power on those that should be running`;
   return {
     ...proof,
     rests: [...(asksToConfirm ? [`node ${node} does not respond`] : proof.rests), doubt.why],
-    raise: asksToConfirm ? proof.raise.with(0, together) : proof.raise,
+    ...(asksToConfirm && together !== null
+      ? { raise: proof.raise.with(0, together.text), [INTERNAL]: together.remedies }
+      : {}),
   };
 }

@@ -2,12 +2,20 @@
 
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Proof, ProofLevel } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { advice, type Advice, type AdvicePart } from '../../model/remedy.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
-import { poweredNodeAdvice } from '../nodes/failover-advice.ts';
-import { inspectNodeAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
+import {
+  afterCableCheck,
+  allowConfirmation,
+  confirmOff,
+  ensureOff,
+  failOver,
+} from '../remedies/failed-node.ts';
+import { poweredNodeAdvice } from '../remedies/prove-off.ts';
 import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
 import { withFenceDoubt } from './fence-doubt.ts';
 
@@ -24,7 +32,7 @@ interface Row {
   readonly when: (e: Evidence) => boolean;
   readonly rests: (e: Evidence) => string[];
   /** `confirm`: an operator confirms that the node is powered off. */
-  readonly raise: 'confirm' | ((e: Evidence) => string[]);
+  readonly raise: 'confirm' | ((e: Evidence, input: ProofInput) => AdvicePart[]);
   /** An alternative to the confirmation. */
   readonly orElse?: string;
 }
@@ -105,7 +113,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.ping === true,
     rests: (e) => [`node ${e.node} appears to be down, but ${e.address ?? 'its address'} responds to ping`],
-    raise: (e) => [`power off ${e.node} manually; ${e.address ?? 'its address'} must stop responding`],
+    raise: (e, input) => [advice`${ensureOff(input, e)}; ${e.address ?? 'its address'} must stop responding`],
   },
   {
     row: 'silent, but its witness reaches it',
@@ -123,8 +131,8 @@ export const TRUTH_TABLE: readonly Row[] = [
       `node ${node} appears to be down, but its guest ${neighbour?.container ?? ''} responds (${neighbour?.probe ?? ''})`,
     ],
     // `failover --node` would not ask for the confirmation, because its decision does not check the neighbour.
-    raise: (e) => [
-      `find out what responds at ${e.neighbour?.probe ?? ''}, or make sure that ${e.node} is powered off and ${confirmStep({ ...e, confirmCommand: `proxwarden fence confirm ${e.cluster}/${e.node}` })}`,
+    raise: (e, input) => [
+      advice`find out what responds at ${e.neighbour?.probe ?? ''}, or ${ensureOff(input, e)} and ${confirmOff(input, [e])}`,
     ],
   },
   {
@@ -143,7 +151,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.conflict !== null,
     rests: ({ node, conflict }) => [`the fences of ${node} contradict each other; ${conflict ?? ''}`],
-    raise: (e) => [`check ${e.node}; if it is powered off, ${confirmStep(e)}`],
+    raise: (e, input) => [advice`check ${e.node}; if it is powered off, ${confirmStep(input)}`],
   },
   {
     row: 'silent, and its witness is unclear',
@@ -288,6 +296,11 @@ export function stepsToRaiseProof(
   return requiredLevel(demanded) > 1 ? raise.slice(0, 1) : [...raise];
 }
 
+/** The same steps as one sentence. */
+export function adviceToRaiseProof(proof: Proof, demanded: Parameters<typeof requiredLevel>[0]): Advice {
+  return { text: stepsToRaiseProof(proof, demanded).join('; '), remedies: proof[INTERNAL] ?? [] };
+}
+
 /**
  * Whether the copy's online node, its address or a fence contradicts the proof. If not, a response was only missing or
  * stale, and a retry may succeed.
@@ -314,22 +327,30 @@ export function proofOf(input: ProofInput): Proof {
   const found = TRUTH_TABLE.find((row) => row.when(evidence));
   if (found === undefined) throw new Error('no row of the truth table matches');
   const { row, level, rests, raise, orElse } = found;
-  const ways =
-    raise === 'confirm'
-      ? [powerOffStep(input, evidence), ...(orElse === undefined ? [] : [orElse])]
-      : raise(evidence);
-  return withFenceDoubt({ row, level, rests: rests(evidence), raise: ways }, input, raise === 'confirm');
-}
-
-function powerOffStep(input: ProofInput, e: Evidence): string {
-  const powered = input.confirmCommand === undefined ? poweredNodeAdvice(input, input.copy) : null;
-  return (
-    powered ?? inspectNodeAdvice(e.node, `make sure that ${e.node} is powered off, then ${confirmStep(e)}`)
+  const steps = raise === 'confirm' ? [powerOffStep(input), orElse ?? null] : raise(evidence, input);
+  const ways = steps.flatMap((step) => advice`${step}` ?? []);
+  return withFenceDoubt(
+    {
+      row,
+      level,
+      rests: rests(evidence),
+      raise: ways.map(({ text }) => text),
+      [INTERNAL]: ways[0]?.remedies ?? [],
+    },
+    input,
+    raise === 'confirm',
   );
 }
 
-/** The command with which an operator confirms that a node is off. */
-function confirmStep({ confirmable, confirmCommand }: Evidence): string {
-  const command = `run \`${confirmCommand}\``;
-  return confirmable ? command : `add \`- manual\` to its fence in the inventory and ${command}`;
+function powerOffStep(input: ProofInput): Advice | null {
+  const { copy, isSource } = input;
+  const powered = isSource === true ? null : poweredNodeAdvice(input, copy);
+  return powered ?? afterCableCheck(copy.node, advice`${ensureOff(input, copy)}, then ${confirmStep(input)}`);
+}
+
+function confirmStep(input: ProofInput): Advice | null {
+  const { inventory, copy, isSource } = input;
+  return isSource === true
+    ? advice`${allowConfirmation(inventory, [copy])}${failOver(input, copy)}`
+    : confirmOff(input, [copy]);
 }

@@ -3,16 +3,16 @@
  * created by another ProxWarden host. Pure.
  */
 
-import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import type { ProtectedGuest, Inventory, Target } from '../../model/inventory/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import { advice } from '../../model/remedy.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { fail, pass } from '../gate.ts';
-import { plugOffCommand } from '../nodes/failover-advice.ts';
-import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
+import { allOffAdvice } from '../remedies/prove-off.ts';
+import { acceptUnseenRisk } from '../remedies/safeguards.ts';
 import { freshOffReading } from './evidence.ts';
 
 export interface UnreachableClustersInput {
@@ -90,32 +90,7 @@ export function clusterVisibilityGate(
   const places = hidden.flatMap((name) =>
     (observation.clusters[name]?.nodes ?? []).map((node) => ({ cluster: name, node: node.name })),
   );
-  return fail(
-    'clusters',
-    what,
-    [
-      `make ${hidden.join(', ')} reachable`,
-      places.length === 0
-        ? `set failover.unseenRisk: accepted for ${guest.name}`
-        : allOffAdvice(input.inventory, observation, places),
-    ].join('; or '),
-  );
-}
-
-/** A node whose plug is on cannot be confirmed off, and needs no confirmation once the plug is off. */
-function allOffAdvice(
-  inventory: Pick<Inventory, 'clusters'>,
-  observation: Observation,
-  nodes: readonly Target[],
-): string {
-  const steps: string[] = [];
-  const others: string[] = [];
-  for (const target of nodes) {
-    const plugOff = plugOffCommand(inventory, observation, target);
-    if (plugOff === null) others.push(nodeKey(target));
-    else steps.push(`if ${target.node} has failed, run \`${plugOff}\``);
-  }
-  if (others.length > 0)
-    steps.push(`make sure that all nodes there are powered off, then ${confirmOffAdvice(inventory, others)}`);
-  return steps.join('; ');
+  const views = hidden.map((name) => observation.clusters[name]);
+  const otherwise = advice`; or ${acceptUnseenRisk(views, guest.name) ?? allOffAdvice(input, places)}`;
+  return fail('clusters', what, advice`make ${hidden.join(', ')} reachable${otherwise ?? ''}`);
 }

@@ -7,7 +7,7 @@ import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { advice, joinAdvice, type Advice, type AdvicePart, type Remedy } from '../../model/remedy.ts';
 
-type Clusters = Pick<Inventory, 'clusters'>;
+export type Clusters = Pick<Inventory, 'clusters'>;
 
 export interface Observed {
   readonly inventory: Clusters;
@@ -34,12 +34,25 @@ function unlessWorking(
     : { text, remedies: [{ ...remedy, subject: nodeKey(target) }] };
 }
 
-function nodeArgument({ clusters }: Clusters, target: Target): string {
-  return Object.keys(clusters).length > 1 ? nodeKey(target) : target.node;
+export function failoverNodeCommand(
+  { clusters }: Clusters,
+  target: Target,
+  isQualified = Object.keys(clusters).length > 1,
+): string {
+  return `proxwarden failover --node ${isQualified ? nodeKey(target) : target.node}`;
 }
 
-export function failoverNodeCommand(inventory: Clusters, target: Target): string {
-  return `proxwarden failover --node ${nodeArgument(inventory, target)}`;
+export function fenceOffCommand({ clusters }: Clusters, target: Target): string {
+  return `proxwarden fence off ${Object.keys(clusters).length > 1 ? nodeKey(target) : target.node} --yes ${target.node}`;
+}
+
+/** A confirmation is refused while the node's plug is on. */
+export function isPlugOn({ inventory, observation }: Observed, target: Target): boolean {
+  const reads = observation.clusters[target.cluster]?.fences ?? [];
+  return (
+    reads.some(({ node, power }) => node === target.node && power === 'on') &&
+    fencesOf(inventory, target).some(switchesPower)
+  );
 }
 
 /** Marks the steps of a sentence that first has the operator check whether the node has failed. */
@@ -58,43 +71,43 @@ export function ensureOff(seen: Pick<Observed, 'observation'>, target: Target): 
 
 /** For a node that must lose power whatever its plug or its power button do. */
 export function unplug(seen: Pick<Observed, 'observation'>, target: Target): Advice | null {
-  return unlessWorking(seen, target, `pull the power cord of ${target.node}`, { kind: 'power-off' });
+  return unlessWorking(seen, target, `unplug ${target.node}'s power cord`, { kind: 'power-off' });
 }
 
 /** Also null if the node has no fence that can switch its power. */
 export function switchOff(seen: Observed, target: Target): Advice | null {
   if (!fencesOf(seen.inventory, target).some(switchesPower)) return null;
-  const command = `proxwarden fence off ${nodeArgument(seen.inventory, target)} --yes ${target.node}`;
+  const command = fenceOffCommand(seen.inventory, target);
   return unlessWorking(seen, target, `run \`${command}\``, { kind: 'power-off', command });
+}
+
+interface FailOverOptions {
+  readonly runOn?: string | undefined;
+  readonly despitePower?: boolean;
+  /** The node is named with its cluster. Default: if the inventory has several. */
+  readonly isQualified?: boolean;
 }
 
 /** The command asks whether the node is off, and moves all its guests. */
 export function failOver(
   seen: Observed,
   target: Target,
-  {
-    runOn,
-    despitePower = false,
-  }: { readonly runOn?: string | undefined; readonly despitePower?: boolean } = {},
+  { runOn, despitePower = false, isQualified }: FailOverOptions = {},
 ): Advice | null {
-  const command = `${failoverNodeCommand(seen.inventory, target)}${despitePower ? ' --despite-power' : ''}`;
+  const command = `${failoverNodeCommand(seen.inventory, target, isQualified)}${despitePower ? ' --despite-power' : ''}`;
   return runOn === undefined
     ? unlessWorking(seen, target, `run \`${command}\``, { kind: 'fail-over', command })
     : unlessWorking(seen, target, `run \`${command}\` on ${runOn}`, { kind: 'fail-over', command, runOn });
 }
 
-/** `steps`, after the inventory change without which no confirmation for these nodes is accepted. */
-export function withManualFence(
-  inventory: Clusters,
-  targets: readonly Target[],
-  steps: AdvicePart,
-): Advice | null {
+/** The start of a sentence, for nodes whose fences accept no confirmation yet; empty: all accept one. */
+export function allowConfirmation(inventory: Clusters, targets: readonly Target[]): string {
   const lacking = targets.filter(
     (target) => !fencesOf(inventory, target).some(({ driver }) => driver === 'manual'),
   );
   return lacking.length === 0
-    ? advice`${steps}`
-    : advice`add \`- manual\` to the fence of ${lacking.map(nodeKey).join(' and ')} in the inventory and ${steps}`;
+    ? ''
+    : `add \`- manual\` to the fence of ${lacking.map(nodeKey).join(' and ')} in the inventory and `;
 }
 
 /** Records a confirmation, and moves nothing. `despitePower`: a fence of that node reports "on", but is not trusted. */
@@ -107,5 +120,5 @@ export function confirmOff(
     const command = `proxwarden fence confirm ${nodeKey(target)}${despitePower(target) ? ' --despite-power' : ''}`;
     return unlessWorking(seen, target, `\`${command}\``, { kind: 'confirm-off', command });
   });
-  return withManualFence(seen.inventory, targets, advice`run ${joinAdvice(commands, ' and ')}`);
+  return advice`${allowConfirmation(seen.inventory, targets)}run ${joinAdvice(commands, ' and ')}`;
 }

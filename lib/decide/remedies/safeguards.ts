@@ -2,6 +2,7 @@
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import { advice, type Advice } from '../../model/remedy.ts';
 import { unplug } from './failed-node.ts';
 
@@ -31,4 +32,24 @@ export function acceptReturnRisk(view: ClusterView, node: string, guest: string)
     remedies: [{ kind: 'accept-risk', subject: guest }],
   };
   return advice`${unplugIn(view, node)} so that it stays off, then ${accept}`;
+}
+
+/** The last resort for clusters that have never responded, so that no node of theirs can be confirmed off. */
+export function acceptUnseenRisk(views: readonly (ClusterView | undefined)[], guest: string): Advice | null {
+  return views.some((view) => view !== undefined && view.nodes.length > 0)
+    ? null
+    : {
+        text: `set failover.unseenRisk: accepted for ${guest}`,
+        remedies: [{ kind: 'accept-risk', subject: guest }],
+      };
+}
+
+/**
+ * The commands that take resources out of HA, and so disarm their nodes. There are none while a node is offline, whose
+ * recovery may rest on them, and none for a sentinel.
+ */
+export function leaveHaCommands({ nodes, ha }: ClusterView, sids: readonly string[]): string[] {
+  if (nodes.some(({ online }) => !online)) return [];
+  const sentinels = sentinelsIn(ha).map(({ vmid }) => `vm:${vmid}`);
+  return sids.filter((sid) => !sentinels.includes(sid)).map((sid) => `ha-manager remove ${sid}`);
 }

@@ -7,6 +7,7 @@ import * as z from 'zod';
 import type { Immutable } from '../../util/immutable.ts';
 import { Lineage } from '../copies/lineage.ts';
 import { ObservedStandby } from '../copies/standby.ts';
+import { StoredRemedies } from '../remedy.ts';
 import { FenceStatus } from './fence-status.ts';
 import { Bridge } from './guest-config.ts';
 import { GuestKind } from './guest-kind.ts';
@@ -250,6 +251,8 @@ export const ClusterView = z.object({
   onbootOff: z.array(z.object({ node: z.string(), vmid: z.number().int() })).optional(),
   /** Why the view is incomplete, in sentences. */
   problems: z.array(z.string()),
+  /** The dangerous steps that `problems` advise; absent: none. */
+  remedies: StoredRemedies,
 });
 export type ClusterView = Immutable<z.infer<typeof ClusterView>>;
 

@@ -1,6 +1,7 @@
 /** A condition that requires action: what is true now, and what the operator has been sent. */
 
 import * as z from 'zod';
+import { StoredRemedies } from '../remedy.ts';
 
 export const Need = z.object({
   since: z.number(),
@@ -11,6 +12,7 @@ export const Need = z.object({
   text: z.string(),
   /** The next step for the operator. */
   next: z.string().optional(),
+  remedies: StoredRemedies,
   /** Identifies an error, whatever its wording. */
   fingerprint: z.string().optional(),
   /** What the alert covers now, such as guests. */

@@ -4,13 +4,16 @@
  */
 
 import * as z from 'zod';
-import { newestConfigsText, outdatedConfigsText } from '../../decide/nodes/two-node.ts';
+import { outdatedConfigsText } from '../../decide/nodes/two-node.ts';
 import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../../decide/regain-quorum.ts';
+import { ifFailed } from '../../decide/remedies/failed-node.ts';
+import { lowerVotes } from '../../decide/remedies/safeguards.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { withViews } from '../../model/cluster/reading.ts';
 import { SAME_BOOT_MS, type BootedAlone } from '../../model/cluster/two-node.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
+import { advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { hostIn } from '../../util/url.ts';
@@ -69,13 +72,19 @@ export async function viewOfLoneBootedNode(
   const starts = guests.map(labelWithName);
   if (missingPeerOf(known) !== other.name)
     return { ...unreachableView, problems: [`${alone}, ${outdatedConfigsText(up.name, starts)}`] };
-  const problems = [`${alone}, ${newestConfigsText(up.name, other.name, starts)}`];
-  if (boot === undefined) return { ...unreachableView, problems };
+  const lower = lowerVotes(unreachableView, { node: up.name, other: other.name });
+  const steps = ifFailed(
+    advice`. To continue without ${other.name}, ${lower}, which starts ${listed(starts, 30) || 'no guests'}`,
+  );
+  const problems = [
+    `${alone}, but has the newest configs because ${other.name} was already offline${steps?.text ?? ''}`,
+  ];
+  const view = { ...unreachableView, problems, remedies: steps?.remedies };
+  if (boot === undefined) return view;
   const otherAnswers = (await pingNode(deps.runtime, other.ip, deps.signal)) === true;
   const { booted, up: seconds, votes } = boot;
   return {
-    ...unreachableView,
-    problems,
+    ...view,
     bootedAlone: {
       ...at,
       other: other.name,
@@ -133,7 +142,8 @@ export async function withOtherNode(
       why === null
         ? [lowerVotesNotice(alone)]
         : view.problems.map((text) => `${text}. ProxWarden does not run this command: ${why}`);
-    return { ...view, problems, bootedAlone: { ...alone, mayGoOn: why === null } };
+    const remedies = why === null ? [] : view.remedies;
+    return { ...view, problems, remedies, bootedAlone: { ...alone, mayGoOn: why === null } };
   });
 }
 

@@ -4,12 +4,15 @@
  */
 
 import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../../decide/nodes/two-node.ts';
+import { ifFailed } from '../../decide/remedies/failed-node.ts';
+import { lowerVotes } from '../../decide/remedies/safeguards.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
 import { QDEVICE_STOPPED_MARKER } from '../../model/cluster/two-node.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
+import { advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
@@ -75,8 +78,14 @@ async function withManualSteps(
     rethrowUnlessRequestFailed(error, signal);
     return view;
   }
-  const steps = `If ${other.name} has failed, pull its power cord, then run \`pvecm expected 1\` on ${node}`;
-  return { ...view, problems: [`${node} has no quorum without ${other.name}. ${steps}`] };
+  const steps = ifFailed(
+    advice`. If ${other.name} has failed, ${lowerVotes(view, { node, other: other.name })}`,
+  );
+  return {
+    ...view,
+    problems: [`${node} has no quorum without ${other.name}${steps?.text ?? ''}`],
+    remedies: steps?.remedies,
+  };
 }
 
 /**

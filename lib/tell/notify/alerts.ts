@@ -5,7 +5,7 @@
 
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState } from '../../act/exit-code.ts';
-import { blockingGate, stoppingGate } from '../../decide/gate.ts';
+import { adviceOf, blockingGate, stoppingGate } from '../../decide/gate.ts';
 import { repeatedOutagesText } from '../../decide/health/outages.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { nodesDown } from '../../decide/node-down.ts';
@@ -14,6 +14,7 @@ import { isAwaitingPeer } from '../../decide/nodes/silent-peer.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
+import { powerOffOutdated } from '../../decide/remedies/running-node.ts';
 import { lowStorages } from '../../decide/target/low-space.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
@@ -22,9 +23,9 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import { ownNode } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { countDoneSteps } from '../../model/phase.ts';
+import { nextStep } from '../../model/remedy.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { addTo } from '../../util/lists.ts';
-import { listed } from '../../util/text.ts';
 import { DAY_MS, WEEK_MS } from '../../util/units.ts';
 import { withDowntime } from './downtime-alerts.ts';
 import { nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
@@ -70,7 +71,7 @@ export function isShownInStatus(key: string): boolean {
 /** Why a guest is not protected, and the operator's next step. */
 type AlertReason = Pick<
   Alert,
-  'text' | 'next' | 'delayMs' | 'replacesDown' | 'action' | 'parts' | 'isHarmless'
+  'text' | 'next' | 'remedies' | 'delayMs' | 'replacesDown' | 'action' | 'parts' | 'isHarmless'
 > & {
   readonly title?: string;
 };
@@ -102,7 +103,7 @@ function guestAlerts(
     if (later !== true)
       addTo(reasons, container, { text, isHarmless, parts: part === undefined ? [] : [part] });
   const urgent = [...reasons].map(([container, all]) => {
-    const next = all.find((why) => why.next !== undefined)?.next;
+    const { next, remedies = [] } = all.find((why) => why.next !== undefined) ?? {};
     return {
       key: `container ${container}`,
       container,
@@ -113,7 +114,7 @@ function guestAlerts(
       joins: 'outage' as const,
       isHarmless: state.containers[container]?.down !== true && all.every((why) => why.isHarmless === true),
       text: all.map(({ text }) => text).join('; '),
-      ...(next === undefined ? {} : { next }),
+      ...nextStep(next === undefined ? null : { text: next, remedies }),
       delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
     };
   });
@@ -178,13 +179,13 @@ export function errorStateReason(guest: string, error: GuestState['error']): Pic
 function whyBlocked(decision: Decision): AlertReason {
   const { why, gates, verdict } = decision;
   const stuck = stoppingGate(decision);
-  const next = blockingGate(gates.filter(({ flip }) => flip !== null))?.flip ?? null;
+  const next = adviceOf(blockingGate(gates.filter(({ flip }) => flip !== null)));
   // "Automatic failover is off" does not describe the failure, so name the offline node too.
   const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
   const event = offline === undefined ? '' : `node ${offline} is offline, and `;
   return {
     text: `${event}${stuck === undefined ? why : stuck.evidence}`,
-    ...(next === null ? {} : { next }),
+    ...nextStep(next),
     // Once the last obstacle is gone, the operator needs the command that is left.
     ...(stuck?.gate === 'auto' && offline === undefined ? { parts: ['auto'] } : {}),
     ...(stuck?.[INTERNAL]?.mayStart === true ? { parts: ['auto', 'start'] } : {}),
@@ -198,14 +199,14 @@ function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
   return Object.values(observation.clusters).flatMap((view) => {
     const order = bootOrder(state, view);
     if (order === null || order.waiting.length === 0) return [];
-    const title = `power off ${listed(order.waiting)} before you power on other nodes`;
+    const title = `${powerOffOutdated(view.cluster, order.waiting).text} before you power on other nodes`;
     return [
       {
         key: `boot order ${view.cluster}`,
         container: null,
         title,
         text: `cluster ${view.cluster} has no quorum`,
-        next: order.text,
+        ...nextStep(order),
       },
     ];
   });

@@ -24,7 +24,14 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
 /** An alert without urgency, button or instruction. Its text may contain an instruction too. Events are unchanged. */
 export function asPast(notice: Notice): Notice {
   if (!isAlert(notice)) return notice;
-  const { next: _next, action: _action, replacesDown: _replacesDown, claims, ...rest } = notice;
+  const {
+    next: _next,
+    remedies: _remedies,
+    action: _action,
+    replacesDown: _replacesDown,
+    claims,
+    ...rest
+  } = notice;
   return {
     ...rest,
     urgency: 'info',
@@ -75,13 +82,14 @@ function refresh(notice: Notice, { state }: Progress): Notice {
   if (need === undefined || need.since > notice.at) return asPast(notice);
   // A guest's entry is also dormant after one failed read.
   if (need.dormant === true) return need.container === null ? asPast(notice) : notice;
-  const { title, text, next, parts } = need;
+  const { title, text, next, remedies, parts } = need;
   return {
     ...notice,
     // A reminder's title ends with the duration.
     title: notice.title.startsWith(title) ? notice.title : title,
     text,
     next,
+    remedies,
     action: parts?.includes(notice.action?.place ?? '') === true ? notice.action : undefined,
     claims: claimsOf({ key, parts }, need.isUnknown === true ? 'unknown' : 'present'),
   };

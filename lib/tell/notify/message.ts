@@ -79,8 +79,12 @@ export function composeMessage(notices: readonly Notice[], now: number): Message
   };
 }
 
-function noticeItems({ claims, topic, container, text, next }: Notice): Item[] {
-  return itemsOf(claims ?? [{ condition: topic, subject: container, state: 'event' }], { text, next });
+function noticeItems({ claims, topic, container, text, next, remedies }: Notice): Item[] {
+  return itemsOf(claims ?? [{ condition: topic, subject: container, state: 'event' }], {
+    text,
+    next,
+    remedies,
+  });
 }
 
 /** Notices wait for the rest of their event, or for a target that is down. After this time they may be outdated. */

@@ -2,10 +2,11 @@
 
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { hasRebooted, loneRefusal, needsAttestation, twoNodesOf } from '../../decide/lone-node.ts';
-import { failoverNodeCommand } from '../../decide/nodes/failover-advice.ts';
+import { failOver, ifFailed, unplug } from '../../decide/remedies/failed-node.ts';
 import { isOutageExpected } from '../../decide/view-problems.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import { advice, nextStep } from '../../model/remedy.ts';
 import type { Isolation } from '../../model/state/own-node.ts';
 import { lastPollOn } from '../../state/installed-nodes.ts';
 import { counted, listed } from '../../util/text.ts';
@@ -74,7 +75,7 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
 function describeIsolation(
   { state, observation }: RunResult,
   { inventory, isolation, bootedAt }: IsolatedNode,
-): Pick<Alert, 'title' | 'text' | 'next' | 'action' | 'parts'> {
+): Pick<Alert, 'title' | 'text' | 'next' | 'remedies' | 'action' | 'parts'> {
   const node = state.ownNode?.name ?? 'this node';
   const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
   if (isolation === 'no-cluster-fs')
@@ -95,14 +96,22 @@ function describeIsolation(
   });
   const lacks = `${title} without ${other}${guests.length === 0 ? '' : `, the node of ${listed(guests, LIST_MAX)}`}`;
   const refusal = loneRefusal({ inventory, observation, state }, nodes);
-  if (refusal !== null) return { title, text: `${lacks}; ${refusal.why}`, next: refusal.next };
+  if (refusal !== null)
+    return {
+      title,
+      text: `${lacks}; ${refusal.why}`,
+      ...nextStep({ text: refusal.next, remedies: refusal.remedies ?? [] }),
+    };
+  const steps = advice`. If it has failed, ${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}`;
   const hasButton = guests.length > 0 && !needsAttestation(state, bootedAt);
   return {
     title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
     text: hasRebooted(state, bootedAt)
       ? `${lacks}. It has booted, and starts no guest without quorum`
       : lacks,
-    next: `check the power and network cable of ${other}. If it has failed, unplug its power first, then run \`${failoverNodeCommand(inventory, peer)}\` on ${node}${unlistedText({ inventory, state, observation }, peer)}`,
+    ...nextStep(
+      advice`check the power and network cable of ${other}${ifFailed(steps) ?? ''}${unlistedText({ inventory, state, observation }, peer)}`,
+    ),
     parts: [nodeKey(peer)],
     ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),
   };

@@ -3,10 +3,12 @@
 import { stoppingGate, tooOldBackup } from '../../decide/gate.ts';
 import type { NodeDown } from '../../decide/node-down.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
+import { failOver, ifFailed } from '../../decide/remedies/failed-node.ts';
 import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
+import { advice, nextStep } from '../../model/remedy.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted, listed } from '../../util/text.ts';
 import { MINUTE_MS, formatMoment, formatSpan } from '../../util/units.ts';
@@ -17,15 +19,19 @@ export function nodeDownAlert(
   { inventory, state, observation, now }: Situation,
   { cluster, node, requested }: NodeDown,
   { from, backupAt, fence }: FailoverAction,
-): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown' | 'action' | 'delayMs'> {
+): Pick<Alert, 'title' | 'text' | 'next' | 'remedies' | 'replacesDown' | 'action' | 'delayMs'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
   );
+  const effect = inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : '';
+  const steps = advice`. If it has failed, ${failOver({ inventory, observation }, { cluster, node }, { isQualified: isAmbiguous })}${effect}`;
   const lostMs = Math.max(mayHaveWrittenUntil(state, inventory, from, now) - (backupAt ?? now), 0);
   return {
     title: `${node} is down (${counted(requested.length, 'guest')})`,
     text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
-    next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\`${inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : ''}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
+    ...nextStep(
+      advice`check the power and network cable of ${node}${ifFailed(steps) ?? ''}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
+    ),
     replacesDown: true,
     // The remaining node of two has sent this while it had no quorum, and the confirmed failover is about to begin.
     ...(state.needs['sight']?.parts?.includes(nodeKey({ cluster, node })) === true

@@ -8,6 +8,7 @@ import { INTERNAL } from '../../model/internal.ts';
 import type { Topic } from '../../model/inventory/notify.ts';
 import { Claim } from '../../model/items.ts';
 import { type Operation, dataOf } from '../../model/operation.ts';
+import { StoredRemedies } from '../../model/remedy.ts';
 import { endingOf } from '../../model/step-names.ts';
 import { formatDuration, formatMoment } from '../../util/units.ts';
 import { RESOLVED } from '../progress/group-messages.ts';
@@ -33,6 +34,8 @@ export const Notice = z.object({
   text: z.string(),
   /** The operator's next step. */
   next: z.string().optional(),
+  /** The dangerous steps in `text` and `next`. */
+  remedies: StoredRemedies,
   /** What the notice states, for `items`. Default: an event of its topic. */
   claims: z.array(Claim).optional(),
   /** Not sent to targets that get failover messages, which contain this already. */
@@ -289,7 +292,7 @@ export function createNotice(
   return { key: `${at} ${topic} ${container ?? ''} ${title}`, at, topic, urgency, container, title, text };
 }
 
-export interface AlertContent extends Pick<Notice, 'follows' | 'joins'> {
+export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedies'> {
   readonly container: string | null;
   /** A few words. */
   readonly title: string;

@@ -42,6 +42,7 @@ export function visibilityAlerts(
     ...problems.map(({ text }) => text),
   ];
   const next = problems.find((problem) => problem.next !== undefined)?.next;
+  const remedies = problems.flatMap((problem) => problem.remedies ?? []);
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
   const title = blind ? sightTitle(state, observation) : 'ProxWarden requires action';
   return texts.length === 0
@@ -53,6 +54,7 @@ export function visibilityAlerts(
           title,
           text: texts.join('; '),
           ...(next === undefined ? {} : { next }),
+          ...(remedies.length === 0 ? {} : { remedies }),
           delayMs: problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS,
           ...(problems.length === texts.length &&
           problems.every(({ cluster }) => isKnownOutage(state, cluster))

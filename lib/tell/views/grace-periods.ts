@@ -1,6 +1,7 @@
 /** Describes, for `status`, the offline nodes whose guests are still in their grace period. Pure. */
 
 import { graceLeftMs } from '../../decide/health/grace.ts';
+import { failOverIfFailed } from '../../decide/remedies/replies.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -38,7 +39,7 @@ export function graceLines({ inventory, state, nodes, busy, now }: GraceInput): 
     const name = isAmbiguous ? nodeKey({ cluster, node }) : node;
     return [
       `${name} is offline; the grace period of ${listed(waiting.map(({ container }) => container))} ends ${ends} (nodeGrace)`,
-      `  → wait, or if ${node} has failed, run \`proxwarden failover --node ${name}\``,
+      `  → wait, or ${failOverIfFailed(inventory, { cluster, node }, isAmbiguous)}`,
     ];
   });
 }

@@ -70,7 +70,7 @@ const REFUSALS = {
   'the nodes are partitioned': [
     'link of pve1 cut',
     4,
-    'expect 2 mails of /unplug its power first/',
+    'expect 2 mails of /To continue without pve., unplug/',
     WITHOUT_PVE1,
     'expect said /pve1 has responded/',
   ],
@@ -80,6 +80,14 @@ for (const [name, steps] of Object.entries(REFUSALS))
     const play = await clusterOf(t, 2);
     await play(...steps, 1, NOT_LOWERED);
   });
+
+test('while the canaries are down, only an answer at a terminal confirms', async (t) => {
+  const play = await clusterOf(t, 2, { to: PHONE });
+  await play('kill pve1', 'canary 10.0.0.1:53 down', 'canary 10.0.0.9:8007 down', 4, 'expect buttons none');
+  await play(`${WITHOUT_PVE1} --yes`, 'expect said /canaries[^]*at a terminal/');
+  await play('answer no', WITHOUT_PVE1, 'expect exit 2', NOT_LOWERED);
+  await play('answer yes', 'run failover --node pve1', 'expect exit 0', ...ON_PVE2);
+});
 
 for (const when of ['before', 'after'])
   test(`the command can be repeated if it is killed ${when} it lowers the votes`, async (t) => {
@@ -98,7 +106,12 @@ test('after a power cut that kills one node, the other asks at a terminal whethe
   const play = await clusterOf(t, 2);
   await play('kill pve1', 'kill pve2', 'wait 10m', 'revive pve2', 5, 'expect subjects pve1 is down');
   await play(`${WITHOUT_PVE1} --yes`, 'expect said /at a terminal/');
-  await play('answer yes', WITHOUT_PVE1, 'expect said /power on pve1/', NOT_LOWERED);
+  await play(
+    'answer yes',
+    WITHOUT_PVE1,
+    'expect said /without quorum, do not count[^]*power on pve1/',
+    NOT_LOWERED,
+  );
   await play('answer no', WITHOUT_PVE1, 'expect said /starts CT 102 .db./', 2, ...ON_PVE2);
 });
 

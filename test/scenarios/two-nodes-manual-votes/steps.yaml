@@ -2,7 +2,7 @@
 - cron
 - kill pve1
 - cron
-- expect said /pull its power cord, then run `pvecm expected 1` on pve2/
+- expect said /unplug pve1's power cord, then run `pvecm expected 1` on pve2/
 - reboot pve2
 - wait 5m
 - cron

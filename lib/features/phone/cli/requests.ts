@@ -9,7 +9,7 @@ import { moveSeveral } from '../../../cli/move/move-several.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { needsAttestation } from '../../../decide/lone-node.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
-import { failoverNodeCommand } from '../../../decide/nodes/failover-advice.ts';
+import { failOverIfFailed } from '../../../decide/remedies/replies.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
@@ -76,8 +76,7 @@ export async function carryOutRequest(session: Session): Promise<boolean> {
     await carryOut(session, request);
   } catch (error) {
     rethrowUnlessStepFailed(error, signal);
-    const next =
-      error.hint ?? `run \`${failoverNodeCommand(session.inventory, parseNodeKey(request.place))}\``;
+    const next = error.hint ?? failOverIfFailed(session.inventory, parseNodeKey(request.place));
     const asksAgain = request.outage === outageOf(session.state.read(), request.place);
     announce(session, request, {
       title: 'request not completed',

@@ -1,6 +1,7 @@
 /** Determines why a node failure cannot be rehearsed now. Pure. */
 
 import { findGuard } from '../../../decide/copies/ha-guard.ts';
+import { fenceTestAdvice } from '../../../decide/remedies/running-node.ts';
 import { maintenanceGate } from '../../../decide/suspensions.ts';
 import { guestCommand, guestLabel, haSid, isHaSidOf } from '../../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
@@ -43,7 +44,7 @@ export function rehearsalObstacle(
   if (view?.standalone === true && peer === undefined)
     return {
       why: `${node} is a stand-alone node without a peer, so no other node can confirm that it is off`,
-      fix: `to test its fence device, run \`proxwarden fence off ${node} --yes ${node}\``,
+      fix: fenceTestAdvice(inventory, { cluster, node }),
     };
   const trouble =
     whyBackgroundWorkWaits(input) ??

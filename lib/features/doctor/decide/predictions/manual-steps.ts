@@ -2,8 +2,8 @@
 
 import { decide } from '../../../../decide/decide.ts';
 import type { DecideInput } from '../../../../decide/decision-input.ts';
-import { failoverNodeCommand, plugOffCommand } from '../../../../decide/nodes/failover-advice.ts';
 import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';
+import { failoverNodeCommand, fenceOffCommand, isPlugOn } from '../../../../decide/remedies/failed-node.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Decision, FailoverRequest, Gate } from '../../../../model/decision.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
@@ -80,7 +80,10 @@ export function findManualSteps(
   }
   const failedGate = decision.gates.find((g) => !g.ok) ?? null;
   const done = decision.kind === 'failover';
-  const plugOff = confirmed ? plugOffCommand(inventory, supposed.observation, { cluster, node }) : null;
+  const plugOff =
+    confirmed && isPlugOn({ inventory, observation: supposed.observation }, { cluster, node })
+      ? fenceOffCommand(inventory, { cluster, node })
+      : null;
   // Either command asks for the confirmation. Only one guest at a time can be given a backup.
   const failover = (wish: FailoverRequest): string =>
     wish.backup === undefined && decision.action?.sourceAlive === false

@@ -1,0 +1,96 @@
+/** Combines the steps of failed-node.ts into what proves a node off, for its fences and its cluster's layout. Pure. */
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { Gate } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import { advice, joinAdvice, type Advice } from '../../model/remedy.ts';
+import type { State } from '../../model/state/state.ts';
+import { installedNodes } from '../../state/installed-nodes.ts';
+import { withFlip } from '../gate.ts';
+import { fenceDoubt } from '../nodes/wrong-plug.ts';
+import {
+  afterCableCheck,
+  allowConfirmation,
+  confirmOff,
+  ensureOff,
+  failOver,
+  ifFailed,
+  isPlugOn,
+  switchOff,
+  type Observed,
+  unplug,
+} from './failed-node.ts';
+
+interface Known extends Observed {
+  readonly state: State;
+}
+
+function isPlugUseless({ observation, state }: Known, target: Target): boolean {
+  const view = observation.clusters[target.cluster];
+  return (
+    state.fenced[nodeKey(target)]?.failed !== undefined ||
+    (view !== undefined && fenceDoubt(state, view, target.node) !== null)
+  );
+}
+
+/** For a node that may still be running. */
+export function powerOffAdvice(seen: Observed, target: Target): Advice | null {
+  return switchOff(seen, target) ?? advice`${ensureOff(seen, target)}, then ${confirmOff(seen, [target])}`;
+}
+
+/** How to prove that a node is off while its plug is on; null: it is not on. */
+export function poweredNodeAdvice(known: Known, target: Target): Advice | null {
+  if (!isPlugOn(known, target)) return null;
+  return afterCableCheck(
+    target.node,
+    isPlugUseless(known, target)
+      ? advice`${unplug(known, target)}, then ${confirmOff(known, [target], () => true)}`
+      : switchOff(known, target),
+  );
+}
+
+/** A node whose plug is on cannot be confirmed off, and needs no confirmation once the plug is off. */
+export function allOffAdvice(seen: Observed, nodes: readonly Target[]): Advice | null {
+  const others = nodes.filter((target) => !isPlugOn(seen, target));
+  const steps = nodes
+    .filter((target) => !others.includes(target))
+    .map((target) => ifFailed(advice`if ${target.node} has failed, ${switchOff(seen, target)}`));
+  if (others.length > 0)
+    steps.push(advice`make sure that all nodes there are powered off, then ${confirmOff(seen, others)}`);
+  return joinAdvice(steps, '; ');
+}
+
+/**
+ * For a node that still votes, although its API and a guest have failed. In a cluster of two, the quorum ends with its
+ * power, and `fence confirm` could then record nothing in /etc/pve.
+ */
+export function hungNodeAdvice(known: Known, target: Target): Advice | null {
+  const { inventory, observation, state } = known;
+  const [other, third] = (observation.clusters[target.cluster]?.nodes ?? []).filter(
+    ({ name }) => name !== target.node,
+  );
+  const runOn = third === undefined ? installedNodes(state).find((name) => name === other?.name) : undefined;
+  const off = switchOff(known, target);
+  const allow = off === null ? allowConfirmation(inventory, [target]) : '';
+  return advice`${allow}${off ?? ensureOff(known, target)}, then ${failOver(known, target, { runOn })}`;
+}
+
+/**
+ * Marks a failed gate that an operator's confirmation for `target` would pass. If only an older copy is on that node,
+ * `failover --node` would find no guest there, so the gate keeps its advice.
+ */
+export function awaitingConfirmation(
+  gate: Gate,
+  known: Known & { readonly copies: { readonly current: Target | null } },
+  target: Target,
+): Gate {
+  const { current } = known.copies;
+  const confirms = nodeKey(target);
+  if (current === null || nodeKey(current) !== confirms) return { ...gate, confirms };
+  const isOn = isPlugOn(known, target);
+  const steps =
+    isOn && isPlugUseless(known, target)
+      ? advice`${unplug(known, target)}, then ${failOver(known, target, { despitePower: true })}`
+      : advice`${isOn ? advice`${switchOff(known, target)}, ` : ''}${ensureOff(known, target)}, then ${failOver(known, target)}`;
+  return withFlip({ ...gate, confirms }, afterCableCheck(target.node, steps));
+}
