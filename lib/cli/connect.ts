@@ -10,12 +10,9 @@ import { identityOf, type PveCredentials } from '../pve/http/login.ts';
 import { InputError } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 
-/** No cluster's token or password can be read. */
-export class CredentialsError extends InputError {}
-
 /**
  * Creates one API client per cluster. Unreadable credentials must not block the other clusters, so that client fails as
- * if the cluster had rejected them. Throws CredentialsError if there is no other cluster, unless `lenient`.
+ * if the cluster had rejected them. Throws InputError if there is no other cluster, unless `lenient`.
  */
 export async function connectClusters(
   inventory: Inventory,
@@ -33,8 +30,7 @@ export async function connectClusters(
     }
   }
   const cause = unreadable[0]?.why;
-  if (apis.size === 0 && cause !== undefined && !lenient)
-    throw new CredentialsError(cause.message, { hint: cause.hint, cause });
+  if (apis.size === 0 && cause !== undefined && !lenient) throw cause;
   for (const { cluster, why } of unreadable) {
     const { name, endpoints, tls, timeoutMs } = cluster;
     const credentials = { kind: 'none', why } as const;

@@ -21,8 +21,10 @@ import { lastPollAt } from '../state/last-poll.ts';
 import { openLatestState } from '../state/local-record.ts';
 import { lastObservation } from '../state/observation.ts';
 import { openOperations } from '../state/operations.ts';
+import { withOwnFailure } from '../state/spare.ts';
 import { readStandbys } from '../state/standbys.ts';
-import { requiredActionItems, requiredActions } from '../tell/views/action-required.ts';
+import { hostOf } from '../tell/notify/send-alerts.ts';
+import { failedRunActions, requiredActionItems, requiredActions } from '../tell/views/action-required.ts';
 import { maintenanceRows } from '../tell/views/brakes.ts';
 import { syncWarnings } from '../tell/views/checkout.ts';
 import { graceLines } from '../tell/views/grace-periods.ts';
@@ -61,7 +63,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const { clock } = invocation.runtime;
   const store = openLatestState(stateDir(args, invocation), { clock });
   const { dir } = store;
-  const state = store.read();
+  const state = withOwnFailure(store.read(), store.local, hostOf(invocation.runtime));
   const operations = openOperations(dir, { clock });
   const only = selectGuests(inventory, args.names, args.cluster);
   const isSelected = (guest: string): boolean => only?.has(guest) ?? true;
@@ -149,10 +151,12 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
         ({ guest: { name }, copies }) =>
           copies.problems.length > 0 && needs.some(({ container }) => container === name),
       ),
-      isBlind: assessments.some(
-        ({ guest, copies }) =>
-          isSelected(guest.name) && observation?.clusters[(copies.current ?? guest).cluster]?.via === null,
-      ),
+      isBlind:
+        failedRunActions(state).length > 0 ||
+        assessments.some(
+          ({ guest, copies }) =>
+            isSelected(guest.name) && observation?.clusters[(copies.current ?? guest).cluster]?.via === null,
+        ),
       syncWarnings: syncWarnings(inventory, now),
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),

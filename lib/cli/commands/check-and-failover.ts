@@ -19,11 +19,11 @@ import { healthText, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
-import { CredentialsError } from '../connect.ts';
 import type { CommonArgs } from '../directories.ts';
 import { captureLog } from '../run/capture-log.ts';
 import { ChangeLog } from '../run/change-log.ts';
 import { watchConfirmations } from '../run/confirmations.ts';
+import { afterFailedRun, afterFinishedRun } from '../run/failed-run.ts';
 import { runWorker } from '../run/handover.ts';
 import type { HousekeepingTask } from '../run/housekeeping.ts';
 import { notifyNotPolling } from '../run/notify-not-polling.ts';
@@ -62,7 +62,7 @@ export async function runCheckAndFailover(
   try {
     return await pollAndReport(args, given, tasks);
   } catch (error) {
-    if ((error instanceof InventoryError || error instanceof CredentialsError) && !args.dryRun)
+    if (error instanceof InventoryError && !args.dryRun)
       printWarnings(given.io, await notifyNotPolling(error, runDirsOf(args, given), given));
     throw error;
   }
@@ -105,10 +105,11 @@ async function pollAndReport(
       const run = runAndPrint(session, args, tasks, { pace, quickPolls, changes, turn });
       if (session.broken === null) return run;
       log.push(session.broken.message);
-      const over = await run.catch((error: unknown): IterationResult => {
+      const over = await run.catch(async (error: unknown): Promise<IterationResult> => {
         // The message about the inventory comes at the end, and must not hide this error.
         rethrowUnlessExpected(error, signal);
         printFailure(io, toCommandFailure(error));
+        if (isFull(args)) await afterFailedRun(error, args, invocation);
         return { code: error.exitCode };
       });
       return { ...over, code: EXIT.usage };
@@ -123,6 +124,7 @@ async function pollAndReport(
     } catch (error) {
       if (error instanceof ProxwardenError) code = error.exitCode;
       log.push(messageOf(error));
+      if (isFull(args)) await afterFailedRun(error, args, invocation);
       throw error;
     } finally {
       heartbeat.begun?.beat(code, log);
@@ -151,8 +153,12 @@ async function pollAndReport(
 }
 
 /** Quick polls are used only for plain runs. Selecting guests or asking for details forces full runs. */
-function isPlain({ names, cluster, dryRun, explain, json }: RunArgs): boolean {
-  return names.length === 0 && cluster === undefined && !dryRun && !explain && !json;
+function isPlain(args: RunArgs): boolean {
+  return isFull(args) && !args.explain && !args.json;
+}
+
+function isFull({ names, cluster, dryRun }: RunArgs): boolean {
+  return names.length === 0 && cluster === undefined && !dryRun;
 }
 
 /** Whether the command runs as the service does. A CI job has a separate log, which must be complete. */
@@ -194,6 +200,7 @@ async function runAndPrint(
   const { dryRun, detach } = args;
   const isConfirmed = watchConfirmations(session.state);
   const result = await runOnce(session, { dryRun, detach, only, everyMs: pace?.everyMs, turn }, tasks);
+  if (isFull(args)) await afterFinishedRun(session);
   const now = session.runtime.clock.now();
   const rows = statusRows(session.inventory, result.state, result.observation, [], now).filter(
     (r) => only?.has(r.container) ?? true,

@@ -1,20 +1,19 @@
 import type { InventoryError } from '../../inventory/problems.ts';
 import { openState } from '../../state/store.ts';
-import { credentialsAlert, withdrawnAlert } from '../../tell/notify/broken-inventory.ts';
+import { withdrawnAlert } from '../../tell/notify/broken-inventory.ts';
 import { createNotifier } from '../../tell/notify/notifier.ts';
 import { openOutbox } from '../../tell/notify/outbox.ts';
 import { hostOf, sendInventoryAlerts } from '../../tell/notify/send-alerts.ts';
 import { messageOf, ProxwardenError } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
-import { CredentialsError } from '../connect.ts';
 import { loadFallbackInventory, type RunDirs } from '../last-valid.ts';
 
 /**
- * Tells the last valid inventory's targets that no poll is possible: the token is unreadable, or the inventory directory
- * is empty or missing. The latter counts as withdrawing it, but may also be an unmounted disk. Returns any errors.
+ * Tells the last valid inventory's targets that the inventory directory is empty or missing.
+ * That counts as withdrawing it, but may also be an unmounted disk. Returns any errors.
  */
 export async function notifyNotPolling(
-  error: InventoryError | CredentialsError,
+  error: InventoryError,
   folders: RunDirs,
   invocation: Invocation,
 ): Promise<string[]> {
@@ -28,21 +27,21 @@ export async function notifyNotPolling(
 }
 
 async function sendAlert(
-  error: InventoryError | CredentialsError,
+  error: InventoryError,
   folders: RunDirs,
   { runtime, signal }: Invocation,
 ): Promise<string[]> {
   const last = await loadFallbackInventory(folders, runtime);
-  if (last === null || !(last.withdrawn || error instanceof CredentialsError)) return [];
+  if (last?.withdrawn !== true) return [];
   const { inventory } = last;
   const state = openState(folders.state, runtime);
   const outbox = openOutbox(state.dir, runtime);
   const notifier = createNotifier({ targets: inventory.notify.to, outbox, runtime });
   const host = hostOf(runtime);
-  const alert =
-    error instanceof CredentialsError
-      ? credentialsAlert(host, error)
-      : withdrawnAlert(host, error.problems.map(({ file, message }) => `${file}: ${message}`).join('; '));
+  const alert = withdrawnAlert(
+    host,
+    error.problems.map(({ file, message }) => `${file}: ${message}`).join('; '),
+  );
   const stateProblems = await sendInventoryAlerts({ inventory, state, notifier, runtime }, [alert]);
   await notifier.flush(signal);
   return [...stateProblems, ...notifier.failures()];

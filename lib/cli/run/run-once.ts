@@ -94,7 +94,10 @@ async function notifyAround(
   const running = operations.running();
   const { decisions, findings, problems } = result;
   // Otherwise only reminders can be due, and the housekeeping may find that their cause is gone.
-  const isUrgent = findings.length + problems.length > 0 || decisions.some(({ kind }) => kind !== 'none');
+  // A retry is compared with the stored alerts, so those must be current too.
+  const isUrgent =
+    findings.length + problems.length + notifier.undelivered().length > 0 ||
+    decisions.some(({ kind }) => kind !== 'none');
   const errors = isUrgent ? await sendAlerts(session, result, running) : [];
   const alerted = isUrgent ? state.read() : null;
   const finished = new AbortController();

@@ -4,7 +4,6 @@ import { createHash } from 'node:crypto';
 import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
-import type { InputError } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { DAY_MS, formatAgo, MINUTE_MS } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
@@ -64,15 +63,6 @@ export function withdrawnAlert(host: string, why: string): Alert {
   });
 }
 
-export function credentialsAlert(host: string, { message, hint }: InputError): Alert {
-  return inventoryAlert(host, {
-    title: "the inventory's API credentials cannot be read",
-    text: `${message}. Until that is fixed, ${host} monitors no guest`,
-    next: hint ?? 'run `proxwarden doctor`',
-    fingerprint: digestOf(message),
-  });
-}
-
 /** `sync` reports its other problems itself. */
 export function stoppedSyncAlerts({ checkout }: Inventory, host: string, now: number): Alert[] {
   if (checkout?.record.isScheduled !== true || !isSyncOverdue(checkout.record, now)) return [];
@@ -96,7 +86,7 @@ function inventoryAlert(
   return { key: `inventory ${host} ${digestOf(content.text)}`, container: null, ...content };
 }
 
-function digestOf(text: string): string {
+export function digestOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 12);
 }
 

@@ -6,10 +6,13 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
+import type { StateLocation } from '../../state/directory/location.ts';
 import { isOnClusterFs } from '../../state/directory/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';
 import { withReentrantLock } from '../../state/lock/lock.ts';
+import { createSpareDir } from '../../state/spare.ts';
 import type { Clock } from '../../util/clock.ts';
+import { StateError } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { bundle } from './bundling.ts';
 import { Notice } from './notices.ts';
@@ -149,6 +152,18 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
       });
     },
   };
+}
+
+/** The state's outbox, or one in memory while that is damaged. cli/run/failed-run.ts reports the damage. */
+export function usableOutbox({ dir, local }: StateLocation, deps: { readonly clock: Clock }): OutboxStore {
+  const outbox = openOutbox(dir, deps);
+  try {
+    outbox.waiting();
+    return outbox;
+  } catch (error) {
+    if (!(error instanceof StateError)) throw error;
+    return openOutbox(createSpareDir(local, 'outbox'), deps);
+  }
 }
 
 function wants(topics: NotifyTarget['topics'], { topic, unless, toAll }: Notice): boolean {

@@ -6,6 +6,7 @@ import type { Claim, Item } from '../../model/items.ts';
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
 import { isShownInStatus, errorStateReason } from '../notify/alerts.ts';
+import { failedRunKey } from '../notify/failed-run-alert.ts';
 import { claimsOf, itemsOf } from '../notify/items.ts';
 import {
   groupDetails,
@@ -27,7 +28,7 @@ export type RequiredAction = GuestMessage & {
  * guests.
  */
 export function requiredActions(
-  { containers, needs, lastRunAt, ahead, returned, ownNode }: State,
+  { containers, needs, lastRunAt, ahead, returned, ownNode, failedRuns, runners }: State,
   busy: ReadonlySet<string>,
   only?: ReadonlySet<string>,
 ): RequiredAction[] {
@@ -80,9 +81,26 @@ export function requiredActions(
           ]
         : [],
   );
-  return [...errors, ...others].filter(
+  return [...failedRunActions({ failedRuns, runners }), ...errors, ...others].filter(
     ({ container }) => container === null || (!busy.has(container) && (only?.has(container) ?? true)),
   );
+}
+
+/** The hosts whose runs cannot finish, unless ProxWarden has been removed from them since. */
+export function failedRunActions({
+  failedRuns = {},
+  runners,
+}: Pick<State, 'failedRuns' | 'runners'>): RequiredAction[] {
+  return Object.entries(failedRuns)
+    .filter(([host]) => Object.hasOwn(runners, host))
+    .map(([host, { since, container, title, text, next }]) => ({
+      since,
+      container,
+      title,
+      text,
+      next,
+      [INTERNAL]: claimsOf({ key: failedRunKey(host) }, 'present'),
+    }));
 }
 
 /** Whether an operator has run the suggested `ack` since the last run. */

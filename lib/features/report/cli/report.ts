@@ -13,8 +13,10 @@ import { readDrillResults, readUntested } from '../../../state/drill-results.ts'
 import { openLatestState } from '../../../state/local-record.ts';
 import { lastObservation } from '../../../state/observation.ts';
 import { openOperations } from '../../../state/operations.ts';
+import { withOwnFailure } from '../../../state/spare.ts';
 import { readStandbys } from '../../../state/standbys.ts';
 import { toJson } from '../../../tell/formats/json.ts';
+import { hostOf } from '../../../tell/notify/send-alerts.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { redact } from '../../../util/redact.ts';
 import { printable } from '../../../util/text.ts';
@@ -76,7 +78,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     return EXIT.ok;
   }
   const store = openLatestState(dir, { clock: runtime.clock });
-  const state = store.read();
+  const state = withOwnFailure(store.read(), store.local, hostOf(runtime));
   const looked = args.offline
     ? null
     : await runDiagnosis({ inventory, stateDir: dir, cluster: args.cluster, only }, invocation);

@@ -1,0 +1,50 @@
+/** The alert of a host whose runs cannot finish. It may be that host's only alert, so it names what is down. Pure. */
+
+import { InputError, LockedError, messageOf, ProxwardenError } from '../../util/errors.ts';
+import { redact } from '../../util/redact.ts';
+import { listed } from '../../util/text.ts';
+import { digestOf } from './broken-inventory.ts';
+import type { Alert } from './notices.ts';
+import { ALERT_DELAY_MS } from './visibility-alerts.ts';
+
+/** One failed run is not worth an alert. A run per minute alerts in its second poll. */
+const DELAY_MS = 45_000;
+const LIST_MAX = 30;
+
+export function failedRunKey(host: string): string {
+  return `run ${host}`;
+}
+
+/** `offline`: nodes; `failing`: guests. */
+export function failedRunAlert(
+  host: string,
+  error: unknown,
+  { offline, failing }: { readonly offline: readonly string[]; readonly failing: readonly string[] },
+): Alert {
+  const cause = redact(messageOf(error));
+  const hint = error instanceof ProxwardenError ? error.hint : undefined;
+  // Another cause is news, but another process id or temporary name is not.
+  const fingerprint = digestOf(cause.replaceAll(/\S*\d\S*/g, ''));
+  return {
+    key: failedRunKey(host),
+    container: null,
+    title: `ProxWarden is failing on ${host}`,
+    text: [
+      cause,
+      'Until that is fixed, guests may be neither monitored nor protected',
+      ...(offline.length === 0 ? [] : [`Offline: ${listed(offline)}`]),
+      ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
+    ].join('. '),
+    next: redact(hint ?? `fix that on ${host}; the next run then continues automatically`),
+    parts: [fingerprint, ...offline, ...failing],
+    delayMs: failedRunDelayMs(error),
+    // A wrong setup is the same on all nodes that share it, so one of them alerts.
+    ...(error instanceof InputError ? { fingerprint } : {}),
+  };
+}
+
+/** A wrong setup does not pass, but a failed node may hold the lock for minutes. */
+export function failedRunDelayMs(error: unknown): number {
+  if (error instanceof InputError) return 0;
+  return error instanceof LockedError ? ALERT_DELAY_MS : DELAY_MS;
+}

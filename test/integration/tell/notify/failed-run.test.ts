@@ -1,0 +1,101 @@
+/** Faults of ProxWarden's own files, and alerts that wait, on two nodes as `init` leaves them. */
+
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { Home } from '../../../faults/random/default-setup/home.ts';
+
+process.umask(0o077);
+const home = new Home({ topology: 'on-two', alerts: 'buttons', job: 'all guests', isLarge: false });
+const { stage } = home;
+before(() => home.init());
+after(() => stage.close());
+
+/** The notifications of that many runs per node. */
+async function poll(times: number): Promise<Home['inbox']> {
+  const start = home.inbox.length;
+  await home.step(`cron on ${home.hosts.join(' ')}, ${times} times`, 'join');
+  return home.inbox.slice(start);
+}
+
+const titles = (inbox: Home['inbox']): string[] => inbox.map(({ title }) => title).toSorted();
+
+/** Each fault returns its repair. */
+function damage(path: string, change = (): void => writeFileSync(path, '{')): () => void {
+  const bytes = readFileSync(path);
+  change();
+  return () => writeFileSync(path, bytes);
+}
+
+function fillDisks(): () => void {
+  stage.machines.disk.full = /:\/var\/lib/;
+  return () => void (stage.machines.disk.full = null);
+}
+
+const shared = (name: string): string => join(stage.machines.stateOf('pve1'), name);
+const token = join(stage.folder, 'home.token');
+const BOTH = ['pve1', 'pve2'];
+
+for (const [cause, hosts, begin] of [
+  ['no space left', BOTH, fillDisks],
+  ['home.token', ['pve1'], () => damage(token, () => rmSync(token))],
+  ['record.state.json is corrupt', ['pve2'], () => damage(join(stage.folder, 'pve2/var/record/state.json'))],
+  ['outbox.json.gz is corrupt', BOTH, () => damage(shared('outbox.json.gz'))],
+  ['state.json.gz is corrupt', BOTH, () => damage(shared('state.json.gz'))],
+] satisfies [string, string[], () => () => void][])
+  test(`"${cause}" is alerted once, shown by status, and resolved`, async () => {
+    if (cause.startsWith('outbox')) await home.step('run pause --for 1h', 'run unpause');
+    const repair = begin();
+    const alerts = await poll(4);
+    await home.step('as pve2', 'run status', `expect said /${cause}/`);
+    assert.notEqual(stage.exit, 0);
+    repair();
+    assert.deepEqual(
+      titles(alerts),
+      hosts.map((host) => `ProxWarden is failing on ${host}`),
+    );
+    for (const { text } of alerts) assert.match(text, new RegExp(cause));
+    assert.deepEqual(
+      titles(await poll(2)),
+      hosts.map((host) => `Resolved: ProxWarden is working again on ${host}`),
+    );
+    await home.step('run status', 'expect exit 0');
+  });
+
+test('a node with a full disk reports the failure of the other, and a reboot does not lose the all-clear', async () => {
+  const repair = fillDisks();
+  await poll(2);
+  await home.step('kill pve1');
+  const alerts = await poll(4);
+  assert.equal(alerts.length, 1);
+  assert.match(alerts[0]?.text ?? '', /Offline: pve1\. Not responding: web and hass/);
+  repair();
+  await home.step('revive pve1', 'wait 3m');
+  assert.equal(titles(await poll(3)).filter((title) => title.includes('working again')).length, 2);
+});
+
+test('an alert that a node without quorum could not send arrives as past, with its all-clear', async () => {
+  await home.step('ntfy answers 503', 'kill pve1');
+  await poll(3);
+  await home.step('revive pve1', 'wait 3m', 'ntfy answers 200');
+  const late = await poll(4);
+  const all = late.map(({ title, text }) => `${title} ${text}`).join('\n');
+  assert.match(all, /Earlier: pve1 is down[^]*Resolved/);
+  assert.doesNotMatch(all, /unplug|proxwarden failover/);
+  assert.deepEqual(
+    late.flatMap(({ buttons }) => buttons),
+    [],
+  );
+});
+
+test('no question follows the confirmation', async () => {
+  await home.step('kill pve1');
+  await poll(3);
+  await home.step('press /Review/');
+  await home.minutes(1);
+  await home.step('press /cord is pulled/');
+  const start = home.inbox.length;
+  await home.minutes(5, () => home.down.length === 0);
+  assert.deepEqual([home.down, home.inbox.slice(start).flatMap(({ buttons }) => buttons)], [[], []]);
+});
