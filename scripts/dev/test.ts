@@ -1,7 +1,8 @@
 /**
  * Bundles every test file (shared chunks, source maps) and runs them with Node's own test runner. Their output and
  * files are searched for secrets, and they stay on loopback (preload/). With words, as in
- * `npm test -- inventory decide`, it runs the files whose path contains one of them.
+ * `npm test -- inventory decide`, it runs the files whose path contains one of them. `--soak` adds those that read
+ * the variable SOAK.
  */
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,14 +14,18 @@ import { isBuilt, node } from './built.ts';
 const DEFAULT_TIERS = ['unit', 'scenarios', 'smoke'];
 
 const words = process.argv.slice(2).filter((a) => !a.startsWith('-'));
-const flags = process.argv.slice(2).filter((a) => a.startsWith('-'));
+const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--soak');
 const allFiles = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.test.ts'))
   .map((path) => join('test', path))
   .toSorted();
 const tierOf = (file: string): string => file.split('/')[1] ?? '';
+const isSoaked = (file: string): boolean =>
+  process.argv.includes('--soak') && readFileSync(file, 'utf8').includes('SOAK');
 const files = allFiles.filter((file) =>
-  words.length > 0 ? words.some((word) => file.includes(word)) : DEFAULT_TIERS.includes(tierOf(file)),
+  words.length > 0
+    ? words.some((word) => file.includes(word)) || isSoaked(file)
+    : DEFAULT_TIERS.includes(tierOf(file)),
 );
 if (files.length === 0) {
   console.error(`no test file matches ${words.join(' ')}`);

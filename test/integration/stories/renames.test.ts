@@ -194,3 +194,33 @@ for (const [title, steps] of Object.entries(STORIES)) test(title, () => playHome
 for (const [what, steps] of Object.entries({ renamed: [rename('web', 'site')], swapped: SWAP }))
   test(`the run that has ${what} guests finds their journals`, () =>
     playHome(HOME, ['run check', MOVE, ...steps, 'cron', 'expect not said /no record of earlier/']));
+
+function stored(...names: string[]): StoryStep {
+  return (stage) =>
+    assert.deepEqual(Object.keys(openState(stage.stateOf('a'), stage).read().containers).toSorted(), names);
+}
+
+test('a rename waits for a running operation, also of another guest', () =>
+  playHome({ ...HOME, kind: 'lxc' }, [
+    'cron',
+    `${MOVE} &`,
+    'wait 3s',
+    rename('db', 'sql'),
+    'run check',
+    stored('db', 'web'),
+    'join',
+    'run check',
+    stored('sql', 'web'),
+  ]));
+
+test("a rename waits for its guest's interrupted operation", () =>
+  playHome({ ...HOME, kind: 'lxc' }, [
+    'cron',
+    'after /POST .*vmid=1000101/: runner dies',
+    MOVE,
+    rename('web', 'site'),
+    'run check',
+    stored('db', 'web'),
+    'cron 2',
+    stored('db', 'site'),
+  ]));

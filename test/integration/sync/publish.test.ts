@@ -5,7 +5,7 @@ import { execSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { readSharedInventory } from '../../../lib/features/sync/act/publish.ts';
+import { planPublication, readSharedInventory } from '../../../lib/features/sync/act/publish.ts';
 import { syncClone } from '../../../lib/features/sync/act/sync.ts';
 import { readService } from '../../../lib/features/sync/observe/service.ts';
 import { openGit } from '../../../lib/features/sync/system/git.ts';
@@ -63,6 +63,29 @@ test('either node publishes a commit, and one that was down reverts nothing', as
   assert.equal(vmids(), 'db=103');
   await sync(first);
   assert.equal(vmids(), 'db=103 dns=104');
+});
+
+test('a node that was overtaken while it waited for the lock publishes nothing', async (t) => {
+  const { first, second, sharedDir, push, sync, vmids } = twoNodes(t);
+  const [repo, dir] = [openGit(first, { PATH: process.env['PATH'] }, t.signal), join(first, 'inventory')];
+  const base = await repo.run('rev-parse', 'HEAD');
+  push({ 'db.yaml': guest('db', 102) });
+  git(first, 'pull');
+  const publish = await planPublication(
+    {
+      git: repo,
+      dir,
+      service: await readService(undefined, {}),
+      clock: systemClock,
+      shared: readSharedInventory(sharedDir),
+    },
+    { base, commit: await repo.run('rev-parse', 'HEAD'), candidate: dir },
+  );
+  assert.ok(publish !== null);
+  push({ 'db.yaml': guest('db', 103) });
+  await sync(second);
+  await publish();
+  assert.equal(vmids(), 'db=103 web=101');
 });
 
 test('edits of the shared files are validated with a commit, and never overwritten', async (t) => {
