@@ -28,8 +28,9 @@ import { outageFailoverReason } from './health/outages.ts';
 import {
   decideInPlace,
   fallbackStartReason,
-  withInPlaceAdvice,
   startAfterVoidFailoverReason,
+  withInPlaceAdvice,
+  withManualStart,
 } from './in-place.ts';
 import { instanceGate, overdueGate } from './instances.ts';
 import { failoversWithinDay } from './limits.ts';
@@ -197,7 +198,7 @@ function decideDown(guestCase: GuestCase): Decision {
   const responding = respondingGuestGate(guestCase);
   if (responding !== null) return blocked(guestCase, [...gates, responding], responding);
   const moved = actionDecision(guestCase, gates);
-  return moved.kind === 'blocked' ? (start ?? moved) : moved;
+  return moved.kind === 'blocked' ? (start ?? withManualStart(guestCase, moved)) : moved;
 }
 
 /** With `auto: false`, the plain `failover` that is advised for a powered-off node would refuse a backup that is too old. */

@@ -4,9 +4,10 @@ import { guestCommand, guestLabel, isTask } from '../model/cluster/guest-kind.ts
 import { detailOf, detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { GuestDetail } from '../model/cluster/observation.ts';
-import type { Copy, Gate } from '../model/decision.ts';
+import type { Copy, Decision, Gate } from '../model/decision.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
+import { advice, type Advice } from '../model/remedy.ts';
 import type { GuestState } from '../model/state/state.ts';
 import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
@@ -15,7 +16,7 @@ import { copyName } from './copies/names.ts';
 import { displacedCopy } from './copies/never-ran.ts';
 import { lineOf } from './copies/recorded-copies.ts';
 import type { GuestCase } from './decision-input.ts';
-import { blockingGate } from './gate.ts';
+import { adviceOf, blockingGate, stopAt, stoppingGate, withFlip } from './gate.ts';
 import { unexpectedResponse } from './health/responses.ts';
 import { fullStorageText } from './health/stalled-vm.ts';
 import { knownOffline } from './health/verdict.ts';
@@ -98,10 +99,13 @@ export function withInPlaceAdvice(
   if (others.some((gate) => !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true))
     return [...others, auto];
   const detail = detailOf(view, current);
-  const advise = (cause: string | null, flip: string, more: Partial<Gate> = {}): Gate[] =>
+  const advise = (cause: string | null, flip: string | Advice, more: Partial<Gate> = {}): Gate[] =>
     gates.map((gate) =>
       gate === auto
-        ? { ...gate, evidence: cause === null ? gate.evidence : `${gate.evidence}; ${cause}`, flip, ...more }
+        ? withFlip(
+            { ...gate, evidence: cause === null ? gate.evidence : `${gate.evidence}; ${cause}`, ...more },
+            flip,
+          )
         : gate,
     );
   // A failover would cut the VM's power, and lose its pending writes.
@@ -116,7 +120,8 @@ export function withInPlaceAdvice(
   if (obstacle !== undefined) {
     // A failover would need the same proof, and a target as well.
     const { text, next } = obstacle;
-    return !mayStart || next === undefined ? gates : advise(text, next);
+    const steps = manualStartAdvice(guestCase, next) ?? (mayStart ? next : undefined);
+    return steps === undefined ? gates : advise(text, steps);
   }
   const command = guestCommand(current, mayStart ? 'start' : 'reboot');
   const error = mayStart ? startError(detail) : null;
@@ -133,6 +138,34 @@ function startError({ lastTask }: GuestDetail): string | null {
   if (lastTask?.error === undefined || !isTask(lastTask, 'start')) return null;
   // Backticks would turn the error into advice.
   return `Proxmox VE could not start it (${plainText(lastTask.error, 200).replaceAll('`', "'")})`;
+}
+
+/** A blocked failover, with the milder remedy first if there is one. */
+export function withManualStart(guestCase: GuestCase, decision: Decision): Decision {
+  const stuck = stoppingGate(decision);
+  const steps = manualStartAdvice(guestCase, adviceOf(stuck));
+  if (stuck === undefined || steps === null) return decision;
+  const advised = withFlip(stuck, steps);
+  return stopAt(
+    decision,
+    'blocked',
+    advised,
+    decision.gates.map((gate) => (gate === stuck ? advised : gate)),
+  );
+}
+
+/**
+ * ProxWarden starts nothing while a superseded copy cannot be read. An operator may, as Proxmox VE would at any boot:
+ * that copy was stopped when it was superseded. Null: there is no such copy, or there is another obstacle.
+ */
+function manualStartAdvice(guestCase: GuestCase, otherwise: Advice | null = null): Advice | null {
+  const { current } = guestCase.copies;
+  if (current === null) return null;
+  const obstacles = startObstacles(guestCase, current);
+  if (obstacles.length === 0 || obstacles.some(({ isAboutOldCopy }) => isAboutOldCopy !== true)) return null;
+  const isStopped = detailOfCopy(guestCase.observation, current)?.status === 'stopped';
+  const command = guestCommand(current, isStopped ? 'start' : 'reboot');
+  return advice`unless you have started the old copy, run \`${command}\` on ${current.node}${advice`; if that does not help, ${otherwise}` ?? ''}`;
 }
 
 /** Why an original that is current again is started: its autostart block has kept it from starting at the boot. */
@@ -163,14 +196,15 @@ export function couldStart(guestCase: GuestCase, copy: Copy): boolean {
 }
 
 /** The first objection to a start in place that the operation could not remove. */
-export function startObstacle(
-  { guest, inventory, state, observation, now }: GuestCase,
-  copy: Copy,
-): Objection | undefined {
+export function startObstacle(guestCase: GuestCase, copy: Copy): Objection | undefined {
+  return startObstacles(guestCase, copy)[0];
+}
+
+function startObstacles({ guest, inventory, state, observation, now }: GuestCase, copy: Copy): Objection[] {
   const isRunning = detailOf(observation.clusters[copy.cluster], copy)?.status === 'running';
   const seen = isRunning ? asIfStopped(observation, guest, copy) : observation;
   const start = { guest, copy, from: null, inventory, state, observation: seen, now };
-  return startObjections({ ...start, inPlace: isRunning ? 'restart' : 'start' }).find(
+  return startObjections({ ...start, inPlace: isRunning ? 'restart' : 'start' }).filter(
     ({ blockable }) => blockable !== true,
   );
 }

@@ -1,11 +1,13 @@
 /** Describes problems with the cluster views for operators. Pure. */
 
+import { nodeKey } from '../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Decision } from '../model/decision.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 import { type Remedy } from '../model/remedy.ts';
 import type { State } from '../model/state/state.ts';
+import { DAY_MS } from '../util/units.ts';
 import { outdatedText } from './copies/outdated-view.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
 import { clusterDownAlert, type ClusterDownInput } from './nodes/cluster-down.ts';
@@ -99,6 +101,20 @@ export function isOutageExpected(
       ([place, { seenAt, backAt }]) => isHere(place) && backAt === null && Math.abs(at - seenAt) < REBOOT_MS,
     )
   );
+}
+
+/** Whether quorum is lost only because nodes in maintenance are off. A maintenance without an end counts for a day. */
+export function isQuorumLossPlanned(
+  { clusters, maintenance, ownNode }: Pick<State, 'clusters' | 'maintenance' | 'ownNode'>,
+  { cluster, endpoints, quorate, standalone, at }: ClusterView,
+): boolean {
+  const present = new Set([ownNode?.name, ...endpoints.flatMap(({ online }) => online)]);
+  const absent = (clusters[cluster]?.nodes ?? []).filter(({ name }) => !present.has(name));
+  const isPlanned = ({ name }: { readonly name: string }): boolean => {
+    const entry = maintenance[nodeKey({ cluster, node: name })];
+    return entry !== undefined && at < (entry.until ?? entry.since + DAY_MS);
+  };
+  return !quorate && !standalone && absent.length > 0 && absent.every(isPlanned);
 }
 
 /** The advice for a cluster that rejects the token, or that has no quorum although some nodes have power. */

@@ -19,6 +19,8 @@ export interface GateRule {
   readonly hasOwnAlert?: true;
   /** The daily check does not warn about it: it is reported in another way, or passes with time. */
   readonly skipsDailyWarning?: true;
+  /** A prediction shows its advice, unless that has a dangerous step. Other advice assumes a real failure. */
+  readonly helpsInAdvance?: true;
 }
 
 const RATE_LIMIT = {
@@ -30,14 +32,20 @@ const RATE_LIMIT = {
 
 const RULES = {
   // Brakes and the inventory. A manual failover ignores maintenance, but is never the advice for it.
-  mode: {},
-  pause: { isBrake: true, hasOwnAlert: true, isIndependent: true },
-  maintenance: { isBrake: true },
-  inventory: { hasOwnAlert: true, isIndependent: true },
+  mode: { helpsInAdvance: true },
+  pause: { isBrake: true, hasOwnAlert: true, isIndependent: true, helpsInAdvance: true },
+  maintenance: { isBrake: true, helpsInAdvance: true },
+  inventory: { hasOwnAlert: true, isIndependent: true, helpsInAdvance: true },
 
   // Automatic actions only.
   auto: { allowsManualFailover: true, allowsStartAtOnce: true },
-  error: { allowsManualFailover: true, isErrorState: true, hasOwnAlert: true, skipsDailyWarning: true },
+  error: {
+    allowsManualFailover: true,
+    isErrorState: true,
+    hasOwnAlert: true,
+    skipsDailyWarning: true,
+    helpsInAdvance: true,
+  },
   cooldown: { ...RATE_LIMIT, expires: true },
   flapping: { ...RATE_LIMIT, isErrorState: true },
   retry: RATE_LIMIT,
@@ -49,32 +57,32 @@ const RULES = {
   // A move is not due yet, or would not help.
   grace: {},
   needs: { allowsStartAtOnce: true },
-  answers: {},
+  answers: { helpsInAdvance: true },
   order: {},
   turn: { skipsDailyWarning: true },
 
   // Safety: these apply to every action.
-  instance: {},
+  instance: { helpsInAdvance: true },
   quorum: {},
-  lineage: {},
-  pending: { isIndependent: true },
-  outdated: {},
-  orphan: { isIndependent: true },
-  ha: { isIndependent: true },
-  lock: { isIndependent: true },
+  lineage: { helpsInAdvance: true },
+  pending: { isIndependent: true, helpsInAdvance: true },
+  outdated: { helpsInAdvance: true },
+  orphan: { isIndependent: true, helpsInAdvance: true },
+  ha: { isIndependent: true, helpsInAdvance: true },
+  lock: { isIndependent: true, helpsInAdvance: true },
   clusters: {},
 
   // The failover itself. A manual one may go to the guest's home node sooner.
-  source: {},
-  proof: {},
-  return: {},
-  backup: {},
+  source: { helpsInAdvance: true },
+  proof: { helpsInAdvance: true },
+  return: { helpsInAdvance: true },
+  backup: { helpsInAdvance: true },
   busy: {},
-  standby: {},
-  restore: {},
-  target: { allowsManualFailover: true },
+  standby: { helpsInAdvance: true },
+  restore: { helpsInAdvance: true },
+  target: { allowsManualFailover: true, helpsInAdvance: true },
   home: {},
-  vmid: {},
+  vmid: { helpsInAdvance: true },
   action: {},
 
   // The deletion of old copies.

@@ -20,7 +20,7 @@ export function refusalBeforeRestore(
 ): StartRefusal | null {
   const against = startObjections(input).filter(({ isAboutCopy }) => isAboutCopy !== true);
   if (against.length === 0) return null;
-  const fix = fixOf(input, backup) ?? against.find(({ next }) => next !== undefined)?.next;
+  const fix = fixOf(input, backup) ?? against.find(({ next }) => next !== undefined)?.next?.text;
   return { reasons: against.map(({ text }) => text), fix };
 }
 

@@ -12,6 +12,7 @@ import { isDeletedFromCopy, mappingOf } from '../../model/cluster/resource-mappi
 import { parseLineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { type Advice } from '../../model/remedy.ts';
 import type { Situation } from '../../model/situation.ts';
 import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
 import { copiesOf, isAttempt, isUnstarted } from '../copies/find-copies.ts';
@@ -26,7 +27,7 @@ import { MAX_READ_AGE_MS, isFresh } from './evidence.ts';
 import { stoppedByJournal, type SeenStopped } from './journaled.ts';
 import { mayRestartAlone } from './lone-restart.ts';
 import { insufficientProofText } from './proof-text.ts';
-import { isContradicted, isProofSufficient, proofOf, stepsToRaiseProof } from './proof.ts';
+import { adviceToRaiseProof, isContradicted, isProofSufficient, proofOf } from './proof.ts';
 import { unreachableClusterProblems } from './unreachable-clusters.ts';
 
 export interface PlannedStart {
@@ -59,7 +60,9 @@ export interface Objection {
   /** Nothing contradicts the start: a response was only missing or stale, so ProxWarden retries. */
   readonly lacksEvidence: boolean;
   /** The operator's next step. */
-  readonly next?: string | undefined;
+  readonly next?: Advice;
+  /** It concerns a superseded copy on a node of the same cluster that does not respond. */
+  readonly isAboutOldCopy?: boolean;
   /** Only an autostart block is missing, and an operation can set it. */
   readonly blockable?: boolean;
   /** It only concerns the copy that is to start, or its node. */
@@ -234,7 +237,9 @@ function otherCopyObjections(input: StartInput, other: Copy): Objection[] {
     found.push({
       text: insufficientProofText(proof, other, guest),
       lacksEvidence: !isContradicted(proofInput),
-      next: stepsToRaiseProof(proof, guest.failover)[0],
+      next: adviceToRaiseProof(proof, guest.failover),
+      isAboutOldCopy:
+        other.cluster === copy.cluster && other.epoch < copy.epoch && !apiResponds(view, other.node),
     });
   // A copy that was never started has had onboot=0 since its restore, so it does not start when its node returns.
   if (!apiResponds(view, other.node) && other.phase !== 'restored') {

@@ -55,8 +55,11 @@ export function allOffAdvice(seen: Observed, nodes: readonly Target[]): Advice |
   const steps = nodes
     .filter((target) => !others.includes(target))
     .map((target) => ifFailed(advice`if ${target.node} has failed, ${switchOff(seen, target)}`));
-  if (others.length > 0)
-    steps.push(advice`make sure that all nodes there are powered off, then ${confirmOff(seen, others)}`);
+  const off = joinAdvice(
+    others.map((target) => ensureOff(seen, target)),
+    ', ',
+  );
+  if (others.length > 0) steps.push(advice`${off}, then ${confirmOff(seen, others)}`);
   return joinAdvice(steps, '; ');
 }
 

@@ -3,6 +3,7 @@
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
+import { isQuorumLossPlanned } from '../../decide/view-problems.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
 import { sightTitle } from '../views/sight-title.ts';
@@ -43,6 +44,13 @@ export function visibilityAlerts(
   ];
   const next = problems.find((problem) => problem.next !== undefined)?.next;
   const remedies = problems.flatMap((problem) => problem.remedies ?? []);
+  const isPlanned =
+    problems.length === texts.length &&
+    problems.every(({ cluster = '' }) => {
+      const view = observation.clusters[cluster];
+      return view !== undefined && isQuorumLossPlanned(state, view);
+    });
+  const delayMs = problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
   const title = blind ? sightTitle(state, observation) : 'ProxWarden requires action';
   return texts.length === 0
@@ -55,7 +63,7 @@ export function visibilityAlerts(
           text: texts.join('; '),
           ...(next === undefined ? {} : { next }),
           ...(remedies.length === 0 ? {} : { remedies }),
-          delayMs: problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS,
+          delayMs: isPlanned ? Infinity : delayMs,
           ...(problems.length === texts.length &&
           problems.every(({ cluster }) => isKnownOutage(state, cluster))
             ? { follows: 'down' }

@@ -1,6 +1,6 @@
 /**
  * Simulates /etc/pve on the nodes of a lab: real files in a temporary directory, with the measured behavior of pmxcfs
- * (docs/dev/proxmox.md, “State in /etc/pve”). All nodes with quorum share one tree. A node that has lost quorum still sees the
+ * (docs/dev/proxmox.md, “State in /etc/pve”). The nodes of a quorum share one tree. A node that has lost quorum still sees the
  * files of that moment, but all its writes fail until it regains quorum. If the lab lets its database win, so do its files.
  */
 
@@ -92,12 +92,22 @@ export class ClusterFs {
     for (const { name } of this.#lab.status().nodes) {
       const kept = join(this.#folder, name, 'pve');
       const { quorate } = this.#view(name);
-      if (databases?.isInSync(name) === false) this.#apart.add(name);
+      const isSplit = this.#isSplit(name);
+      if (isSplit || databases?.isInSync(name) === false) this.#apart.add(name);
       else if (this.#apart.delete(name) || winner !== undefined || quorate)
         rmSync(kept, { recursive: true, force: true });
-      if (!quorate && !existsSync(kept))
+      if ((isSplit || !quorate) && !existsSync(kept))
         cpSync(this.#shared, kept, { recursive: true, preserveTimestamps: true });
     }
+  }
+
+  /** Whether the node has quorum apart from the first node that has it. It writes to a tree that is lost when they rejoin. */
+  #isSplit(node: string): boolean {
+    const [first = node, ...others] = this.#lab
+      .status()
+      .nodes.flatMap(({ name, quorate }) => (quorate ? [name] : []));
+    const sees = (viewer: string, name: string): boolean => this.#lab.clusterView(viewer).online.has(name);
+    return others.includes(node) && !sees(node, first) && !sees(first, node);
   }
 
   /** Delays the next call of that name on a node. */

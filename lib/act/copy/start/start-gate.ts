@@ -97,7 +97,11 @@ async function evaluateOnce(
     const ofCopy = copyObjections(start).length === against.length;
     if (hiddenClusterProblems(start).length === against.length) throw new HiddenClusterError(text);
     if (against.every(({ lacksEvidence }) => lacksEvidence))
-      throw new MissingEvidenceError(text, ofCopy, against.find(({ next }) => next !== undefined)?.next);
+      throw new MissingEvidenceError(
+        text,
+        ofCopy,
+        against.find(({ next }) => next !== undefined)?.next?.text,
+      );
     throw ofCopy ? new FailedError(text) : new BlockedError(text);
   }
   const [other] = respondingProbes(start);

@@ -6,6 +6,7 @@ import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import type { Diagnosis, SubjectLine } from '../decide/diagnose.ts';
 import type { DoctorFinding, FindingLevel, Subject, SubjectKind } from '../decide/facts.ts';
+import { blockReason, remedy } from '../decide/predictions/block-reason.ts';
 import { predictionRows, predictionTable, unmeasured } from './consequences.ts';
 import { notVerifiedText } from './not-verified.ts';
 
@@ -223,7 +224,10 @@ export function doctorJson(diagnosis: Diagnosis, now: number): unknown {
       restartedFirst: consequence.restarts,
       twoCopies: consequence.twoCopies,
       commands: consequence.commands,
-      blockedBy: consequence.stuck,
+      blockedBy:
+        consequence.outcome === 'blocked' && consequence.stuck !== null
+          ? { ...consequence.stuck, evidence: blockReason(consequence), flip: remedy(consequence) }
+          : consequence.stuck,
       action: consequence.action,
       backMs: consequence.back?.ms ?? null,
       worstLossMs: consequence.worstLossMs ?? null,

@@ -1,5 +1,8 @@
 /** Why a predicted failover is blocked, and what helps in advance. A gate's own texts assume a real failure. Pure. */
 
+import { adviceOf } from '../../../../decide/gate.ts';
+import type { Gate } from '../../../../model/decision.ts';
+import { ruleOf } from '../../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../../model/internal.ts';
 import { listed } from '../../../../util/text.ts';
 import type { Consequence } from './consequence.ts';
@@ -14,6 +17,8 @@ export function blockReason(consequence: Consequence): string {
     return `there is no proof that ${node} is off`;
   if (losesQuorum(consequence))
     return `the cluster has no quorum without ${node}, so no guest can be restored`;
+  if (stuck.gate === 'nodes' && !consequence.isDown)
+    return `more than half of the nodes would be offline without ${node}`;
   if (stuck.gate !== 'proof') return stuck.evidence;
   return isBlockedByOlderCopy(consequence)
     ? (stuck[INTERNAL]?.unproven?.summary ?? stuck.evidence)
@@ -32,13 +37,33 @@ function losesQuorum({ stuck, event }: Consequence): boolean {
 }
 
 export function remedy(consequence: Consequence): string | null {
-  if (consequence.cause !== undefined) return consequence.cause.fix;
+  const { cause, stuck, isDown, node } = consequence;
+  if (cause !== undefined) return cause.fix;
+  if (stuck === null) return null;
+  if (losesQuorum(consequence)) return quorumRemedy(consequence);
+  if (isDown) return stuck.flip;
   // `fence confirm` only works if the inventory lists `manual` as a fence.
-  if (consequence.stuck?.gate === 'proof' && !isBlockedByOlderCopy(consequence))
-    return `add a fence for ${consequence.node} to the inventory (a smart plug, or \`manual\` to confirm it yourself)`;
-  if (!losesQuorum(consequence)) return consequence.stuck?.flip ?? null;
+  if (stuck.gate === 'proof' && !isBlockedByOlderCopy(consequence))
+    return `add a fence for ${node} to the inventory (a smart plug, or \`manual\` to confirm it yourself)`;
+  const isHarmless = ruleOf(stuck).helpsInAdvance === true && adviceOf(stuck)?.remedies.length === 0;
+  return isHarmless ? stuck.flip : precaution(consequence, stuck);
+}
+
+/** What the real cluster lacks; null: the gate passes with time. */
+function precaution({ offline, container }: Consequence, stuck: Gate): string | null {
+  if (stuck.waits === true || ruleOf(stuck).expires === true) return null;
+  const older = stuck[INTERNAL]?.unproven?.copy.node;
+  if (older !== undefined || offline.length > 0) return `bring ${older ?? listed(offline)} back online`;
+  if (stuck.gate === 'return')
+    return `set failover.autostart: proxwarden for ${container}, and disable its "Start at boot"`;
+  if (stuck.gate === 'clusters') return `make all clusters of ${container} reachable`;
+  return 'run `proxwarden status`, and fix what it reports';
+}
+
+function quorumRemedy(consequence: Consequence): string {
   if (consequence.offline.length > 0)
     return `bring ${listed(consequence.offline)} back online now, so that the cluster keeps quorum`;
   if (consequence.voteAgain !== null) return `${consequence.voteAgain}, so that the cluster keeps quorum`;
-  return `bring ${consequence.node} back online; to keep quorum during such a failure, set up a QDevice in advance`;
+  const repair = consequence.isDown ? `bring ${consequence.node} back online; ` : '';
+  return `${repair}to keep quorum during such a failure, set up a QDevice in advance`;
 }

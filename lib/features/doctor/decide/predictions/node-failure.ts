@@ -3,9 +3,12 @@
  * once that guest has recovered, so the guests that need it are then re-evaluated. Pure.
  */
 
+import { isNodeOnline } from '../../../../model/cluster/node-online.ts';
+import type { NodeView } from '../../../../model/cluster/observation.ts';
 import { drillHistoryText } from '../../../../model/copies/drill-text.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
+import { listed } from '../../../../util/text.ts';
 import { lossAdvice, lossText } from '../dependencies/dependency-text.ts';
 import { isRestartedByHa, lossesWhile, type Loss } from '../dependencies/locate.ts';
 import type { DoctorFacts, Machine } from '../facts.ts';
@@ -37,7 +40,7 @@ export function predictNodeFailure(
   const predict = (lost: readonly Loss[]): Consequence[] => {
     const supposed = simulateLosses(inventory, facts, place, lost);
     return decideOn(supposed.inventory, supposed).map((consequence) =>
-      withDrillResult(withUnsharedStorage(consequence, inventory, facts), facts),
+      withDrillResult(withMissingPeers(withUnsharedStorage(consequence, inventory, facts), facts), facts),
     );
   };
   let lost = lossesWithNode(inventory, facts, place);
@@ -124,6 +127,26 @@ function withDrillResult(consequence: Consequence, { drilled, at }: DoctorFacts)
     commands: [],
     needsConfirmation: false,
     cause: { kind: 'drill', text: drillHistoryText(history, at), fix },
+  };
+}
+
+/** If no other node responds now, the gates would describe an unreachable cluster instead of what is missing. */
+function withMissingPeers(consequence: Consequence, { observation }: DoctorFacts): Consequence {
+  const { cluster, node, outcome, isDown, offline } = consequence;
+  const view = observation.clusters[cluster];
+  if (view === undefined || outcome !== 'blocked' || isDown) return consequence;
+  const peers = view.nodes.filter(({ name }) => name !== node);
+  const isMissing = ({ name, online, apiAnswers }: NodeView): boolean =>
+    !online || (apiAnswers === false && !isNodeOnline(view, name));
+  if (peers.length === 0 || !peers.every(isMissing)) return consequence;
+  const names = listed(offline.length > 0 ? offline : peers.map(({ name }) => name));
+  const [lack, fix] =
+    offline.length > 0
+      ? [`${names} ${offline.length > 1 ? 'are' : 'is'} still down`, `bring ${names} back online`]
+      : [`the API of ${names} does not respond`, `check pveproxy and the storages on ${names}`];
+  return {
+    ...consequence,
+    cause: { kind: 'quorum', text: `${lack}, so no node could take over from ${node}`, fix },
   };
 }
 

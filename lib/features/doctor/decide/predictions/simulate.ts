@@ -10,6 +10,7 @@ import { assess } from '../../../../decide/decide.ts';
 import { isGuestStoppedManually, stoppedCopyKey } from '../../../../decide/health/manual-stop.ts';
 import { passedChecks } from '../../../../decide/health/unproven-checks.ts';
 import { withLastKnownMembers } from '../../../../decide/nodes/unreachable-cluster.ts';
+import { pendingWatchdog, withWatchdogOff } from '../../../../decide/nodes/watchdog.ts';
 import { MIN_OFFLINE_MS } from '../../../../decide/proof/proof.ts';
 import { savedRootSettings } from '../../../../decide/target/root-settings.ts';
 import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
@@ -67,7 +68,8 @@ export function simulateNodeFailure(
     const rest = viewWithoutNode(view, node, facts.clusters[cluster], facts.at, survivor);
     const failed = withLastKnownMembers(rest, state);
     observation = withViews(observation, withSimulatedWitness(failed, inventory.clusters[cluster], facts));
-  }
+  } else if (view !== undefined && pendingWatchdog(view, node) !== null)
+    observation = withWatchdogOff(observation, view, node);
   observation = withoutLocalBackups(observation, facts.observation, cluster);
   // The runs that counted the failures got no response from the node either.
   state.silent[nodeKey({ cluster, node })] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };

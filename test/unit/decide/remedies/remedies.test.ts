@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { adviceOf, stoppingGate } from '../../../../lib/decide/gate.ts';
+import {
+  confirmOff,
+  ensureOff,
+  failOver,
+  switchOff,
+  unplug,
+} from '../../../../lib/decide/remedies/failed-node.ts';
+import { allOffAdvice, hungNodeAdvice } from '../../../../lib/decide/remedies/prove-off.ts';
+import { acceptReturnRisk, lowerVotes } from '../../../../lib/decide/remedies/safeguards.ts';
+import type { Advice, Remedy } from '../../../../lib/model/remedy.ts';
+import { commandsIn } from '../../../../lib/tell/notify/items.ts';
+import { world, type World } from '../world.ts';
+
+const PVE1 = { cluster: 'home', node: 'pve1' };
+const NODES = { node: 'pve2', other: 'pve1' };
+
+const REMEDIES: Record<string, [(w: World) => Advice | null, Remedy['kind'][]]> = {
+  ensureOff: [(w) => ensureOff(w, PVE1), ['power-off']],
+  unplug: [(w) => unplug(w, PVE1), ['power-off']],
+  switchOff: [(w) => switchOff(w.plug('pve1'), PVE1), ['power-off']],
+  failOver: [(w) => failOver(w, PVE1, { runOn: 'pve2' }), ['fail-over']],
+  confirmOff: [(w) => confirmOff(w, [PVE1]), ['confirm-off']],
+  allOffAdvice: [(w) => allOffAdvice(w, [PVE1]), ['power-off', 'confirm-off']],
+  hungNodeAdvice: [(w) => hungNodeAdvice(w, PVE1), ['power-off', 'fail-over']],
+  lowerVotes: [(w) => lowerVotes({ ...w.view, quorate: false }, NODES), ['power-off', 'lower-votes']],
+  acceptReturnRisk: [(w) => acceptReturnRisk(w.view, 'pve1', 'dns'), ['power-off', 'accept-risk']],
+};
+
+for (const [name, [advise, kinds]] of Object.entries(REMEDIES))
+  test(`${name} applies only to a node that has failed, and its text matches its data`, () => {
+    assert.equal(advise(world()), null);
+    const { text, remedies } = advise(world().dies('pve1')) ?? assert.fail('no advice');
+    assert.deepEqual(
+      remedies.map(({ kind }) => kind),
+      kinds,
+    );
+    assert.deepEqual(
+      commandsIn(text).map(({ command, runOn }) => [command, runOn]),
+      remedies.flatMap(({ command, runOn }) => (command === undefined ? [] : [[command, runOn]])),
+    );
+    for (const { subject } of remedies) assert.ok(text.includes(subject.replace('home/', '')), subject);
+  });
+
+test('the votes are not lowered while a node has quorum', () => {
+  assert.equal(lowerVotes(world().dies('pve1').view, NODES), null);
+});
+
+test('an old copy on a failed node does not hide the restart of the current one', () => {
+  const w = world().copy().dies('pve1').answers('dns', 'silent').failed().record('dns', { restartedAt: 1 });
+  const { text, remedies } = adviceOf(stoppingGate(w.decides())) ?? assert.fail('no advice');
+  assert.deepEqual(commandsIn(text)[0], { kind: 'run', command: 'pct reboot 1000101', runOn: 'pve2' });
+  assert.deepEqual(
+    remedies.map(({ kind, ifFailed }) => [kind, ifFailed]),
+    [
+      ['power-off', true],
+      ['confirm-off', true],
+    ],
+  );
+});
