@@ -33,6 +33,7 @@ import { configMoveGate } from './copies/same-vmid.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, pass, waitGate, withFlip } from './gate.ts';
 import { whyNotFence, fenceBackoffReason } from './nodes/may-fence.ts';
+import { awaitingConfirmation } from './nodes/prove-off.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { mayHaveWrittenUntil } from './nodes/unreachable-since.ts';
 import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
@@ -41,7 +42,6 @@ import { insufficientProofText, proofSummary, proofText } from './proof/proof-te
 import { adviceToRaiseProof, isProofSufficient, proofOf } from './proof/proof.ts';
 import { failoverCommand } from './refusal.ts';
 import { afterCableCheck, ensureOff, failOver } from './remedies/failed-node.ts';
-import { awaitingConfirmation } from './remedies/prove-off.ts';
 import { sourceStoppedBy } from './source-gate.ts';
 import type { Blocker, RestoreIssue } from './target/issue.ts';
 import type { Placement } from './target/placement.ts';

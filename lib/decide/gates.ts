@@ -28,11 +28,11 @@ import { bootOrder } from './nodes/boot-order.ts';
 import { bootGate } from './nodes/booting.ts';
 import { endpointDisagreement } from './nodes/disagreement.ts';
 import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
+import { awaitingConfirmation } from './nodes/prove-off.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { whyNotContinueAlone } from './nodes/two-node.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
 import { afterCableCheck, failOver } from './remedies/failed-node.ts';
-import { awaitingConfirmation } from './remedies/prove-off.ts';
 
 /** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */
 export function automaticGates(input: GuestCase): Gate[] {

@@ -10,8 +10,8 @@ import { advice } from '../model/remedy.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, pass } from './gate.ts';
 import { isGuestStoppedManually, manualStopReason } from './health/manual-stop.ts';
+import { hungNodeAdvice } from './nodes/prove-off.ts';
 import { ifFailed } from './remedies/failed-node.ts';
-import { hungNodeAdvice } from './remedies/prove-off.ts';
 
 /**
  * Classifies the source as online (stop it and back it up), failed (prove it off and use an existing backup), or in

@@ -12,7 +12,7 @@ const LAYERS = 'util model system inventory pve fence shell state decide observe
 
 /** Two layers of the core have an order among their folders. The files directly in the layer are not ordered. */
 const FOLDERS = {
-  decide: 'copies nodes proof backups health target standby leftovers times'.split(' '),
+  decide: 'copies remedies nodes proof backups health target standby leftovers times'.split(' '),
   act: 'operation backup fence copy original failover run'.split(' '),
 };
 

@@ -18,7 +18,7 @@ import { viewsOf } from '../copies/clusters-and-vmids.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { waitGate } from '../gate.ts';
 import { ifFailed } from '../remedies/failed-node.ts';
-import { powerOffAdvice } from '../remedies/prove-off.ts';
+import { powerOffAdvice } from './prove-off.ts';
 
 /**
  * A node may be configured to wait this long before it starts its guests (`startall-onboot-delay`). No task shows that.

@@ -7,6 +7,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { advice, type Advice, type AdvicePart } from '../../model/remedy.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
+import { poweredNodeAdvice } from '../nodes/prove-off.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import {
   afterCableCheck,
@@ -15,7 +16,6 @@ import {
   ensureOff,
   failOver,
 } from '../remedies/failed-node.ts';
-import { poweredNodeAdvice } from '../remedies/prove-off.ts';
 import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
 import { withFenceDoubt } from './fence-doubt.ts';
 

@@ -10,8 +10,8 @@ import { advice } from '../../model/remedy.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { fail, pass } from '../gate.ts';
+import { allOffAdvice } from '../nodes/prove-off.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
-import { allOffAdvice } from '../remedies/prove-off.ts';
 import { acceptUnseenRisk } from '../remedies/safeguards.ts';
 import { freshOffReading } from './evidence.ts';
 

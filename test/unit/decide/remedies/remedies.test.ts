@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { adviceOf, stoppingGate } from '../../../../lib/decide/gate.ts';
+import { allOffAdvice, hungNodeAdvice } from '../../../../lib/decide/nodes/prove-off.ts';
 import {
   confirmOff,
   ensureOff,
@@ -8,7 +9,6 @@ import {
   switchOff,
   unplug,
 } from '../../../../lib/decide/remedies/failed-node.ts';
-import { allOffAdvice, hungNodeAdvice } from '../../../../lib/decide/remedies/prove-off.ts';
 import { acceptReturnRisk, lowerVotes } from '../../../../lib/decide/remedies/safeguards.ts';
 import type { Advice, Remedy } from '../../../../lib/model/remedy.ts';
 import { commandsIn } from '../../../../lib/tell/notify/items.ts';

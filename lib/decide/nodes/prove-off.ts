@@ -1,4 +1,4 @@
-/** Combines the steps of failed-node.ts into what proves a node off, for its fences and its cluster's layout. Pure. */
+/** Combines the steps of remedies/ into what proves a node off, for its fences and its cluster's layout. Pure. */
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Gate } from '../../model/decision.ts';
@@ -7,7 +7,6 @@ import { advice, joinAdvice, type Advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { installedNodes } from '../../state/installed-nodes.ts';
 import { withFlip } from '../gate.ts';
-import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import {
   afterCableCheck,
   allowConfirmation,
@@ -19,7 +18,8 @@ import {
   switchOff,
   type Observed,
   unplug,
-} from './failed-node.ts';
+} from '../remedies/failed-node.ts';
+import { fenceDoubt } from './wrong-plug.ts';
 
 interface Known extends Observed {
   readonly state: State;
