@@ -10,6 +10,7 @@ import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/c
 import type { WitnessReport } from '../model/cluster/pair.ts';
 import type { Sentinel } from '../model/cluster/sentinel.ts';
 import type { BackupView, StorageView, StorageStatus, Volume } from '../model/cluster/storage.ts';
+import type { FailedRead } from './http/endpoint-rotation.ts';
 import type { CallOptions } from './http/transport.ts';
 import type { TaskListEntry } from './replies/guest.ts';
 import type { GuestConfig } from './replies/raw-config.ts';
@@ -66,6 +67,8 @@ export interface PveReads {
   useEndpoint(endpoint: string): void;
   /** The unreadable rows that this client has skipped so far, one sentence each. */
   skipped(): string[];
+  /** The reads whose last attempt has failed. */
+  failedReads(): FailedRead[];
   /** The reads of `doctor`, about the cluster's configuration. */
   readonly inspect: Inspection;
   /** The reads of `init`, about a cluster that is not in an inventory yet. */

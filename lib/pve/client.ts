@@ -58,6 +58,7 @@ export function createPveClient(options: PveClientOptions): PveApi {
     endpoints,
     useEndpoint: rotation.use,
     skipped: transport.skipped,
+    failedReads: rotation.failedReads,
     unansweredReads: rotation.unansweredReads,
     inspect: createInspection(rotation),
     survey: createSurvey(rotation),

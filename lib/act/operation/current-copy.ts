@@ -1,6 +1,7 @@
 /** Finds a guest's current copy, and the backup to use, for a manual command. */
 
 import { chooseBackup, summarizeRejections } from '../../decide/backups/choose.ts';
+import { unlistedBackupsText } from '../../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { whyOtherGuest, type Subject } from '../../decide/copies/identity.ts';
@@ -124,11 +125,12 @@ export function usableBackup(
   throw new FailedError(
     ...withSubject(
       name,
-      `no usable backup${named === undefined ? '' : ` ${named}`} on ${backupStoragesText(guest, guest.cluster)}${summarizeRejections(
-        rejected,
-      )
-        .map((r) => `; ${r.what}: ${r.why}`)
-        .join('')}`,
+      unlistedBackupsText(observation, guest, current) ??
+        `no usable backup${named === undefined ? '' : ` ${named}`} on ${backupStoragesText(guest, guest.cluster)}${summarizeRejections(
+          rejected,
+        )
+          .map((r) => `; ${r.what}: ${r.why}`)
+          .join('')}`,
     ),
   );
 }

@@ -13,12 +13,12 @@ import {
 } from '../../model/cluster/guest-kind.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { TASK_LIMIT_MS } from '../../model/task-limit.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { messageOf, PveError } from '../../util/errors.ts';
-import { HOUR_MS } from '../../util/units.ts';
 import { watchBackupStorage } from './backup-storage-watch.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
 import { withFreeSpaceWatch } from './free-space-watch.ts';
@@ -27,9 +27,6 @@ import { estimatorFromJournals } from './journals.ts';
 import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
-
-/** Long enough to restore a large guest. */
-const TASK_LIMIT_MS = 4 * HOUR_MS;
 
 export interface TaskRequest {
   readonly cluster: string;

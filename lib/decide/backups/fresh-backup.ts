@@ -105,6 +105,18 @@ export function backupListProblem(
   return reasons.includes(undefined) ? null : reasons.join('; ');
 }
 
+/** Why nobody can say that the guest has no usable backup; null: all of its storages were listed. */
+export function unlistedBackupsText(
+  { unlisted = [], clusters }: Pick<Observation, 'unlisted' | 'clusters'>,
+  guest: ProtectedGuest,
+  { cluster }: Pick<Copy, 'cluster'>,
+): string | null {
+  if (clusters[cluster]?.via === null) return 'cannot list the backups (no node with quorum responds)';
+  const storages = backupStoragesIn(guest, cluster);
+  const failed = unlisted.find((entry) => entry.cluster === cluster && storages.includes(entry.storage));
+  return failed === undefined ? null : `cannot list the backups on ${failed.storage} (${failed.why})`;
+}
+
 /** Why the copy's next backup does not fit on the storage (`0 B free, and …`); null: it fits, or that is unknown. */
 export function backupSpaceProblem(
   view: ClusterView,

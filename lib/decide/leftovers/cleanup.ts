@@ -18,6 +18,7 @@ import type { Situation } from '../../model/situation.ts';
 import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
 import { summarizeRejections } from '../backups/choose.ts';
+import { unlistedBackupsText } from '../backups/fresh-backup.ts';
 import { replicationObstacle } from '../backups/replicas.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
@@ -94,7 +95,7 @@ export function removableEntries({ gates, entries }: CleanupPlan): readonly Clea
 }
 
 function cleanupGates(input: CleanupInput): Gate[] {
-  const { guest, copies, verdict, observation, backup, now, afterMs = CLEANUP_AFTER_MS } = input;
+  const { guest, copies, verdict, observation, now, afterMs = CLEANUP_AFTER_MS } = input;
   const { name } = guest;
   const { current, pending, problems } = copies;
   if (current === null || current.epoch === 0)
@@ -121,18 +122,26 @@ function cleanupGates(input: CleanupInput): Gate[] {
           `${name} is ${verdict.kind === 'stopped-by-hand' ? 'stopped' : verdict.kind === 'inconclusive' ? 'not known to be healthy' : verdict.kind} (${verdict.reason})${readable ? '' : `, and ${itsName} cannot be read`}, so an older copy may still be needed`,
           'fix the guest first',
         ),
-    backup.chosen !== null
-      ? pass('backup', `${backup.chosen.volid}, ${formatSpan(now - backup.chosen.at)} old`)
-      : fail(
-          'backup',
-          `there is no usable backup of ${itsName} on ${backupStoragesText(guest, guest.cluster)} (${
-            summarizeRejections(backup.rejected)
-              .map((r) => `${r.what}: ${r.why}`)
-              .join('; ') || 'no backups found'
-          })`,
-          `run \`proxwarden backup ${name}\``,
-        ),
+    backupGate(input, current),
   ];
+}
+
+function backupGate({ guest, observation, backup, now }: CleanupInput, current: Copy): Gate {
+  if (backup.chosen !== null)
+    return pass('backup', `${backup.chosen.volid}, ${formatSpan(now - backup.chosen.at)} old`);
+  const unlisted = unlistedBackupsText(observation, guest, current);
+  if (unlisted !== null)
+    return fail(
+      'backup',
+      unlisted,
+      `check the storage with \`pvesm status\` on ${current.node}, then try again`,
+    );
+  const reasons = summarizeRejections(backup.rejected).map((r) => `${r.what}: ${r.why}`);
+  return fail(
+    'backup',
+    `there is no usable backup of ${copyName(current)} on ${backupStoragesText(guest, guest.cluster)} (${reasons.join('; ') || 'no backups found'})`,
+    `run \`proxwarden backup ${guest.name}\``,
+  );
 }
 
 /**

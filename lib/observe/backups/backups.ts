@@ -32,7 +32,7 @@ const MAX_NODES_TRIED = 3;
  * How long a backup server with thousands of snapshots may take to list them. No failover is possible without a backup,
  * so ProxWarden waits.
  */
-const SLOW_LISTING_TIMEOUT_MS = 60_000;
+export const SLOW_LISTING_TIMEOUT_MS = 60_000;
 const ACTIVATION_TIMEOUT_MS = 5_000;
 /** The start of a task and the time of its backup come from the same clock, and may differ by this much. */
 const TASK_SLACK_MS = 5_000;
@@ -193,7 +193,7 @@ export async function listBackupsViaNodes(
   }
   const [failure] = failures.values();
   if (failure === undefined) throw new Error(`bug: no node to list ${storage} through`);
-  if (failures.size === 1) throw failure;
+  if (new Set(failures.values()).size === 1) throw failure;
   const reasons = groupBy(failures, ([node, error]) =>
     messageOf(error).replace(`/${node}/storage/`, '/NODE/storage/'),
   );

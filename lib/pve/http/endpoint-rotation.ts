@@ -14,12 +14,18 @@ import type { CallOptions, Call } from './transport.ts';
 /** An unresponsive endpoint is skipped for this long, so that it costs one timeout instead of one per call. */
 const SKIP_UNRESPONSIVE_MS = 60_000;
 
+export interface FailedRead {
+  readonly call: Call;
+  readonly error: RequestError;
+}
+
 export interface EndpointRotation {
   readonly use: (endpoint: string) => void;
   readonly current: () => string;
   /** True for an endpoint that recently failed to respond, while another one did respond. */
   readonly recentlyUnresponsive: (endpoint: string) => boolean;
   readonly unansweredReads: () => ReadonlyMap<string | null, number>;
+  readonly failedReads: () => FailedRead[];
   /** Sends to this endpoint only. Whether it responds also affects later calls. */
   readonly sendTo: <T>(
     endpoint: string,
@@ -45,6 +51,7 @@ export function createRotation(options: {
   const unanswered = new Map<string | null, number>();
   const countUnanswered = ({ node }: Call): void =>
     void unanswered.set(node, (unanswered.get(node) ?? 0) + 1);
+  const failed = new Map<string, FailedRead>();
   const unresponsiveSince = new Map<string, number>();
 
   /**
@@ -79,6 +86,18 @@ export function createRotation(options: {
   }
 
   async function read<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
+    const key = `${call.path} ${JSON.stringify(call.params)}`;
+    try {
+      const data = await readFromAny(call, schema, callOptions);
+      failed.delete(key);
+      return data;
+    } catch (error) {
+      if (error instanceof RequestError) failed.set(key, { call, error });
+      throw error;
+    }
+  }
+
+  async function readFromAny<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
     const failures: RequestError[] = [];
     const tryEndpoint = async (endpoint: string): Promise<{ data: T } | { refusal: unknown }> => {
       try {
@@ -92,8 +111,10 @@ export function createRotation(options: {
     };
     const left = candidates();
     while (left.length > 0) {
+      const mayHang = failures.some((error) => nodeMayHang(call, error));
+      if (mayHang && callOptions?.isCostly === true) break;
       // A hung node would cost the full timeout at each endpoint, so all others are tried concurrently.
-      const next = left.splice(0, failures.some((error) => nodeMayHang(call, error)) ? left.length : 1);
+      const next = left.splice(0, mayHang ? left.length : 1);
       const answer = await Promise.any(next.map(tryEndpoint)).catch(() => null);
       if (answer === null) continue;
       if ('data' in answer) return answer.data;
@@ -118,6 +139,7 @@ export function createRotation(options: {
     current: () => used,
     recentlyUnresponsive: (endpoint) => wasUnresponsive(endpoint) && !endpoints.every(wasUnresponsive),
     unansweredReads: () => new Map(unanswered),
+    failedReads: () => [...failed.values()],
     sendTo,
     read,
     write,

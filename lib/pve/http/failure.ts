@@ -119,6 +119,19 @@ export function isConfigMissing(error: unknown): boolean {
   return error instanceof RequestError && /Configuration file '[^']+' does not exist/.test(error.raw);
 }
 
+/** Whether the request has failed on its way or for lack of time, and so says nothing about its subject. */
+export function isInconclusive(error: RequestError): boolean {
+  if (error.failure === 'aborted' || isStorageUnusable(error)) return false;
+  return error.outcome !== 'refused' || /timeout|timed out|temporarily|ipcc_send_rec/i.test(error.raw);
+}
+
+/** Whether the node reports that it cannot use a storage, or that the token may not. */
+export function isStorageUnusable(error: unknown): boolean {
+  const reports =
+    /storage '[^']+' (is not|is disabled|does not exist)|(unable to|could not) activate storage|not mounted|mount error|error fetching datastores|Cannot find datastore|datastore '[^']+' is unavailable|error listing snapshots - 4/;
+  return error instanceof RequestError && (error.failure === 'auth' || reports.test(error.raw));
+}
+
 /** Whether the endpoint rejected another node's certificate, and so sent nothing to it (unmeasured). */
 export function isPeerCertificateError(status: number, raw: string): boolean {
   return status === 596 && /certificate|\bssl|\btls/i.test(raw);

@@ -26,6 +26,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Deadline of this call instead of the cluster's own. */
   readonly timeoutMs?: number | undefined;
+  /** A read that has timed out is not repeated through other endpoints, since it may still occupy an API worker. */
+  readonly isCostly?: boolean | undefined;
 }
 
 /** The description of a call, from which a request is built. */

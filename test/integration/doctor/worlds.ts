@@ -295,6 +295,21 @@ export const WORLDS: readonly Fault[] = [
     'pair-risk',
     'pair-no-delay',
   ],
+  ['unread', (p) => trap(p, /GET .nodes.pve3.storage.nas.content/, () => reply(null, 500, 'got timeout'))],
+  [
+    'backup-loses-acls',
+    (p) => {
+      const storages = p.world.storages.map((s): StorageSpec => (s.id === 'nas' ? { ...s, type: 'nfs' } : s));
+      p.world = { ...p.world, storages };
+    },
+  ],
+  [
+    'restore-slow',
+    (p) => {
+      container(p, 102, { diskMiB: 20_000, usedMiB: 15_000 });
+      entry(p, 'ct2', 'failover: { restoreTimeout: 1m }');
+    },
+  ],
   ['unread', (p) => trap(p, /GET .cluster.backup /, () => reply(null, 500, 'no such thing'))],
   [
     'node-offline',

@@ -7,18 +7,29 @@ import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
 import { setupMarks } from '../../../decide/setup-marks.ts';
 import { sharedDigest } from '../../../inventory/digest.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
+import type { State } from '../../../model/state/state.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import { frequentJobIntervals } from '../decide/backups/backup-gaps.ts';
-import { earlyWarnings } from '../decide/early-warnings.ts';
-import { withoutSuspensions } from '../decide/predictions/consequences.ts';
-import { hasLateBackups, watchedStorages } from '../observe/late-backups.ts';
+import type { EarlyWarning } from '../decide/early-warnings.ts';
+import type { ReadGap } from '../decide/facts.ts';
+import { gapsOf } from '../decide/read-gaps.ts';
+import { outcomesOf, reviewWarnings, withUnverified, type Examination } from '../decide/review.ts';
+import { hasLateBackups, watchedStorages, type WatchedStorage } from '../observe/late-backups.ts';
 import { runDiagnosis } from './diagnose.ts';
 import { announceNewGuests } from './new-guests.ts';
 import { reportTrialWeek } from './trial-week.ts';
 
-/** The delay before a daily check is repeated if it could not run or has found a problem, or after a change. */
+/** The delay before a daily check is repeated after a change, and the longest one after a problem. */
 const RETRY_MS = HOUR_MS;
+/** A check that has found a problem is repeated after this time, so that its alert ends soon after the repair. */
+const RECHECK_MS = 4.5 * MINUTE_MS;
+/** A slow check waits for this multiple of its duration instead, which spares a large cluster or a hung storage. */
+const REST_FACTOR = 10;
+/** Reads that still fail after this time are reported. */
+const GAP_MS = 9 * MINUTE_MS;
+/** After this time, another host repeats a check whose process has not ended it. */
+const CLAIM_MS = 10 * MINUTE_MS;
 /** Hosts that share a state may have different commits for a while, and must not repeat the check in every poll. */
 const AFTER_MERGE_MS = 5 * MINUTE_MS;
 /** How often the backups of frequent jobs are listed. */
@@ -32,80 +43,90 @@ const SETTLE_MS = 15 * MINUTE_MS;
  * no extra requests go to the cluster.
  */
 export async function runDailyCheck(session: Session, result: RunResult): Promise<void> {
-  const { inventory, state, runtime, invocation, reporter } = session;
-  const { ahead } = result.state;
-  const now = runtime.clock.now();
-  // `status` and the reminders must not report a problem for a day after it was fixed.
-  const hasFindings =
-    (ahead?.found.length ?? 0) > 0 || Object.values(ahead?.ifNodeDies ?? {}).includes('blocked');
-  const recheckAt = recheckTime(result.state, now);
-  if (ahead === null || !isSettled(result, now)) return;
-  if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return;
-  if (mayBeFailingBack(session, result, now)) return;
-  // `sync` has validated a merged change without access to the cluster.
-  const digest = inventory.checkout === undefined ? undefined : sharedDigest(inventory);
-  const isChanged = digest !== undefined && digest !== result.state.checkedInventory;
-  const marks = setupMarks(inventory, result.observation, result.state);
-  const hasNews = marks.some((mark) => ahead.marks?.includes(mark) === false);
-  const intervalMs = isChanged ? AFTER_MERGE_MS : hasFindings || hasNews ? RETRY_MS : DAY_MS;
-  const isDue = Math.abs(now - ahead.at) >= intervalMs || now >= (recheckAt ?? Infinity);
-  if (!isDue && !(await hasFrequentJobStopped(session, result))) return;
-  if (isChanged) await state.update((s) => void (s.checkedInventory = digest));
-  try {
-    const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
-    const { facts, diagnosis } = await runDiagnosis(input, invocation);
-    // Suspensions are reported separately, and everything else continues during one.
-    const consequences = withoutSuspensions(inventory, facts, diagnosis.consequences);
-    const unreachable = Object.values(facts.observation.clusters).flatMap(({ cluster, via }) =>
-      via === null ? [cluster] : [],
-    );
-    const found = earlyWarnings(inventory, result.state, { ...diagnosis, consequences }, unreachable);
-    // No prediction is possible for a guest that is down, so earlier findings are kept until it recovers.
-    const down = result.decisions.flatMap(({ container, verdict }) =>
-      verdict.kind === 'unhealthy' || verdict.kind === 'inconclusive' ? [container] : [],
-    );
-    for (const earlier of ahead.found) {
-      const unchecked = down.filter((name) => earlier.guests?.includes(name) ?? true);
-      const again = found.find(({ key }) => key === earlier.key);
-      if (again !== undefined) again.guests?.push(...unchecked);
-      else if (unchecked.length > 0) found.push(earlier);
-    }
-    const reported = new Set(ahead.found.map(({ key }) => key));
-    for (const { key, title, text } of found)
-      if (!reported.has(key))
-        reporter.report({
-          kind: 'note',
-          level: 'warn',
-          container: null,
-          text: text === '' ? title : `${title}: ${text}`,
-        });
-    const ifNodeDies = Object.fromEntries(
-      diagnosis.consequences
-        .filter(({ event }) => event === 'node-dies')
-        .map(({ container, outcome }) => [container, outcome]),
-    );
-    const frequentJobs = frequentJobIntervals(facts);
-    const after = await state.update((s) => {
-      s.ahead = { at: now, found, ifNodeDies, marks };
-      s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
-    });
-    await announceNewGuests(session, result);
-    await reportTrialWeek(session, after);
-  } catch (error) {
-    rethrowUnlessExpected(error, invocation.signal);
+  if (!(await claimIfDue(session, result))) return;
+  const { inventory, state, runtime, reporter } = session;
+  const at = runtime.clock.now();
+  const examined = await examine(session);
+  const hasRun = 'facts' in examined;
+  const isComplete = hasRun && gapsOf(examined.facts).length === 0;
+  const before = state.read();
+  const incompleteSince = isComplete ? undefined : (before.dailyCheck?.incompleteSince ?? at);
+  const input = {
+    inventory,
+    state: before,
+    haveGapsLasted: Math.abs(at - (incompleteSince ?? at)) >= GAP_MS,
+  };
+  const found = hasRun ? reviewWarnings(input, examined) : withUnverified(input, examined);
+  const isNew = ({ key }: EarlyWarning): boolean =>
+    before.ahead?.found.some((old) => old.key === key) !== true;
+  for (const { title, text } of found.filter(isNew))
     reporter.report({
       kind: 'note',
       level: 'warn',
       container: null,
-      text: `the daily check could not verify that a failover would work: ${messageOf(error)}`,
+      text: text === '' ? title : `${title}: ${text}`,
     });
-    // With the new time, predictions from before a node's return would count as current.
-    const retry =
-      recheckAt === null
-        ? { ...ahead, at: hasFindings || hasNews ? now : now - DAY_MS + RETRY_MS }
-        : { found: ahead.found, at: ahead.found.length > 0 ? now : now - DAY_MS + RETRY_MS };
-    await state.update((s) => void (s.ahead = retry));
+  const restMs = Math.min(Math.max(RECHECK_MS, REST_FACTOR * (runtime.clock.now() - at)), RETRY_MS);
+  const marks = setupMarks(inventory, result.observation, result.state);
+  const after = await state.update((s) => {
+    s.ahead = { at, found, ifNodeDies: hasRun ? outcomesOf(examined) : undefined, marks };
+    s.dailyCheck = isComplete && found.length === 0 ? undefined : { recheckMs: restMs, incompleteSince };
+    if (!isComplete) return;
+    const frequentJobs = frequentJobIntervals(examined.facts);
+    s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
+  });
+  await announceNewGuests(session, result);
+  if (isComplete) await reportTrialWeek(session, after);
+}
+
+/** The diagnosis, or why there is none. */
+async function examine({ inventory, state, invocation, reporter }: Session): Promise<Examination | ReadGap> {
+  try {
+    return await runDiagnosis(
+      { inventory, stateDir: state.dir, cluster: undefined, only: undefined },
+      invocation,
+    );
+  } catch (error) {
+    rethrowUnlessExpected(error, invocation.signal);
+    const text = `the daily check could not verify that a failover would work: ${messageOf(error)}`;
+    reporter.report({ kind: 'note', level: 'warn', container: null, text });
+    return { node: null, text: messageOf(error) };
   }
+}
+
+/** Whether this host runs the check now. Of the hosts that share a state, only one does. */
+async function claimIfDue(session: Session, result: RunResult): Promise<boolean> {
+  const { inventory, state, runtime } = session;
+  const now = runtime.clock.now();
+  const isFree = ({ ahead, dailyCheck }: State): boolean =>
+    ahead?.at === result.state.ahead?.at && Math.abs(now - (dailyCheck?.claimedAt ?? -Infinity)) >= CLAIM_MS;
+  if (result.state.ahead === null || !isFree(result.state) || !isSettled(result, now)) return false;
+  if (ownUptimeMs(inventory, result.observation) < SETTLE_MS) return false;
+  if (mayBeFailingBack(session, result, now)) return false;
+  // `sync` has validated a merged change without access to the cluster.
+  const digest = inventory.checkout === undefined ? undefined : sharedDigest(inventory);
+  const isChanged = digest !== undefined && digest !== result.state.checkedInventory;
+  const isDue =
+    Math.abs(now - result.state.ahead.at) >= (isChanged ? AFTER_MERGE_MS : intervalMs(session, result)) ||
+    now >= (recheckTime(result.state, now) ?? Infinity);
+  if (!isDue && !(await hasFrequentJobStopped(session, result))) return false;
+  let isClaimed = false;
+  await state.update((s) => {
+    isClaimed = isFree(s);
+    if (!isClaimed) return;
+    s.dailyCheck = { ...s.dailyCheck, claimedAt: now };
+    if (isChanged) s.checkedInventory = digest;
+  });
+  return isClaimed;
+}
+
+function intervalMs({ inventory }: Session, { state, observation }: RunResult): number {
+  const { ahead, dailyCheck } = state;
+  if (dailyCheck !== undefined || ahead?.found.length !== 0) return dailyCheck?.recheckMs ?? RECHECK_MS;
+  const hasNews = setupMarks(inventory, observation, state).some(
+    (mark) => ahead.marks?.includes(mark) === false,
+  );
+  return hasNews || Object.values(ahead.ifNodeDies ?? {}).includes('blocked') ? RETRY_MS : DAY_MS;
 }
 
 /** Whether nothing is about to change. A guest or node that stays down must not suspend the check of the others. */
@@ -145,7 +166,12 @@ async function hasFrequentJobStopped(session: Session, { state, observation }: R
   const now = session.runtime.clock.now();
   const watched = watchedStorages({ inventory: session.inventory, state });
   if (watched.length === 0 || Math.abs(now - (state.backupsListedAt ?? 0)) < LIST_MS) return false;
-  await session.state.update((s) => void (s.backupsListedAt = now));
-  const late = await Promise.all(watched.map((each) => hasLateBackups(session, observation, each)));
+  const mine: WatchedStorage[] = [];
+  await session.state.update((s) => {
+    // Otherwise another host has been faster.
+    if (s.backupsListedAt === state.backupsListedAt) mine.push(...watched);
+    s.backupsListedAt = now;
+  });
+  const late = await Promise.all(mine.map((each) => hasLateBackups(session, observation, each)));
   return late.includes(true) || (late.includes(null) && Math.abs(now - (state.ahead?.at ?? now)) >= RETRY_MS);
 }

@@ -8,6 +8,7 @@ import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, type ExitCode } from '../../../util/errors.ts';
 import { doctorJson, doctorReport } from '../tell/doctor.ts';
 import { runDiagnosis } from './diagnose.ts';
+import { endRepairedWarnings } from './end-warnings.ts';
 
 interface DoctorArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -35,6 +36,8 @@ export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promi
       : doctorReport(diagnosis, io.tty ? io.columns : Infinity, facts.at, brief),
   );
   if (diagnosis.blind) return EXIT.failed;
+  if (args.names.length === 0 && args.cluster === undefined && args.dryRun !== true)
+    await endRepairedWarnings(inventory, { facts, diagnosis }, invocation);
   // A set-up may alert through cron mail, CI or this exit code, so a missing notification target is no failure.
   return diagnosis.findings.some((f) => f.level !== 'note' && f.id !== 'notify-none')
     ? EXIT.unhealthy

@@ -1,5 +1,6 @@
 /** Runs all checks, and builds one line per subject with its findings. Pure. */
 
+import { backupListProblem } from '../../../decide/backups/fresh-backup.ts';
 import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../../decide/copies/names.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
@@ -13,6 +14,7 @@ import { checkBackupFrequency } from './backups/backup-frequency.ts';
 import { checkBackupGaps } from './backups/backup-gaps.ts';
 import { checkBackups } from './backups/backups.ts';
 import { checkFrequentJobs } from './backups/frequent-jobs.ts';
+import { checkLostAcls } from './backups/lost-acls.ts';
 import { checkReplicas } from './backups/replicas.ts';
 import { checkSharedDirectories } from './backups/shared-directory.ts';
 import { checkBootHold, hasBootRisk } from './cluster/boot-hold.ts';
@@ -35,12 +37,13 @@ import { checkDrills } from './guests/drills.ts';
 import { checkGuests } from './guests/guests.ts';
 import { checkMistakenGuests } from './guests/mistaken-guests.ts';
 import { exposureText } from './guests/node-return.ts';
+import { checkRestoreTimes } from './guests/restore-time.ts';
 import { checkRestores } from './guests/restores.ts';
 import { splitBrainExposures } from './guests/split-brain-exposure.ts';
 import { checkStandbys } from './guests/standbys.ts';
 import { checkStoragesAndTargets, usableTargets } from './guests/storages-and-targets.ts';
 import { unverifiedSizes } from './guests/unpacked-sizes.ts';
-import { unverifiedSettings, type NotVerified } from './not-verified.ts';
+import { doubtfulPredictions, unverifiedSettings, type NotVerified } from './not-verified.ts';
 import type { Consequence } from './predictions/consequence.ts';
 import { predictConsequences } from './predictions/consequences.ts';
 
@@ -84,6 +87,8 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkMutualBoot(context),
     ...checkStoragesAndTargets(context),
     ...checkRestores(context),
+    ...checkRestoreTimes(context),
+    ...checkLostAcls(context),
     ...checkReplicas(context),
     ...checkShells(context),
     ...checkGuests(context),
@@ -111,6 +116,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     findings,
     consequences: predictConsequences(inventory, facts, only),
     notVerified: [
+      ...doubtfulPredictions(context, findings),
       ...unverifiedSettings(context),
       ...unverifiedDependencies(context),
       ...unverifiedSizes(context),
@@ -249,12 +255,16 @@ function guestSummary(
     .flatMap((each) => usableTargets(context, each))
     .map((t) => (t.cluster === guest.cluster ? t.node : nodeKey(t)));
   const backup = choice?.chosen ?? null;
+  const lack =
+    backupListProblem(facts.observation, guest, at ?? guest) === null
+      ? 'no usable backup'
+      : 'backups not verified';
   const drilled = facts.drilled?.[guest.name];
   return [
     where,
     guest.failover.auto ? 'automatic failover' : 'manual failover',
     places.length === 0 ? 'no target node' : `can move to ${places.join(' or ')}`,
-    backup === null ? 'no usable backup' : `backup ${formatSpan(facts.at - backup.at)} old`,
+    backup === null ? lack : `backup ${formatSpan(facts.at - backup.at)} old`,
     ...(drilled === undefined || drilled.last.failure !== null ? [] : [drillHistoryText(drilled, facts.at)]),
     ...(at === null || cluster.view === null
       ? []

@@ -48,7 +48,16 @@ export interface NodeFacts {
   readonly network?: NodeNetwork | null | undefined;
 }
 
+/** A read that has failed without an answer to its question. */
+export interface ReadGap {
+  /** Null: the read was about the whole cluster. */
+  readonly node: string | null;
+  readonly storage?: string;
+  readonly text: string;
+}
+
 export interface ClusterFacts extends VoteFacts {
+  readonly gaps?: readonly ReadGap[] | undefined;
   /** Why there is no usable token; null: there is one. */
   readonly credentialProblem: { readonly text: string; readonly fix: string | null } | null;
   /** `proxwarden@pve!cli`, or the user who logs in with a password; null: not known. */
@@ -275,6 +284,7 @@ export const FINDINGS = {
   'pci-device': ['note', 'a PCI device is passed through to a VM'],
   'pci-storage': ['warn', 'a VM has a passed-through storage controller, whose data is not backed up'],
   'restore-blocked': ['fail', 'a restore would fail on some or all target nodes'],
+  'restore-slow': ['fail', 'a restore would take longer than failover.restoreTimeout, or nearly as long'],
   'restore-tight': ['note', 'a node has less capacity than its copies could use at most'],
   'restore-loses': ['warn', 'a restore would omit data or settings'],
   'check-fails': ['fail', 'the guest fails its checks'],
@@ -287,6 +297,7 @@ export const FINDINGS = {
   'backup-unusable': ['fail', 'no backup is usable'],
   'backup-damaged': ['warn', 'restores from a backup failed partway'],
   'backup-leaves-out': ['fail', 'the node or a backup job excludes paths from backups'],
+  'backup-loses-acls': ['note', 'a container’s backups to NFS lose ACLs and file capabilities'],
   'backup-passed-disk': ['warn', 'backups include a passed-through disk'],
   'restore-left': ['warn', 'a leftover of an interrupted restore uses space'],
   'drill-left': ['warn', 'a test copy is left over'],

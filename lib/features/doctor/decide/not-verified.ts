@@ -2,6 +2,7 @@
 
 import { unverifiedKeys } from '../../../decide/target/unverified-keys.ts';
 import type { DoctorContext } from './context.ts';
+import type { DoctorFinding } from './facts.ts';
 import { configsOf } from './guests/restores.ts';
 
 export interface NotVerified {
@@ -11,6 +12,25 @@ export interface NotVerified {
   /** The config key, or another short name for what was not checked. */
   readonly key: string;
   readonly text: string;
+}
+
+/** `audit` prints no findings, so those that put a prediction in doubt are listed here too. */
+export function doubtfulPredictions(
+  { clusters }: DoctorContext,
+  findings: readonly DoctorFinding[],
+): NotVerified[] {
+  const slow = new Map(
+    findings.flatMap(({ id, name, text }) => (id === 'restore-slow' ? [[name, text]] : [])),
+  );
+  return clusters.flatMap(({ name: cluster, containers, facts }) =>
+    containers
+      .filter(({ isProtected }) => isProtected)
+      .flatMap(({ guest: { name: container } }) =>
+        Object.entries({ read: facts.gaps?.[0]?.text, restoreTimeout: slow.get(container) }).flatMap(
+          ([key, text]) => (text === undefined ? [] : [{ cluster, container, key, text }]),
+        ),
+      ),
+  );
 }
 
 export function unverifiedSettings({ clusters }: DoctorContext): NotVerified[] {

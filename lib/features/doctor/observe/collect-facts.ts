@@ -20,6 +20,7 @@ import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
 import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
 import { backupDirectories } from './backup-directories.ts';
 import { tryReadCertificate } from './certificate.ts';
+import { readGaps, sparingStorages } from './failed-reads.ts';
 import { readRoutes, readRunningGuests } from './network.ts';
 import { readSecretHosts } from './notify-hosts.ts';
 import { withFreshPairChecks } from './pair-checks.ts';
@@ -51,7 +52,13 @@ export interface ExamineInput {
 const READ_TIMEOUT_MS = 10_000;
 
 export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
-  const { inventory, state, access, runner, signal } = input;
+  const { inventory, state, runner, signal } = input;
+  const access = new Map(
+    [...input.access].map(([name, given]) => [
+      name,
+      'api' in given ? { ...given, api: sparingStorages(given.api) } : given,
+    ]),
+  );
   const apis = new Map(
     [...access].flatMap(([name, clusterAccess]) =>
       'api' in clusterAccess ? [[name, clusterAccess.api] as const] : [],
@@ -91,7 +98,8 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       );
       const options = { signal, timeoutMs: READ_TIMEOUT_MS };
       const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
-      return [[name, { view: tested, ...(await readRunningGuests(api, tested, options)) }] as const];
+      const running = await readRunningGuests(api, tested, options);
+      return [[name, { view: tested, ...running, gaps: readGaps(api, tested) }] as const];
     }),
   ).then((all) => new Map(all.flat()));
   const observation = withViews(polled, ...[...examined.values()].map(({ view }) => view));
@@ -116,6 +124,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
         name,
         {
           ...facts,
+          gaps: examined.get(name)?.gaps,
           unread: [
             ...facts.unread,
             ...(examined.get(name)?.unread ?? []),

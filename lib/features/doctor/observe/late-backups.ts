@@ -52,7 +52,7 @@ export async function hasLateBackups(
   const [node] = view === undefined ? [] : nodesWithStorage(view, storage).nodes;
   if (api === undefined || node === undefined) return null;
   try {
-    const backups = await api.backups(node, storage, { signal });
+    const backups = await api.backups(node, storage, { signal, isCostly: true });
     return vmids.some((vmid) => hasJustFallenBehind(backups, { vmid, everyMs, now }));
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);

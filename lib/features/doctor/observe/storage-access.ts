@@ -6,12 +6,13 @@
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Reading, StorageReading } from '../../../model/cluster/reading.ts';
 import type { PveApi } from '../../../pve/api.ts';
+import { isStorageUnusable } from '../../../pve/http/failure.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
 
 /**
- * Reports storages as inactive where they can't be listed, or where a node sees a directory of its own, such as
+ * Reports storages as inactive where a node says that it cannot use them, or sees a directory of its own, such as
  * an unmounted mount point. To keep responses small, only the backups of one vmid are listed, except in a directory:
  * Proxmox VE does not verify that one is shared.
  */
@@ -36,7 +37,7 @@ export async function readStorageAccess(
           ];
         } catch (error) {
           rethrowUnlessRequestFailed(error, options.signal);
-          storages.push({ ...storage, active: false });
+          if (isStorageUnusable(error)) storages.push({ ...storage, active: false });
           return [];
         }
       }),

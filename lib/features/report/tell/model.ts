@@ -50,6 +50,7 @@ import {
   type Hours,
 } from './figures.ts';
 import { outagesOf, type Outage } from './outages.ts';
+import { ownActions } from './own-findings.ts';
 import { keptPeriod, type Period } from './period.ts';
 
 /** How many operations are shown, the newest first. The report of a month has all. */
@@ -176,7 +177,11 @@ export function buildReport(input: ReportInput): Report {
   const intervals = guests.map((c) => inventory.guests[c.container]?.intervalMs ?? 0);
   const stale =
     state.lastRunAt === null || now - state.lastRunAt > STALE_INTERVALS * Math.max(60_000, ...intervals);
-  const actions = requiredActions(state, new Set(cut.map(({ container }) => container)), only);
+  const stored = requiredActions(state, new Set(cut.map(({ container }) => container)), only);
+  const unprotected = guests.flatMap((c) =>
+    c.maintenance === null && isUnprotected(c) ? [c.container] : [],
+  );
+  const actions = [...stored, ...ownActions(input, unprotected, stored)];
   const splitBrains = guests.flatMap(({ container }) => twice?.get(container) ?? []);
   const [first, last] = [
     [...splitBrains, ...pauseLines(state, now), ...syncWarnings(inventory, now)],
@@ -226,6 +231,13 @@ export function buildReport(input: ReportInput): Report {
       ),
     },
   };
+}
+
+/** The report's own poll may find this before the daily check does. */
+export function isUnprotected({ mode, verdict, nodeDies, backup }: ReportGuest): boolean {
+  return (
+    mode === 'protect' && verdict === 'healthy' && (nodeDies?.outcome === 'blocked' || backup.kind === 'old')
+  );
 }
 
 function nodesOf({ inventory, state, looked, last, only, now }: ReportInput): NodeRow[] {

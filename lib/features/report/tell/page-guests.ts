@@ -6,8 +6,8 @@ import { badge, prose } from './components.ts';
 import { downtimeText, latencyText, percentText, uptimeText } from './figures.ts';
 import { html, type Html, type Value } from './html.ts';
 import { isDown, sinceText } from './incident.ts';
-import type { Report, ReportGuest } from './model.ts';
-import { backupText, healthOf, isUnprotected } from './summary.ts';
+import { isUnprotected, type Report, type ReportGuest } from './model.ts';
+import { backupText, healthOf } from './summary.ts';
 
 /** A history of up to this many days fits into the hourly bars. */
 const HOURLY_DAYS = 3;

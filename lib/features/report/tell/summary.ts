@@ -17,17 +17,9 @@ export function stateOf({ containers, nodes, needs, looked, blind, stale, paused
   if (left.some((c) => c.error !== null || c.verdict === 'unhealthy')) return 'bad';
   const doubtful =
     needs.length > 0 ||
-    left.some(isUnprotected) ||
     left.some((c) => c.verdict === 'unknown' || c.verdict === 'inconclusive') ||
     nodes.some((node) => node.state !== 'online' && node.maintenance === null);
   return doubtful || stale || paused !== null ? 'warn' : 'ok';
-}
-
-/** The report's own poll may find this before the daily check does. */
-export function isUnprotected({ mode, verdict, nodeDies, backup }: ReportGuest): boolean {
-  return (
-    mode === 'protect' && verdict === 'healthy' && (nodeDies?.outcome === 'blocked' || backup.kind === 'old')
-  );
 }
 
 /** Beyond this many offline nodes, the headline gives their number. */
@@ -50,11 +42,7 @@ export function headline({ containers, nodes, needs, lastRunAt, looked }: Report
     ...(offline.length === 0 ? [] : [`${named} offline`]),
     text,
     ...(waiting === 0 ? [] : [`${waiting} ${waiting === 1 ? 'requires' : 'require'} action`]),
-    ...(waiting === 0 &&
-    healthy === length &&
-    (needs.length > 0 || containers.some((c) => c.maintenance === null && isUnprotected(c)))
-      ? ['action required']
-      : []),
+    ...(waiting === 0 && healthy === length && needs.length > 0 ? ['action required'] : []),
   ].join(', ');
 }
 

@@ -43,8 +43,9 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         cluster.view?.storages.some((s) => s.storage === id && s.node === at?.node && !s.shared),
       );
       const passed = checkPassthroughDisks(guestContext, about);
+      const isListed = backupListProblem(context.facts.observation, guest, at ?? guest) === null;
       // The usual advice, to back up the guest, would copy the passthrough disks.
-      if (passed.length > 0 && guestContext.backups.length === 0)
+      if (passed.length > 0 && guestContext.backups.length === 0 && isListed)
         return passed.map((found) => ({
           ...found,
           level: 'fail' as const,

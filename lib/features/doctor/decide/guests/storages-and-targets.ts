@@ -12,6 +12,7 @@ import type { Target } from '../../../../model/inventory/inventory.ts';
 import { counted, listed } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
+import { gapAdvice } from '../read-gaps.ts';
 
 /** Warn when fewer vmids than this are free, before a move runs out of them. */
 const VMIDS_LOW = 3;
@@ -112,6 +113,7 @@ function checkStorages(cluster: ClusterContext, context: DoctorContext): DoctorF
     // The node has its own finding.
     if (here.some(({ node }) => isHostDown(seen(node) ?? {}, context.facts.observation.clusters))) continue;
     found.push(
+      ...checkUnreadStorage(about, cluster),
       ...checkInactiveStorage(about, here, seen),
       ...checkContentType(about, here, seen),
       ...checkFreeSpace(about, cluster, here),
@@ -138,12 +140,19 @@ function guestNames(storageUsers: readonly StorageUse[]): string {
   return listed([...new Set(storageUsers.map((use) => use.container.guest.name))]);
 }
 
+function checkUnreadStorage(about: Subject, { facts }: ClusterContext): DoctorFinding[] {
+  const gap = facts.gaps?.find(({ storage }) => storage === about.name);
+  return gap === undefined
+    ? []
+    : [finding('unread', about, `not verified, because ${gap.text}`, gapAdvice(gap))];
+}
+
 function checkInactiveStorage(
   about: Subject,
   here: readonly StorageUse[],
   seen: (node: string) => StorageView | undefined,
 ): DoctorFinding[] {
-  const gone = here.filter((use) => seen(use.node)?.active !== true);
+  const gone = here.filter(({ node }) => seen(node)?.active !== true && seen(node)?.isHung !== true);
   if (gone.length === 0) return [];
   const nodes = [...new Set(gone.map((use) => use.node))].toSorted();
   const none = nodes.every((node) => seen(node) === undefined);
@@ -152,7 +161,9 @@ function checkInactiveStorage(
       'storage-missing',
       about,
       `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
-      'correct its name in the inventory, enable it for the nodes (Datacenter → Storage), or mount it. On the node, run:',
+      none
+        ? 'correct its name in the inventory, enable it for the nodes (Datacenter → Storage), or mount it. On the node, run:'
+        : 'check that its server is online, and that the storage is enabled and mounted. On the node, run:',
       ['pvesm status'],
     ),
   ];

@@ -1,0 +1,96 @@
+/** Compares a diagnosis with the warnings of the last daily check. Each is present, absent or unknown. Pure. */
+
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import type { State } from '../../../model/state/state.ts';
+import { listed } from '../../../util/text.ts';
+import type { Diagnosis } from './diagnose.ts';
+import { earlyWarnings, type EarlyWarning } from './early-warnings.ts';
+import type { DoctorFacts, ReadGap } from './facts.ts';
+import { withoutSuspensions } from './predictions/consequences.ts';
+import { gapAdvice, gapsOf, isOutOfSight } from './read-gaps.ts';
+
+const UNVERIFIED = 'unverified';
+/** What a storage that does not respond looks like. */
+const ABOUT_BACKUPS = /^(backup|backup-unusable|backup-gap|target|restore|restore-blocked)( |$)/;
+
+export interface Examination {
+  readonly facts: DoctorFacts;
+  readonly diagnosis: Diagnosis;
+}
+
+interface ReviewInput {
+  readonly inventory: Inventory;
+  readonly state: State;
+  /** Reads have been failing for so long that they would obstruct a failover too. */
+  readonly haveGapsLasted: boolean;
+}
+
+/** The warnings that apply now, including the earlier ones that could not be checked. */
+export function reviewWarnings(input: ReviewInput, { facts, diagnosis }: Examination): EarlyWarning[] {
+  const { inventory, state, haveGapsLasted } = input;
+  // Suspensions are reported separately, and everything else continues during one.
+  const consequences = withoutSuspensions(inventory, facts, diagnosis.consequences);
+  const unreachable = Object.values(facts.observation.clusters).flatMap(({ cluster, via }) =>
+    via === null ? [cluster] : [],
+  );
+  const [gap] = gapsOf(facts);
+  const mayComeFromGap = ({ key, guests }: EarlyWarning): boolean =>
+    gap !== undefined &&
+    ((guests !== undefined && !haveGapsLasted) || (gap.storage !== undefined && ABOUT_BACKUPS.test(key)));
+  const present = earlyWarnings(inventory, state, { ...diagnosis, consequences }, unreachable).filter(
+    (warning) => !mayComeFromGap(warning),
+  );
+  if (gap !== undefined) return withUnverified(input, gap, present);
+  // No prediction is possible for a guest that is down, or whose cluster does not respond.
+  const unchecked = Object.keys(facts.observation.probes).filter((name) => {
+    const { verdict, current } = state.containers[name] ?? {};
+    return (
+      verdict?.kind === 'unhealthy' ||
+      verdict?.kind === 'inconclusive' ||
+      unreachable.includes(current?.cluster ?? '')
+    );
+  });
+  for (const earlier of earlierWarnings(state)) {
+    const guests = unchecked.filter((name) => earlier.guests?.includes(name) ?? true);
+    const again = present.find(({ key }) => key === earlier.key);
+    if (again?.guests !== undefined) again.guests = [...new Set([...again.guests, ...guests])];
+    if (again === undefined && (guests.length > 0 || isOutOfSight(earlier.key, facts)))
+      present.push({ ...earlier, isUnknown: true });
+  }
+  return present;
+}
+
+/** The result of an incomplete check, which ends no warning. */
+export function withUnverified(
+  { inventory, state, haveGapsLasted }: ReviewInput,
+  gap: ReadGap,
+  present: readonly EarlyWarning[] = [],
+): EarlyWarning[] {
+  const unknown = earlierWarnings(state)
+    .filter((earlier) => !present.some(({ key }) => key === earlier.key))
+    .map((earlier): EarlyWarning => ({ ...earlier, isUnknown: true }));
+  const guests = Object.values(inventory.guests).flatMap(({ name, mode }) =>
+    mode === 'protect' ? [name] : [],
+  );
+  if (!haveGapsLasted || guests.length === 0) return [...present, ...unknown];
+  const title = `the protection of ${listed(guests)} is not verified`;
+  return [
+    ...present,
+    ...unknown,
+    { key: UNVERIFIED, title, text: `${gap.text} → ${gapAdvice(gap)}`, guests },
+  ];
+}
+
+function earlierWarnings({ ahead }: State): EarlyWarning[] {
+  return (ahead?.found ?? []).filter(({ key }) => key !== UNVERIFIED);
+}
+
+/** The outcome for each guest if its node fails. A failed read makes no guest count as blocked. */
+export function outcomesOf({ facts, diagnosis }: Examination): NonNullable<State['ahead']>['ifNodeDies'] {
+  const isComplete = gapsOf(facts).length === 0;
+  return Object.fromEntries(
+    diagnosis.consequences
+      .filter(({ event, outcome }) => event === 'node-dies' && (isComplete || outcome !== 'blocked'))
+      .map(({ container, outcome }) => [container, outcome]),
+  );
+}

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Stage } from '../../scenarios/harness/stage.ts';
+import { clusterOf, PHONE } from './cluster.ts';
+
+const HUNG = '999 times /storage.nas.content/ waits 90s';
+
+/** The warnings of the daily check, with a question mark if they are unknown. */
+function warnings(stage: Stage): string[] {
+  return (stage.state().ahead?.found ?? []).map(({ key, isUnknown }) =>
+    isUnknown === true ? `${key}?` : key,
+  );
+}
+
+test('one node asks a hung storage once, and reports it as not verified if that lasts', async (t) => {
+  const play = await clusterOf(t, 2, { to: PHONE });
+  const { stage } = play;
+  await play('wait 25h', HUNG, 'expect at most 9999 reads', 1, 'wait 1m', 'expect 1 reads of /nas.content/');
+  assert.deepEqual(warnings(stage), []);
+  await play('wait 10m', 1);
+  assert.deepEqual(warnings(stage), ['unverified']);
+  // A storage that is only slow would not prevent a failover.
+  await play('no faults', '999 times /storage.nas.content/ waits 20s', 'wait 10m', 1);
+  assert.deepEqual(warnings(stage), []);
+});
+
+test('a warning outlasts a failed read, and ends soon after its repair or with `doctor`', async (t) => {
+  const play = await clusterOf(t, 2, { to: PHONE });
+  const { stage } = play;
+  await play('wait 50h', 'as pve1', 'run report --format html', 'expect said /class="incident warn"/', 1);
+  assert.deepEqual(warnings(stage), ['backup']);
+  await play('always /storage.nas.content/ answers 500 got timeout', 'wait 5m', 1, 'run doctor');
+  assert.deepEqual(warnings(stage), ['backup?']);
+  await play('no faults', 'back up 101 on nas', 'wait 5m', 1);
+  assert.deepEqual(
+    stage.state().ahead?.found.map(({ guests }) => guests),
+    [['db']],
+  );
+  await play('back up 102 on nas', 'run doctor');
+  assert.deepEqual(warnings(stage), []);
+});
+
+test('cleanup does not take a failed listing for a lack of backups', async (t) => {
+  const play = await clusterOf(t, 2);
+  await play('as pve2', 'run failover web --planned --yes', HUNG, 'run cleanup web --now');
+  await play(
+    'expect said /cannot list the backups on nas/',
+    'expect not said /no usable backup/',
+    'expect copies web 2',
+  );
+});
