@@ -1,5 +1,7 @@
 /** One guest's part of `cleanup`: its plan, its deletions and its result. */
 
+import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
+import { isUnlisted } from '../../decide/backups/storages.ts';
 import { findKeptArchives } from '../../act/backup/kept-archives.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import {
@@ -74,7 +76,7 @@ export async function prepareCleanup(
   const stuck = plan.gates.find((g) => !g.ok);
   const view = seen.observation.clusters[guest.cluster];
   const kept = await findKeptArchives(session, guest, (storage) =>
-    view === undefined ? [] : nodesWithStorage(view, storage).nodes,
+    view === undefined || isUnlisted(seen.observation, guest.cluster, storage) ? [] : nodesWithStorage(view, storage).nodes,
   );
   // An archive stands for the original, so the same preconditions, vmid and node apply.
   const archives =
@@ -117,6 +119,8 @@ export async function prepareCleanup(
       if (!args.json) printOutcome(io, cleanupSummary(guest, going, archives, ['deleted', 'released']));
     },
     handleBackups: async () => {
+      // The plan has reported that, and another listing would hang too.
+      if (!args.backups && backupListProblem(seen.observation, guest, guest) !== null) return;
       const isSound = plan.gates.every(({ ok, gate }) => ok || gate === 'age');
       if (!isSound || !(hasWork || args.backups)) return;
       const gone = rows.filter(({ copy, remove }) => (args.dryRun ? remove : removed.includes(copy)));

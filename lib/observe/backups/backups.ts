@@ -17,7 +17,7 @@ import { isKeptArchive, KEPT_ARCHIVE_REASON } from '../../model/copies/kept-arch
 import { clusterSuffix } from '../../model/fragments.ts';
 import type { State } from '../../model/state/state.ts';
 import type { PveReads } from '../../pve/api.ts';
-import { isNoResponse } from '../../pve/http/failure.ts';
+import { hasTimedOut, isNoResponse } from '../../pve/http/failure.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
@@ -195,7 +195,7 @@ export async function listBackupsViaNodes(
   if (failure === undefined) throw new Error(`bug: no node to list ${storage} through`);
   if (new Set(failures.values()).size === 1) throw failure;
   const reasons = groupBy(failures, ([node, error]) =>
-    messageOf(error).replace(`/${node}/storage/`, '/NODE/storage/'),
+    hasTimedOut(error) ? `storage ${storage} does not respond` : messageOf(error).replace(`/${node}/storage/`, '/NODE/storage/'),
   );
   const text = [...reasons]
     .map(([reason, group]) => `${reason} (through ${inWords(group.map(([node]) => node))})`)

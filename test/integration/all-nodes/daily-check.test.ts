@@ -36,7 +36,7 @@ test('a warning outlasts a failed read, and ends soon after its repair or with `
     stage.state().ahead?.found.map(({ guests }) => guests),
     [['db']],
   );
-  await play('back up 102 on nas', 'run doctor');
+  await play('back up 102 on nas', 'run doctor', 'run status', 'expect not said /proxwarden backup/');
   assert.deepEqual(warnings(stage), []);
 });
 

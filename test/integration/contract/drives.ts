@@ -21,7 +21,7 @@ export const DRIVES: {
   readonly [
     M in Exclude<
       keyof PveApi,
-      'cluster' | 'endpoints' | 'useEndpoint' | 'skipped' | 'unansweredReads' | 'close'
+      'cluster' | 'endpoints' | 'useEndpoint' | 'skipped' | 'unansweredReads' | 'failedReads' | 'expectGuests' | 'close'
     >
   ]: readonly ((api: PveApi) => Promise<unknown>)[];
 } = {

@@ -105,6 +105,7 @@ export const WORLDS: readonly Fault[] = [
       );
       p.world = { ...p.world, storages };
     },
+    'backup-loses-acls',
   ],
   [
     'alerts-on-node',

@@ -4,7 +4,7 @@ import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
 import { SLOW_LISTING_TIMEOUT_MS } from '../../../observe/backups/backups.ts';
 import type { PveReads } from '../../../pve/api.ts';
-import { isInconclusive, isStorageUnusable, RequestError } from '../../../pve/http/failure.ts';
+import { hasTimedOut, isInconclusive, isStorageUnusable, RequestError } from '../../../pve/http/failure.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import type { ReadGap } from '../decide/facts.ts';
 
@@ -33,10 +33,6 @@ export function sparingStorages<Api extends PveReads>(api: Api): Api {
       ask(storage, () => api.activateStorage(node, storage, { ...options, isCostly: true })),
   };
   return { ...api, ...spared };
-}
-
-function hasTimedOut({ failure, status, outcome }: RequestError): boolean {
-  return outcome === 'unknown' && (failure === 'timeout' || status === 596);
 }
 
 /** A node that is offline is a finding, and no failover depends on a reply from inside a guest. */
