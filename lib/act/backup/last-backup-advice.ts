@@ -1,7 +1,7 @@
 /** Advises the operator to use the last backup when an online source cannot be stopped or backed up. */
 
-import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
+import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { fenceForOperation } from '../../decide/remedies/replies.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -35,7 +35,10 @@ export async function withLastBackupAdvice(
   const backup = chosen ?? tooOld;
   const lead = `${messageOf(error)}; ${from.node} is online, so restoring an older backup requires your confirmation`;
   if (backup === null)
-    return new ActionRequiredError(`${lead}, but ${backupListProblem(observation, guest, from) === null ? 'there is no usable backup' : 'the backups cannot be listed'}`, { cause: error });
+    return new ActionRequiredError(
+      `${lead}, but ${backupListProblem(observation, guest, from) === null ? 'there is no usable backup' : 'the backups cannot be listed'}`,
+      { cause: error },
+    );
   const age = Math.max(now - backup.at, 0);
   const accept = `proxwarden failover ${guest.name} --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
   const off = fenceForOperation(inventory, from);

@@ -1,7 +1,5 @@
 /** One guest's part of `cleanup`: its plan, its deletions and its result. */
 
-import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
-import { isUnlisted } from '../../decide/backups/storages.ts';
 import { findKeptArchives } from '../../act/backup/kept-archives.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import {
@@ -11,6 +9,8 @@ import {
   planCleanup,
   type CleanupTerms,
 } from '../../act/original/cleanup.ts';
+import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
+import { isUnlisted } from '../../decide/backups/storages.ts';
 import { removableEntries, type CleanupEntry } from '../../decide/leftovers/cleanup.ts';
 import { lossNames } from '../../decide/leftovers/unique-data.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
@@ -76,7 +76,9 @@ export async function prepareCleanup(
   const stuck = plan.gates.find((g) => !g.ok);
   const view = seen.observation.clusters[guest.cluster];
   const kept = await findKeptArchives(session, guest, (storage) =>
-    view === undefined || isUnlisted(seen.observation, guest.cluster, storage) ? [] : nodesWithStorage(view, storage).nodes,
+    view === undefined || isUnlisted(seen.observation, guest.cluster, storage)
+      ? []
+      : nodesWithStorage(view, storage).nodes,
   );
   // An archive stands for the original, so the same preconditions, vmid and node apply.
   const archives =

@@ -24,17 +24,31 @@ interface LowSpaceOptions {
   readonly wasLow?: (place: string) => boolean;
 }
 
+function placeOf({ storage, node, shared }: StorageView): string {
+  return shared ? storage : `${storage} on ${node}`;
+}
+
+/** Whether the storage still exists, but no online node reports its free space. */
+export function isUnmeasured({ nodes, storages }: ClusterView, place: string): boolean {
+  const listed = storages.filter((storage) => placeOf(storage) === place);
+  const isMeasured = ({ node, active, total, used }: StorageView): boolean =>
+    active && total !== null && used !== null && nodes.some(({ name, online }) => name === node && online);
+  return listed.length > 0 && !listed.some(isMeasured);
+}
+
 /** The pools below their reserve, on nodes with running guests. */
 export function lowStorages(view: ClusterView, { hasDisks, wasLow }: LowSpaceOptions = {}): LowStorage[] {
   const online = new Set(view.nodes.flatMap(({ name, online: isOnline }) => (isOnline ? [name] : [])));
   const hosts = new Set(view.guests.flatMap(({ node, status }) => (status === 'running' ? [node] : [])));
   const found = view.storages.flatMap((each): LowStorage[] => {
-    const { storage, node, shared, active, content, type, total, used } = each;
+    const { storage, node, active, content, type, total, used } = each;
     const isPool =
       POOL_TYPES.includes(type ?? '') && content.some((kind) => kind === 'rootdir' || kind === 'images');
-    if (!active || total === null || used === null || !online.has(node) || !hosts.has(node)) return [];
+    if (!active || total === null || used === null || !online.has(node)) return [];
     if (!isPool && hasDisks?.(each) !== true) return [];
-    const place = shared ? storage : `${storage} on ${node}`;
+    const place = placeOf(each);
+    // Stopping its guests does not empty a pool.
+    if (!hosts.has(node) && wasLow?.(place) !== true) return [];
     const [free, reserve] = [Math.max(total - used, 0), freeSpaceReserve(each)];
     if (free >= reserve * (wasLow?.(place) === true ? RECOVERY_FACTOR : 1)) return [];
     return [

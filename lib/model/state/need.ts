@@ -19,6 +19,8 @@ export const Need = z.object({
   parts: z.array(z.string()).optional(),
   /** The last poll could neither see the condition nor rule it out. */
   isUnknown: z.literal(true).optional(),
+  /** Only the cluster shows this problem of a guest, so passing checks do not end it. */
+  isAboutCopies: z.literal(true).optional(),
   /** The condition has ended, but the guest has not recovered. The entry only prevents a second notification. */
   dormant: z.literal(true).optional(),
   /** Read it with `sentOf`, since release 0.1.0 drops it. */

@@ -195,7 +195,9 @@ export async function listBackupsViaNodes(
   if (failure === undefined) throw new Error(`bug: no node to list ${storage} through`);
   if (new Set(failures.values()).size === 1) throw failure;
   const reasons = groupBy(failures, ([node, error]) =>
-    hasTimedOut(error) ? `storage ${storage} does not respond` : messageOf(error).replace(`/${node}/storage/`, '/NODE/storage/'),
+    hasTimedOut(error)
+      ? `storage ${storage} does not respond`
+      : messageOf(error).replace(`/${node}/storage/`, '/NODE/storage/'),
   );
   const text = [...reasons]
     .map(([reason, group]) => `${reason} (through ${inWords(group.map(([node]) => node))})`)

@@ -121,7 +121,11 @@ export function isConfigMissing(error: unknown): boolean {
 
 /** Whether the request was sent, and this host or the forwarding node stopped waiting for its response. */
 export function hasTimedOut(error: unknown): boolean {
-  return error instanceof RequestError && error.outcome === 'unknown' && (error.failure === 'timeout' || error.status === 596);
+  return (
+    error instanceof RequestError &&
+    error.outcome === 'unknown' &&
+    (error.failure === 'timeout' || error.status === 596)
+  );
 }
 
 /** Whether the request has failed on its way or for lack of time, and so says nothing about its subject. */

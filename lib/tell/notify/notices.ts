@@ -311,6 +311,9 @@ export interface Alert extends AlertContent {
   readonly fingerprint?: string;
   /** What the alert covers, such as guests. It is sent again as soon as it covers more. */
   readonly parts?: string[] | undefined;
+  /** Both as in `Need`. */
+  readonly isUnknown?: true;
+  readonly isAboutCopies?: true | undefined;
   /** How long to wait before notifying, because some problems resolve on their own. Default: no delay. */
   readonly delayMs?: number;
   /**

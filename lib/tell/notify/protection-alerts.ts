@@ -9,16 +9,20 @@ import type { Operation } from '../../model/operation.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { isMoving } from './bundling.ts';
 import type { Alert } from './notices.ts';
+import { unverifiedAlert } from './unverified.ts';
 
 export function dailyCheckAlerts({ state }: RunResult): Alert[] {
-  return (state.ahead?.found ?? []).map(({ key, title, text, guests }) => ({
-    key: `ahead ${key}`,
-    container: null,
-    title,
-    text,
-    parts: guests,
-    reminderMs: 7 * DAY_MS,
-  }));
+  return (state.ahead?.found ?? []).map(({ key, title, text, guests, isUnknown }) => {
+    const alert = {
+      key: `ahead ${key}`,
+      container: null,
+      title,
+      text,
+      parts: guests,
+      reminderMs: 7 * DAY_MS,
+    };
+    return isUnknown === true ? unverifiedAlert(alert, 'the last check was incomplete') : alert;
+  });
 }
 
 /** Alerts for copies that a backup or replication job misses. */

@@ -57,7 +57,7 @@ export function reconcileAlerts(
     });
   for (const { key, delayMs = 0, reminderMs, isHarmless = reminderMs !== undefined, ...alert } of needs) {
     const { replacesDown, action, follows, joins, ...stored } = alert;
-    const { parts, fingerprint: _, ...content } = stored;
+    const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
     const earlier = getOwn(known, key);
     // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
     const isAnother =
@@ -80,7 +80,7 @@ export function reconcileAlerts(
         ...(action === undefined ? {} : { action }),
         ...(toldAt === null ? { follows, joins } : {}),
         title: `${content.title}${lasts}`,
-        claims: claimsOf({ key, parts }, 'present'),
+        claims: claimsOf({ key, parts }, isUnknown === true ? 'unknown' : 'present'),
       });
     // A part may be missing after a failed read. Only what was seen to recover is news when it fails again.
     const lasting = sent?.parts?.filter(

@@ -57,13 +57,16 @@ export function requiredActions(
     if (container !== null) return moved.includes(container);
     // An isolated node does not see the polls of the others.
     if (key.startsWith('service ')) return ownNode !== undefined;
+    // `doctor` has seen the repair.
+    if (key.startsWith('ahead ') && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
+      return true;
     // A node has returned since the daily check found it missing.
     if (key === 'ahead quorum' || key === 'ahead inconclusive')
       return recheckTime({ ahead, returned }, Infinity) !== null;
     return key === 'sight' && moved.length > 0;
   };
   const others = Object.entries(needs).flatMap(
-    ([key, { since, container, title, text, next, dormant, parts }]): RequiredAction[] =>
+    ([key, { since, container, title, text, next, dormant, isUnknown, parts }]): RequiredAction[] =>
       isShownInStatus(key) &&
       dormant !== true &&
       !hasEnded(key, container) &&
@@ -76,7 +79,7 @@ export function requiredActions(
               title,
               text,
               ...(next === undefined ? {} : { next }),
-              [INTERNAL]: claimsOf({ key, parts }, 'present'),
+              [INTERNAL]: claimsOf({ key, parts }, isUnknown === true ? 'unknown' : 'present'),
             },
           ]
         : [],

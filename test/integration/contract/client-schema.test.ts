@@ -101,7 +101,9 @@ test('PVE’s schema allows every request of the client', async (t) => {
   await user.close();
   const add = 'add them to DRIVES (drives.ts)';
   const forgotten = methods.filter(
-    (name) => !called.has(name) && !/^(useEndpoint|skipped|unansweredReads|failedReads|expectGuests|close)$/.test(name),
+    (name) =>
+      !called.has(name) &&
+      !/^(useEndpoint|skipped|unansweredReads|failedReads|expectGuests|close)$/.test(name),
   );
   assert.deepEqual(forgotten, [], `methods of the client that were not called: ${add}`);
   const calls_ = Object.keys(calls).filter((name) => name.endsWith('Call'));

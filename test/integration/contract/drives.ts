@@ -21,7 +21,14 @@ export const DRIVES: {
   readonly [
     M in Exclude<
       keyof PveApi,
-      'cluster' | 'endpoints' | 'useEndpoint' | 'skipped' | 'unansweredReads' | 'failedReads' | 'expectGuests' | 'close'
+      | 'cluster'
+      | 'endpoints'
+      | 'useEndpoint'
+      | 'skipped'
+      | 'unansweredReads'
+      | 'failedReads'
+      | 'expectGuests'
+      | 'close'
     >
   ]: readonly ((api: PveApi) => Promise<unknown>)[];
 } = {

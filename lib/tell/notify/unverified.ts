@@ -1,0 +1,92 @@
+/** Keeps the alerts whose condition a poll could neither see nor rule out. Only what was seen to end gets an all-clear. Pure. */
+
+import { hasConnectivity } from '../../decide/health/connectivity.ts';
+import { isUnmeasured } from '../../decide/target/low-space.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { Need } from '../../model/state/need.ts';
+import type { State } from '../../model/state/state.ts';
+import { DAY_MS } from '../../util/units.ts';
+import type { Alert } from './notices.ts';
+
+interface Poll {
+  readonly state: Pick<State, 'needs' | 'containers'>;
+  readonly observation: Observation;
+}
+
+const UNSEEN = 'no node with quorum responds';
+
+/** Returns `alerts`, and the stored ones that are unknown now. */
+export function withUnverified(alerts: readonly Alert[], poll: Poll): Alert[] {
+  const present = new Set(alerts.map(({ key }) => key));
+  const unknown = Object.entries(poll.state.needs).flatMap(([key, need]) => {
+    const why = present.has(key) || need.dormant === true ? null : whyUnknown(key, need, poll);
+    return why === null ? [] : [unverifiedAlert({ ...need, key }, why)];
+  });
+  return [...alerts, ...unknown];
+}
+
+/** The alert without its claims and advice. It is only ever sent as a reminder. */
+export function unverifiedAlert(
+  {
+    key,
+    container,
+    title,
+    parts,
+    isAboutCopies,
+    reminderMs = DAY_MS,
+  }: Pick<Alert, 'key' | 'container' | 'title' | 'parts' | 'isAboutCopies' | 'reminderMs'>,
+  why: string,
+): Alert {
+  const text = `this is the last known state; it is not verified, because ${why}`;
+  return {
+    key,
+    container,
+    title,
+    text,
+    parts,
+    isAboutCopies,
+    reminderMs,
+    delayMs: Infinity,
+    isUnknown: true,
+  };
+}
+
+/** Null: the poll would have shown the condition. The kinds that are not listed come from the state, or from checks. */
+function whyUnknown(key: string, need: Need, { state, observation }: Poll): string | null {
+  const [, kind, name = '', place = ''] =
+    /^(maintenance mode|boot order|\S+) ([^/]+)\/?(.*)$/.exec(key) ?? [];
+  const inCluster = (cluster: string, why: (view: ClusterView) => string | null): string | null => {
+    const view = observation.clusters[cluster];
+    if (view === undefined) return null;
+    return view.via === null ? UNSEEN : why(view);
+  };
+  switch (kind ?? '') {
+    case 'space':
+      return inCluster(name, (view) => (isUnmeasured(view, place) ? 'its free space cannot be read' : null));
+    case 'maintenance mode':
+      return inCluster(name, ({ haProblem }) => haProblem ?? null);
+    case 'unarmed':
+    case 'reset':
+      return inCluster(name, () => null);
+    case 'boot order':
+      return hasConnectivity(observation) ? null : inCluster(name, () => null);
+    case 'service':
+      return Object.values(observation.clusters).every(({ nodes }) => nodes.length === 0) ? UNSEEN : null;
+    case 'container': {
+      const { current, verdict } = state.containers[name] ?? {};
+      // The alert of a guest that is not healthy stays anyway.
+      if (need.isAboutCopies !== true || current == null || verdict?.kind !== 'healthy') return null;
+      return inCluster(current.cluster, whyCopiesUnread);
+    }
+    default:
+      return null;
+  }
+}
+
+function whyCopiesUnread({ nodes, unread, haProblem }: ClusterView): string | null {
+  const silent = nodes.find(
+    ({ name, online, apiAnswers }) =>
+      online && (apiAnswers === false || unread.some(({ node }) => node === name)),
+  );
+  return silent === undefined ? (haProblem ?? null) : `the guests on ${silent.name} cannot be read`;
+}
