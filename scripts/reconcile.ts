@@ -11,6 +11,11 @@ export const reconcileCommand = defineCommand({
         default: false,
         describe: 'list the disks left by originals and earlier copies; they are never deleted automatically',
       })
+      .option('end-hold', {
+        type: 'boolean',
+        default: false,
+        describe: 'keep superseded guests stopped, and end a boot hold that waits for the other node',
+      })
       .example('$0 reconcile --dry-run', 'show what would be corrected'),
   run: (args, invocation) => runReconcile(args, invocation, cleanUpInterruptedDrills),
 });

@@ -1,7 +1,60 @@
+import { existsSync } from 'node:fs';
 import { HOLD_FILE, HOLD_TEXT } from '../model/cluster/boot-hold.ts';
-import type { LocalNode } from '../model/cluster/local-node.ts';
-import { readText } from '../state/durable.ts';
+import type { ConfigFiles, LocalNode } from '../model/cluster/local-node.ts';
+import { fileFailure, readText, writeDurable } from '../state/durable.ts';
+import { execFile } from '../system/exec.ts';
+import { CLUSTER_FS, listFiles } from '../util/cluster-files.ts';
 
+const LIST_TIMEOUT_MS = 20_000;
+
+/** `root`: a directory that stands for `/`. */
 export function systemNode(root = ''): LocalNode {
-  return { hasCurrentHold: () => readText(`${root}/etc/${HOLD_FILE}`) === HOLD_TEXT };
+  return {
+    hasCurrentHold: () => readText(`${root}/etc/${HOLD_FILE}`) === HOLD_TEXT,
+    readConfigs: () => readConfigs(`${root}${CLUSTER_FS}`),
+    writeGuestConfig: (path, text) => void writeDurable(`${root}${CLUSTER_FS}/${path}`, text),
+    runningVmids: () =>
+      list(`${root}/sys/class/net`)
+        .flatMap((name) => /^(?:veth|tap)(\d+)i\d+$/.exec(name)?.[1] ?? [])
+        .map(Number),
+    async volumesOf(storage, vmid) {
+      const { exitCode, stdout } = await execFile({
+        file: `${root}/usr/sbin/pvesm`,
+        args: ['list', storage, '--vmid', String(vmid)],
+        env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
+        stdin: '',
+        timeoutMs: LIST_TIMEOUT_MS,
+      });
+      return exitCode === 0 ? (stdout.match(/^\S+:\S+/gm) ?? []) : null;
+    },
+  };
+}
+
+function readConfigs(pve: string): ConfigFiles {
+  const ofGuests = list(`${pve}/nodes`).flatMap((node) => [
+    `nodes/${node}/lxc/`,
+    `nodes/${node}/qemu-server/`,
+  ]);
+  const files: Record<string, string> = {};
+  for (const dir of ['', 'firewall/', 'priv/proxwarden/inventory/', ...ofGuests]) {
+    const read = (name: string): string | null => readText(`${pve}/${dir}${name}`);
+    const entries = list(`${pve}/${dir}`);
+    // In the gap of a rename by Proxmox VE, a file has only its temporary name.
+    const hasGap = entries.some((entry) => entry.startsWith('.fuse_hidden'));
+    for (const entry of entries) {
+      const name = hasGap ? entry.replace(/\.tmp\.\d+$/, '') : entry;
+      if (!/^\w.*\.(?:conf|cfg|fw|ya?ml)$/.test(name)) continue;
+      const text = read(name) ?? read(entry) ?? read(name);
+      if (text !== null) files[dir + name] = text;
+    }
+  }
+  return files;
+}
+
+function list(dir: string): string[] {
+  try {
+    return existsSync(dir) ? listFiles(dir) : [];
+  } catch (error) {
+    throw fileFailure(dir, `list ${dir}`, error);
+  }
 }

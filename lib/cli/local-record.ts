@@ -2,11 +2,25 @@
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { followMarkerRule, heldSince, hostBootTime } from '../act/fence/marker-rule.ts';
+import type { NodeContext } from '../act/fence/repair-database.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { secretLocations } from '../inventory/secret-locations.ts';
+import type { Reporter } from '../model/events.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { Isolation } from '../model/state/own-node.ts';
 import { fileFailure, readText, writeDurable } from '../state/durable.ts';
-import { isolationOf, isSharedByNodes, mergeRecord, recordDir, saveRecord } from '../state/local-record.ts';
+import {
+  isolationOf,
+  isSharedByNodes,
+  mergeRecord,
+  openCheckedState,
+  recordDir,
+  saveRecord,
+} from '../state/local-record.ts';
 import { withLockSync } from '../state/lock/lock.ts';
+import { quorateMembers } from '../state/lone-record.ts';
+import type { StateStore } from '../state/store.ts';
 import { localCopyOf } from '../system/shared-files.ts';
 import { asPast } from '../tell/notify/at-delivery.ts';
 import type { Notifier } from '../tell/notify/notifier.ts';
@@ -16,24 +30,50 @@ import { createDirectory } from '../util/directory.ts';
 import { LockedError, StateError } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { formatDuration, MINUTE_MS } from '../util/units.ts';
+import type { Invocation } from './command.ts';
+import { printWarnings } from './terminal/print.ts';
 
 /** A power cut may cost pmxcfs its last writes, which is not worth an alert. */
 const TOLERATED_LOSS_MS = 2 * MINUTE_MS;
 
-/** Passes on what this node has recorded without quorum, and what the shared state has lost. */
-export async function rejoin(context: ActContext, notifier: Notifier): Promise<void> {
-  const { inventory, state, runtime, reporter } = context;
-  await withQuorum(context, async () => {
-    const lostMs = await mergeRecord(state, runtime);
+/** Opens the state directory. `report` gets the alert if a shared state has gone back in time. */
+export function openSharedState(dir: string, runtime: Runtime, report: Reporter['report']): StateStore {
+  return openCheckedState(dir, runtime, (lostMs) => {
     if (lostMs > TOLERATED_LOSS_MS)
-      reporter.report({
+      report({
         kind: 'note',
         level: 'warn',
         container: null,
         urgent: true,
         title: 'the shared state is outdated',
-        text: `${state.dir} has gone back by ${formatDuration(lostMs)}, probably because an outdated node has replaced /etc/pve. Guest configs, pauses and inventory edits from that time may be lost. Run \`proxwarden status\`.`,
+        text: `${dir} has gone back by ${formatDuration(lostMs)}, probably because an outdated node has replaced /etc/pve. Guest configs and inventory edits from that time may be lost. Run \`proxwarden status\`.`,
       });
+  });
+}
+
+/** Why this node's polls work from its local record; null: they use the state directory. */
+export async function findIsolation(dir: string, runtime: Runtime): Promise<Isolation | null> {
+  return isolationOf(dir) ?? ((await heldSince(dir, runtime)) === null ? null : 'boot-hold');
+}
+
+/** Brings into the shared state and the configs what only this node has. */
+export async function settleWithCluster(context: NodeContext): Promise<void> {
+  await withQuorum(context, () => mergeRecord(context.state, context.runtime));
+  await withQuorum(context, () => followMarkerRule(context));
+}
+
+/** For a run that has failed, for example without an inventory or a token. The peer's guests may be waiting for this. */
+export async function settleWithoutSession(dir: string, { runtime, io }: Invocation): Promise<void> {
+  if (quorateMembers(dir) === null) return;
+  const report: Reporter['report'] = (event) => printWarnings(io, event.kind === 'note' ? [event.text] : []);
+  await settleWithCluster({ runtime, state: openSharedState(dir, runtime, report), reporter: { report } });
+}
+
+/** Passes on what this node has recorded without quorum, and what the shared state has lost. */
+export async function rejoin(context: ActContext, notifier: Notifier): Promise<void> {
+  const { inventory, state, runtime } = context;
+  await settleWithCluster(context);
+  await withQuorum(context, async () => {
     const outbox = openOutbox(recordDir(state.local), runtime);
     const unsent = outbox.waiting();
     // The isolation has ended, and with it all that this node has concluded about the others.
@@ -47,16 +87,12 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
 
 export async function updateRecord(context: ActContext): Promise<void> {
   const { state, runtime } = context;
+  await settleWithCluster(context);
   await withQuorum(context, async () => saveRecord(state, await hostBootTime(runtime), runtime));
 }
 
-export async function hostBootTime(runtime: ActContext['runtime']): Promise<number> {
-  const upMs = (await runtime.machine?.())?.upMs ?? 0;
-  return runtime.clock.now() - upMs;
-}
-
 /** A damaged record must not end the protection. */
-async function withQuorum({ state, reporter }: ActContext, work: () => Promise<void>): Promise<void> {
+async function withQuorum({ state, reporter }: NodeContext, work: () => Promise<void>): Promise<void> {
   if (!isOnClusterFs(state.dir) || isolationOf(state.dir) !== null) return;
   try {
     await work();

@@ -19,7 +19,7 @@ import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
 import { LineageCache } from '../observe/cluster/lineage-cache.ts';
 import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
 import { stateLocation } from '../state/directory/location.ts';
-import { forkState, isolationOf } from '../state/local-record.ts';
+import { forkState } from '../state/local-record.ts';
 import { thisProcess } from '../state/lock/owner.ts';
 import { openOperations } from '../state/operations.ts';
 import { openState } from '../state/store.ts';
@@ -37,7 +37,13 @@ import { connectClusters } from './connect.ts';
 import { inventoryPath, stateDir, type CommonArgs } from './directories.ts';
 import { recordEvents, toEventRecord } from './event-log.ts';
 import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
-import { rejoin, updateRecord } from './local-record.ts';
+import {
+  findIsolation,
+  openSharedState,
+  rejoin,
+  settleWithoutSession,
+  updateRecord,
+} from './local-record.ts';
 import { aliasesOf, followRenames, whileNamesApply, withNamesIn, withStoredNames } from './renames.ts';
 import { printWarnings } from './terminal/print.ts';
 
@@ -186,7 +192,11 @@ export async function withSession<T>(
   options: SessionOptions,
   work: (session: Session) => T | Promise<T>,
 ): Promise<T> {
-  const session = await openSession(args, invocation, options);
+  const session = await openSession(args, invocation, options).catch(async (error: unknown) => {
+    if (options.despiteIsolation === true && args.dryRun !== true)
+      await settleWithoutSession(stateDir(args, invocation), invocation);
+    throw error;
+  });
   try {
     return await work(session);
   } finally {
@@ -221,8 +231,14 @@ export async function openSession(
       ? () => Promise.resolve([])
       : lastValidSaver(opened, runDirsOf(args, invocation));
   const dir = stateDir(args, invocation);
-  const isolation = options.despiteIsolation === true ? isolationOf(dir) : null;
-  const store = isolation === null ? openState(dir, runtime) : await forkState(dir, isolation, runtime);
+  const isolation = options.despiteIsolation === true ? await findIsolation(dir, runtime) : null;
+  // The reporter needs the state, and renames may update that first.
+  const early: Event[] = [];
+  let report = (event: Event): void => void early.push(event);
+  const store =
+    isolation === null
+      ? openSharedState(dir, runtime, (event) => report(event))
+      : await forkState(dir, isolation, runtime);
   store.assertSupported();
   store.read();
   if (args.dryRun !== true) saveCache();
@@ -302,7 +318,8 @@ export async function openSession(
   const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)
     reporter.report({ kind: 'note', level: 'warn', container: null, text });
-  for (const note of renameNotes) reporter.report(note);
+  report = (event) => reporter.report(event);
+  for (const note of [...early, ...renameNotes]) report(note);
   const keepsRecord = options.steps === true && args.dryRun !== true;
   const session: Session = {
     isolation,

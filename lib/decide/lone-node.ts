@@ -3,6 +3,7 @@
  * node from a partition, so an operator always confirms. Pure.
  */
 
+import type { ClusterView } from '../model/cluster/observation.ts';
 import { SAME_BOOT_MS } from '../model/cluster/two-node.ts';
 import type { Cluster } from '../model/inventory/inventory.ts';
 import { advice, nextStep, type Remedy } from '../model/remedy.ts';
@@ -79,6 +80,7 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
   const outdated = outdatedRefusal(state, nodes);
   if (outdated !== null) return outdated;
   if (response !== null) return { why: response, ...next };
+  if (view?.hasWeightedVotes === true) return weightedVotesRefusal(situation, view, nodes);
   if (view?.leftAlone === undefined)
     return {
       why: view?.problems.join('; ') ?? `${cluster} has no guests`,
@@ -95,6 +97,22 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
       };
 }
 
+/** Only the operator can lower the votes, so the question of `needsAttestation` is part of the advice. */
+function weightedVotesRefusal(
+  situation: Omit<Situation, 'now'>,
+  view: ClusterView,
+  nodes: TwoNodes,
+): Refusal {
+  const { cluster, node, other } = nodes;
+  const next = `power on ${other}`;
+  const steps = advice`${next}. If it has failed, and has not taken over guests while ${node} was off, ${lowerVotes(view, nodes)}, then ${failOver(situation, { cluster, node: other }, { runOn: node })}`;
+  return {
+    why: 'ProxWarden does not lower the votes, because the nodes do not have one vote each',
+    next,
+    ...nextStep(ifFailed(steps)),
+  };
+}
+
 export function hasRebooted({ ownNode }: State, bootedAt: number): boolean {
   return Math.abs(bootedAt - (ownNode?.quorum?.bootedAt ?? Infinity)) > SAME_BOOT_MS;
 }
@@ -102,4 +120,27 @@ export function hasRebooted({ ownNode }: State, bootedAt: number): boolean {
 /** Whether the other node may have had quorum alone while this one was off. Only an operator can know that. */
 export function needsAttestation(state: State, bootedAt: number): boolean {
   return hasRebooted(state, bootedAt) && state.ownNode?.quorum?.online.length !== 1;
+}
+
+/** The guests of an isolated node that should be running there, and did not pass their last checks. */
+export function ownGuestsDown({ containers, ownNode }: State): string[] {
+  return Object.entries(containers).flatMap(([name, { current, verdict, stoppedByHand }]) =>
+    current !== null &&
+    current.node === ownNode?.name &&
+    verdict?.kind !== 'healthy' &&
+    stoppedByHand === null
+      ? [name]
+      : [],
+  );
+}
+
+/** Those that quorum would start: after a boot, or because an interrupted operation has stopped them (`busy`). */
+export function guestsAwaitingQuorum(
+  { state, observation }: Pick<Situation, 'state' | 'observation'>,
+  cluster: string,
+  busy: ReadonlyMap<string, string>,
+): string[] {
+  const survivor = observation.clusters[cluster]?.leftAlone;
+  if (survivor === undefined) return [];
+  return ownGuestsDown(state).filter((name) => busy.has(name) || hasRebooted(state, survivor.bootedAt));
 }

@@ -52,6 +52,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   fences: 'evidence',
   backupLocks: 'evidence',
   onbootOff: 'evidence',
+  hasWeightedVotes: 'evidence',
   problems: 'evidence',
   remedies: 'evidence',
 };

@@ -11,9 +11,12 @@ import type { Isolation } from '../model/state/own-node.ts';
 import type { State } from '../model/state/state.ts';
 import { isClusterFsRunning } from '../system/shared-files.ts';
 import type { Clock } from '../util/clock.ts';
+import { StateError } from '../util/errors.ts';
+import { once } from '../util/once.ts';
 import { stateLocation } from './directory/location.ts';
 import { hasQuorum, readMembership } from './directory/members.ts';
 import { lastPollOn } from './installed-nodes.ts';
+import { hasMarker, quorateMembers, readLoneRecord, writeLoneRecord } from './lone-record.ts';
 import { savedConfig } from './saved-configs.ts';
 import { openState, type StateStore } from './store.ts';
 
@@ -45,7 +48,9 @@ function openRecord(stateDir: string, deps: Deps): StateStore {
 /** For commands that only read: the state that has this node's last poll, and the directory with the journals. */
 export function openLatestState(stateDir: string, deps: Deps): Pick<StateStore, 'dir' | 'local' | 'read'> {
   const isolation = isolationOf(stateDir);
-  if (isolation === null) return openState(stateDir, deps);
+  const node = quorateMembers(stateDir)?.node;
+  // With its marker, the node may be waiting in its boot hold.
+  if (isolation === null && (node === undefined || !hasMarker(node))) return openState(stateDir, deps);
   const record = openRecord(stateDir, deps);
   if (isolation === 'no-cluster-fs') return record;
   const shared = openState(stateDir, deps);
@@ -54,7 +59,7 @@ export function openLatestState(stateDir: string, deps: Deps): Pick<StateStore, 
 
 /** Makes the record the working state of an isolated node. */
 export async function forkState(stateDir: string, isolation: Isolation, deps: Deps): Promise<StateStore> {
-  const shared = isolation === 'no-quorum' ? openState(stateDir, deps) : null;
+  const shared = isolation === 'no-cluster-fs' ? null : openState(stateDir, deps);
   const store = openRecord(stateDir, deps);
   if (store.read().ownNode?.forkedFrom !== undefined) return store;
   await store.update((record) => {
@@ -67,30 +72,58 @@ export async function forkState(stateDir: string, isolation: Isolation, deps: De
 }
 
 /**
- * Brings into the shared state what only the record has. Returns how far that state had gone back in time, in ms. It is
- * safe to repeat.
+ * The shared state, with updates that first restore what it has lost. A joining node's database can replace it in the
+ * middle of a poll, whose heartbeat would then hide the loss. `onLoss` gets how far it had gone back in time, in ms,
+ * unless the repair of the configs reports that.
  */
-export async function mergeRecord(shared: StateStore, deps: Deps): Promise<number> {
+export function openCheckedState(stateDir: string, deps: Deps, onLoss: (lostMs: number) => void): StateStore {
+  const shared = openState(stateDir, deps);
+  if (!isSharedByNodes(shared)) return shared;
+  const store = once(() => openRecord(stateDir, deps));
+  const restore = (state: State): number => {
+    try {
+      const record = store().read();
+      const lostMs = lostTimeMs(state, record);
+      if (lostMs === 0) return 0;
+      restoreLost(state, structuredClone(record), store());
+      const lone = readLoneRecord();
+      if (lone === null) return lostMs;
+      writeLoneRecord({ ...lone, isReplaced: true });
+    } catch (error) {
+      // A damaged record must not end the protection. Each run reports it when it saves the record.
+      if (!(error instanceof StateError)) throw error;
+    }
+    return 0;
+  };
+  return {
+    ...shared,
+    async update(mutate, options) {
+      let lostMs = 0;
+      const written = await shared.update((state) => {
+        lostMs = restore(state);
+        mutate(state);
+      }, options);
+      if (lostMs > 0) onLoss(lostMs);
+      return written;
+    },
+  };
+}
+
+/** Brings into `shared`, a checked state, what only the record has. It is safe to repeat. */
+export async function mergeRecord(shared: StateStore, deps: Deps): Promise<void> {
   const store = openRecord(shared.dir, deps);
-  if (!isAhead(store.read(), shared.read())) return 0;
-  let lostMs = 0;
+  if (!isAhead(store.read(), shared.read())) return;
   await shared.update((state) => {
-    const record = structuredClone(store.read());
-    const { ownNode, ...own } = record;
+    const { ownNode, ...own } = structuredClone(store.read());
     // Nobody else has had quorum meanwhile, so the record is the continuation.
     if (ownNode?.forkedFrom === digestOf(shared.read())) return replace(state, own);
-    lostMs = lostTimeMs(state, record);
-    if (lostMs > 0) restoreLostCopies(state, record, store);
     if (ownNode?.forkedFrom === undefined) return;
     for (const [place, confirmation] of Object.entries(own.fenceConfirmed))
       if (confirmation.at === ownNode.lowering?.at) state.fenceConfirmed[place] = confirmation;
     // The next run reports the end of the isolation.
-    const { sight } = own.needs;
-    if (sight !== undefined && sentOf(sight) !== undefined)
-      state.needs['sight'] = inheritSent(state.needs['sight'] ?? sight, sentOf(sight));
+    keepSentAlerts(state, own, ['sight', `boot-hold ${ownNode.name}`]);
   });
   await store.update(({ ownNode }) => void delete ownNode?.forkedFrom);
-  return lostMs;
 }
 
 /** Whether this node's record has yet to be merged into the shared state. */
@@ -127,15 +160,34 @@ function lostTimeMs(shared: State, { ownNode }: State): number {
   return Math.max(0, ownNode.polledAt - (lastPollOn(shared, ownNode.name) ?? Infinity));
 }
 
-/** With these entries back, the next poll finds that the cluster lacks their configs (decide/copies/outdated-view.ts). */
-function restoreLostCopies(state: State, { containers, followed, ownNode }: State, store: StateStore): void {
+/**
+ * With the newer copies back, a poll finds that the cluster lacks their configs (decide/copies/outdated-view.ts). Fields
+ * are only replaced, as a shallow update requires.
+ */
+function restoreLost(state: State, record: State, store: StateStore): void {
+  const { containers, followed, ownNode, paused } = record;
+  if (ownNode?.polledAt === undefined) return;
   for (const [name, guest] of Object.entries(containers)) {
     const known = state.containers[name]?.current?.epoch ?? state.forgotten[name]?.epoch ?? 0;
     if (guest.current === null || guest.current.epoch <= known) continue;
     state.containers[name] = { ...guest, savedConfig: savedConfig(store, name, guest.current.epoch) };
-    if (Object.hasOwn(followed, name)) state.followed[name] = followed[name];
+    if (Object.hasOwn(followed, name)) state.followed = { ...state.followed, [name]: followed[name] };
   }
-  if (ownNode?.polledAt !== undefined) state.runners[ownNode.name] = ownNode.polledAt;
+  const partedAt = lastPollOn(state, ownNode.name) ?? 0;
+  if (paused !== null && paused.since > partedAt) state.paused ??= paused;
+  const begun = Object.entries(record.maintenance).filter(([, { since }]) => since > partedAt);
+  state.maintenance = { ...Object.fromEntries(begun), ...state.maintenance };
+  keepSentAlerts(state, record, Object.keys(record.needs));
+  // The polls have had no gap.
+  if ((record.lastRunAt ?? 0) > (state.lastRunAt ?? 0)) state.recentRuns = record.recentRuns;
+  state.runners = { ...state.runners, [ownNode.name]: ownNode.polledAt };
+}
+
+/** An alert that this node has sent still gets its all-clear. */
+function keepSentAlerts(state: State, { needs }: State, keys: readonly string[]): void {
+  for (const [key, need] of Object.entries(needs))
+    if (keys.includes(key) && sentOf(need) !== undefined)
+      state.needs = { ...state.needs, [key]: inheritSent(state.needs[key] ?? need, sentOf(need)) };
 }
 
 function replace(target: State, source: State): void {

@@ -8,15 +8,23 @@ import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { type Operation, dataOf } from '../../model/operation.ts';
-import { countDoneSteps, isRollbackOfFailure, phaseOf } from '../../model/phase.ts';
+import {
+  beginRollback,
+  countDoneSteps,
+  hasRequestedStart,
+  isRollbackOfFailure,
+  phaseOf,
+} from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { isSharedByNodes } from '../../state/local-record.ts';
 import { hasJobEnded } from '../../state/lock/job.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
 import {
   BlockedError,
   FailedError,
   LockedError,
+  ReadOnlyStateError,
   messageOf,
   DeferredError,
   StateError,
@@ -34,7 +42,7 @@ import { withHeartbeat, waitForOwnerHeartbeat } from '../operation/heartbeat.ts'
 import { guestFromJournal } from '../operation/journal-guest.ts';
 import { estimatorFromJournals } from '../operation/journals.ts';
 import { finishInterrupted, runningTaskText } from '../operation/manual-operation.ts';
-import type { OperationOutcome } from '../operation/outcome.ts';
+import { errorToCause, type OperationOutcome } from '../operation/outcome.ts';
 import { withNextStep } from '../operation/repeat-reads.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
 import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
@@ -166,6 +174,7 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
         `${op.id} (${op.container}) stopped after ${stepLabel(lastCompletedStep(op))}: ${messageOf(error)}; no further requests were sent`,
         { hint: resumeHint(op), cause: error },
       );
+    if (error instanceof ReadOnlyStateError) throw lostQuorumError(op, error);
     if (error instanceof DeferredError) {
       // An operation does not age while it waits for others.
       recordWait(op, begunAt, context.runtime.clock.now());
@@ -182,6 +191,22 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
   await finishOperation(operation, outcome);
   await releaseClaim(operation);
   return outcome;
+}
+
+/** The refused write has changed nothing, but the operation has. */
+function lostQuorumError(op: Operation, cause: ReadOnlyStateError): ReadOnlyStateError {
+  const downtime = hasLeftGuestStopped(op) ? `; ${op.container} stays stopped until quorum returns` : '';
+  return new ReadOnlyStateError(
+    `${op.id} (${op.container}) stopped after ${stepLabel(lastCompletedStep(op))}, because this node has lost quorum${downtime}`,
+    { hint: 'the next run with quorum resumes it; run `proxwarden status` for the next step', cause },
+  );
+}
+
+/** Whether a move has stopped its source, and has never started a copy. */
+export function hasLeftGuestStopped(op: Operation): boolean {
+  return (
+    op.kind === 'failover' && op.data.weStopped && !hasRequestedStart(op) && op.data.started.length === 0
+  );
 }
 
 function lastCompletedStep(op: Operation): string {
@@ -219,6 +244,11 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
     if (dataOf(op, 'start')?.autostart !== undefined)
       return { status: 'cancelled', text: 'the start is too old to resume, and is decided again' };
+    // No node can journal its wait for quorum. The source has all data, and its start is checked like any other.
+    if (isSharedByNodes(context.state) && hasLeftGuestStopped(op)) {
+      beginRollback(op, errorToCause(new FailedError('the move is too old to resume')));
+      return runFailover(context, actionOf(op));
+    }
     await abandonCopy(context);
     return {
       status: 'error',

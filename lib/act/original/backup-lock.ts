@@ -4,6 +4,7 @@
  */
 
 import { copyName } from '../../decide/copies/names.ts';
+import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -12,6 +13,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { BlockedError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
+import { backupLockWaiter } from '../operation/guest-lock.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
@@ -57,6 +59,16 @@ export function staleLockFinding(
       : `${what}, and no backup is running on ${node}; planned action: unlock the guest`,
     act: reconcileAction(guest, `${isLocked ? 'unlock' : 'power off'} ${key}`, steps),
   };
+}
+
+/** Unlocks a guest that is about to be started. A backup that ends without quorum cannot remove its lock. */
+export async function clearInterruptedBackup(context: OperationContext, copy: CopyLocation): Promise<void> {
+  const { inventory, signal } = context;
+  if (inventory.clusters[copy.cluster]?.shell == null) return;
+  const api = await quorateApi(context, copy.cluster);
+  const { lock } = await api.guestDetail(copy.node, copy.vmid, { signal });
+  if (mayBeBackupLock(lock) && !(await backupLockWaiter(context, copy)()))
+    await removeBackupLock(context, copy);
 }
 
 /** Removes the lock. Idempotent. The node refuses while a backup or a task of this guest runs there. */

@@ -26,6 +26,7 @@ import { assertSameGuest } from '../operation/current-copy.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
+import { clearInterruptedBackup } from './backup-lock.ts';
 import { waitUntilVmIdle } from './busy-vm.ts';
 import { reinstateOriginal } from './reinstate.ts';
 import { unretire } from './retire.ts';
@@ -199,6 +200,7 @@ export async function restartSource(
   const { op } = context;
   const { cluster, node } = action.from;
   const api = await quorateApi(context, cluster);
+  if (op.data.weStopped) await clearInterruptedBackup(context, action.from);
   const sentence = `the failover ${op.id} of ${op.container} was undone; this is the current copy.`;
   await unretire(context, api, action.from, { onboot: op.data.onboot, sentence });
   if (!op.data.weStopped) return `${guestLabel(action.from)} on ${node} is back in its previous state`;

@@ -1,10 +1,12 @@
 /** `proxwarden failover`: moves guests on request, executes a plan, or resumes an operation. */
 
 import { takeOverOperation } from '../../act/failover/execute.ts';
+import { hostBootTime } from '../../act/fence/marker-rule.ts';
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
+import { hasRebooted } from '../../decide/lone-node.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { FailoverRequest } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -15,13 +17,13 @@ import { parseDuration } from '../../util/units.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { confirmAlone, refuseOnOutdatedNode } from '../move/confirm-alone.ts';
+import { confirmAlone, refuseOnOutdatedNode, startsAfterLowering } from '../move/confirm-alone.ts';
 import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts';
 import { moveSeveral } from '../move/move-several.ts';
 import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
 import { brokenInventoryText, requireGuest, withSession, type Session } from '../session.ts';
-import { printOut, printWarnings } from '../terminal/print.ts';
+import { printErr, printOut, printWarnings } from '../terminal/print.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
 
 interface FailoverArgs extends CommonArgs, RequesterArgs {
@@ -73,11 +75,19 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
       return executePlan(session, { ...confirming, names, plan: args.plan, command: 'failover' });
     if (args.node !== undefined && session.isolation !== null) {
       const place = resolveNodeKey(session.inventory, session.state.read(), args.node);
+      const hasBooted = hasRebooted(session.state.read(), await hostBootTime(session.runtime));
       const isAgreed = await confirmAlone(session, place, confirming);
-      if (!args.dryRun)
-        return withSession(args, invocation, { ...options, despiteIsolation: false, quiet: true }, (shared) =>
-          several(shared, names, { ...confirming, confirmOff: place, yes: args.yes || isAgreed }),
+      if (!args.dryRun) {
+        const code = await withSession(
+          args,
+          invocation,
+          { ...options, despiteIsolation: false, quiet: true },
+          (shared) => several(shared, names, { ...confirming, confirmOff: place, yes: args.yes || isAgreed }),
         );
+        for (const line of await startsAfterLowering(session, hasBooted))
+          (args.json ? printErr : printOut)(invocation.io, line);
+        return code;
+      }
     } else if (args.node !== undefined) await refuseOnOutdatedNode(session);
     if (name === undefined || second !== undefined) return several(session, names, confirming);
     const guest = requireGuest(session.inventory, name);

@@ -2,6 +2,7 @@
 
 import type { ActContext } from '../../act/operation/context.ts';
 import { busyGuests } from '../../act/operation/running.ts';
+import { endHold } from '../../act/run/end-hold.ts';
 import { reconcileFindings, reconcile } from '../../act/run/reconcile.ts';
 import { outdatedProblems, viewProblems } from '../../decide/view-problems.ts';
 import { readOldDisks } from '../../observe/cluster/old-disks.ts';
@@ -19,6 +20,7 @@ import { printOut, printWarnings } from '../terminal/print.ts';
 interface ReconcileArgs extends CommonArgs {
   readonly dryRun: boolean;
   readonly disks: boolean;
+  readonly endHold: boolean;
 }
 
 /** `cleanUp` removes the leftovers of features, which the core does not know. */
@@ -27,6 +29,13 @@ export async function runReconcile(
   invocation: Invocation,
   cleanUp: (context: ActContext) => Promise<void>,
 ): Promise<ExitCode> {
+  if (args.endHold)
+    return withSession(args, invocation, { despiteBroken: true }, async (session) => {
+      const lines = await endHold(session, args);
+      const results = lines.map((text) => ({ container: null, text, needsPerson: false }));
+      invocation.io.out(args.json ? toJson(results) : lines.join('\n'));
+      return EXIT.ok;
+    });
   return withSession(args, invocation, { steps: true }, async (session) => {
     const { inventory, state, apis, runtime, signal } = session;
     const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });

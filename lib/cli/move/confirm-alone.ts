@@ -1,6 +1,8 @@
 /** The first part of `failover --node` on the remaining node of two: the questions, and the lowering of the votes. */
 
 import { checkConfirmable } from '../../act/fence/confirm.ts';
+import { hostBootTime } from '../../act/fence/marker-rule.ts';
+import { autostartGuestsOf, awaitStarts } from '../../act/run/await-starts.ts';
 import { assertMayContinueAlone, continueAlone } from '../../act/run/continue-alone.ts';
 import { loneNodeOf, recordNewerCopies } from '../../act/run/newer-copies.ts';
 import { decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
@@ -11,14 +13,12 @@ import { powerOffOutdated } from '../../decide/remedies/running-node.ts';
 import { pauseText } from '../../decide/suspensions.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
-import { readAutostartGuests } from '../../observe/nodes/shell-reads.ts';
 import { noQuorumError } from '../../state/directory/members.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { BlockedError, InputError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { commandLineOf } from '../command.ts';
-import { hostBootTime } from '../local-record.ts';
-import type { Session } from '../session.ts';
+import { withSession, type Session } from '../session.ts';
 import { prompterFor } from '../terminal/prompt.ts';
 import { operatorName } from '../user-name.ts';
 import { confirmationPrompt, type ConfirmArgs } from './confirm-off.ts';
@@ -45,6 +45,10 @@ export async function confirmAlone(
   args: ConfirmArgs & { readonly despitePause: boolean },
 ): Promise<boolean> {
   const { inventory, invocation, runtime, state } = session;
+  if (session.isolation === 'boot-hold')
+    throw new BlockedError('both nodes are online, and the guests of this one wait in its boot hold', {
+      hint: 'run `proxwarden reconcile --end-hold`',
+    });
   const nodes = loneNodeOf(session);
   if (nodes === null || place !== nodeKey({ cluster: nodes.cluster, node: nodes.other }))
     throw noQuorumError();
@@ -100,10 +104,18 @@ export async function confirmAlone(
   return isAsked;
 }
 
-async function autostartText(session: Session, { cluster: name, node }: TwoNodes): Promise<string> {
-  const cluster = session.inventory.clusters[name];
-  const host = session.state.read().clusters[name]?.nodes.find((known) => known.name === node)?.ip ?? node;
-  const guests = cluster && (await readAutostartGuests({ ...session, cluster }, { node, host }));
+/** Reports the guests that quorum has started. `isolated`: the session in which the votes were lowered. */
+export async function startsAfterLowering(isolated: Session, hasBooted: boolean): Promise<string[]> {
+  const { args, invocation } = isolated;
+  const nodes = loneNodeOf(isolated);
+  if (nodes === null) return [];
+  return withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) =>
+    awaitStarts(shared, nodes, hasBooted),
+  );
+}
+
+async function autostartText(session: Session, nodes: TwoNodes): Promise<string> {
+  const guests = await autostartGuestsOf(session, nodes);
   return guests == null
     ? 'all its guests with onboot=1'
     : listed(guests.map(labelWithName), Infinity) || 'no guests';

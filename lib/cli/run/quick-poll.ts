@@ -20,6 +20,7 @@ import {
 } from '../../observe/checks/quick-poll.ts';
 import { openCheckSchedule } from '../../observe/checks/schedule.ts';
 import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
+import { hasPeerMarker } from '../../state/lone-record.ts';
 import type { Invocation } from '../command.ts';
 import { connectClusters } from '../connect.ts';
 import type { Session } from '../session.ts';
@@ -30,6 +31,7 @@ type RunContext = Pick<Session, 'inventory' | 'operations'>;
 
 interface FullRun extends RunContext, QuickPollPlan, Pick<RunResult, 'state' | 'observation'> {
   readonly at: number;
+  readonly stateDir: string;
   readonly run: IterationResult;
   readonly oldCopies: readonly Copy[];
 }
@@ -58,6 +60,7 @@ export class QuickPoller {
     this.#last = null;
     if (last === null || startedAt + this.#pace.everyMs > last.at + QUICK_POLL_WINDOW_MS) return null;
     if ((await openInventory()).inventory.digest !== last.inventory.digest) return null;
+    if (hasPeerMarker(last.stateDir)) return null;
     const recovered = recoveredSince(last);
     if (recovered === null) return null;
     const schedule = openCheckSchedule(this.#folder, last, { now: startedAt, everyMs: this.#pace.everyMs });
@@ -73,7 +76,7 @@ export class QuickPoller {
   recordFullRun(
     at: number,
     run: IterationResult,
-    { inventory, operations }: RunContext,
+    { inventory, operations, state: { dir: stateDir } }: RunContext & Pick<Session, 'state'>,
     result: RunResult,
   ): void {
     this.#last = null;
@@ -89,7 +92,7 @@ export class QuickPoller {
           plan.recovering.length === 0 || apiResponds(observation.clusters[cluster], node),
       );
     if (oldCopies.every((copy) => staysStopped(detailOfCopy(observation, copy))))
-      this.#last = { ...plan, at, run, inventory, operations, state, observation, oldCopies };
+      this.#last = { ...plan, stateDir, at, run, inventory, operations, state, observation, oldCopies };
   }
 
   /** No check reveals that an old copy was started, because either copy passes it. */

@@ -1,14 +1,14 @@
 /** A run on a node that cannot write the shared state. It polls and alerts, and changes nothing in the cluster. */
 
 import { checkGuests, resultOf, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
+import { heldSince, hostBootTime, PEER_POLL_MS } from '../../act/fence/marker-rule.ts';
 import { decide } from '../../decide/decide.ts';
 import { internalProblem } from '../../decide/view-problems.ts';
 import type { Isolation } from '../../model/state/own-node.ts';
-import { isolationOf } from '../../state/local-record.ts';
 import { isolationAlert } from '../../tell/notify/node-alerts.ts';
 import { sendOnlyAlert } from '../../tell/notify/send-alerts.ts';
 import { stateDir } from '../directories.ts';
-import { hostBootTime } from '../local-record.ts';
+import { findIsolation } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
 import type { Turn } from './series.ts';
@@ -24,8 +24,15 @@ export async function runIsolated(
   const decisions = decide({ ...poll, inventory, state: state.read(), now: runtime.clock.now() });
   const counted = { ...poll, decisions, findings: [] };
   const result = resultOf(session, counted, { outcomes: [], failures: [] });
-  if (options.only !== undefined || isolationOf(stateDir(args, invocation)) === null) return result;
-  const alert = isolationAlert(result, { inventory, isolation, bootedAt: await hostBootTime(runtime) });
+  const dir = stateDir(args, invocation);
+  if (options.only !== undefined || (await findIsolation(dir, runtime)) !== isolation) return result;
+  if (runtime.clock.now() - ((await heldSince(dir, runtime)) ?? 0) < PEER_POLL_MS) return result;
+  const alert = isolationAlert(result, {
+    inventory,
+    isolation,
+    busy: poll.busy,
+    bootedAt: await hostBootTime(runtime),
+  });
   const errors = await sendOnlyAlert(session, alert);
   // Only an alert that asks for a confirmation may be followed by further questions.
   const isAsking = alert.action !== undefined && state.read().needs[alert.key]?.toldAt != null;

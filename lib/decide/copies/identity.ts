@@ -34,7 +34,7 @@ export interface Subject {
   readonly guest: ProtectedGuest;
   readonly observation: Pick<Observation, 'clusters'>;
   readonly record:
-    | Pick<GuestState, 'current' | 'attempts' | 'identity' | 'known' | 'configLostAt'>
+    | Pick<GuestState, 'current' | 'attempts' | 'identity' | 'known' | 'configLostAt' | 'repairedEpoch'>
     | undefined;
 }
 

@@ -145,7 +145,7 @@ function hasServed({ guest, observation, record }: Seen, old: Copy, current: Cop
   // An autostart block turns an operator's start into a request to the HA manager.
   if (start?.by === 'operator' || isHaStartRequested(findGuard(view, old)?.entry)) return true;
   // An operator who puts a lost config back has chosen that copy.
-  if (record?.configLostAt !== undefined) return false;
+  if (record?.configLostAt !== undefined && record.repairedEpoch !== current.epoch) return false;
   if ((detailOfCopy(observation, current)?.startedAt ?? view.at) - startedAt >= SERVED_MS) return true;
   // No boot starts such a guest. A host that did not know of the current copy has, after a confirmation.
   const usedAt = detail.startedAt ?? lastTask?.endedAt ?? 0;

@@ -31,3 +31,8 @@ export function quorateWithout(
 export function deviceVotes(state: string): boolean {
   return /^connected$/i.test(state);
 }
+
+/** ProxWarden lowers the expected votes only then. A node with more votes has quorum alone without any confirmation. */
+export function hasOneVoteEach(votes: VoteFacts['votes'] | undefined): boolean {
+  return Object.values(votes ?? {}).every((count) => count === 1);
+}

@@ -17,6 +17,7 @@ import { listed } from '../../util/text.ts';
 import { formatAgo } from '../../util/units.ts';
 import { canaryRatio, canaryShortfall } from '../canaries.ts';
 import { afterCableCheck, confirmOff, ensureOff, isPlugOn, switchOff } from '../remedies/failed-node.ts';
+import { hasOneVoteEach } from './quorum-without.ts';
 import { maxPollGapMs } from './unreachable-since.ts';
 import { unverifiedFences } from './verified-fences.ts';
 
@@ -31,8 +32,8 @@ export interface SurvivorFacts {
   readonly other: string;
   /** When the node booted, epoch ms by its own clock. */
   readonly bootedAt: number;
-  /** Votes in the cluster's configuration, without those of a QDevice. */
-  readonly votes: number;
+  /** By node, in the cluster's configuration. */
+  readonly votes: Readonly<Record<string, number>>;
   /** `unheard`: there is a QDevice, but the node's corosync-qdevice service has stopped. */
   readonly device: 'none' | 'silent' | 'unheard';
   /** `CT 101 (web)`, and its MAC addresses. */
@@ -74,7 +75,7 @@ export function whyNeverLowerVotes(
       why: 'the QDevice does not vote either',
       old: false,
     };
-  if (left.votes !== 2) return { why: 'the nodes do not have one vote each', old: false };
+  if (!hasOneVoteEach(left.votes)) return { why: 'the nodes do not have one vote each', old: false };
   if (known.state.ownNode?.name === node) return null;
   const own = guests.find(({ macs }) => macs.some((mac) => machine.macs.includes(mac)));
   if (own !== undefined || machine.addresses.some((address) => addresses.includes(address)))

@@ -12,19 +12,30 @@ const DROP_IN_DIRECTORY = 'systemd/system/pve-guests.service.d';
 export const HOLD_FILE = `${DROP_IN_DIRECTORY}/proxwarden-boot-hold.conf`;
 
 /**
+ * The marker rule, for a cluster of two. A node with quorum alone saves the configs in LONE_RECORD, and creates a marker:
+ * MARKER_PREFIX and its name, containing the name of its peer. A marker that exists while both are online shows whose
+ * database has won. That node's hold waits until the peer has repaired what it lost, and has removed the marker.
+ */
+export const MARKER_PREFIX = '/etc/pve/proxwarden/ran-alone-';
+export const LONE_RECORD = '/var/lib/proxwarden/record/alone.json';
+
+/**
  * Contains no quotes, since it is quoted once for systemd and once for a shell. Quorum is read as `startall` reads it,
  * from the mode of /etc/pve/local. While pmxcfs restarts, /etc/pve is empty, which must not be taken for a node without
- * a cluster.
+ * a cluster. A node without LONE_RECORD has nothing to repair, or no ProxWarden, so it removes the markers itself.
  */
 const SCRIPT = [
-  'n=0; last=;',
+  `n=0; last=; m=${MARKER_PREFIX}$(uname -n | cut -d. -f1);`,
   'say() { [ x$1 = x$last ] || echo boot hold: $*; last=$1; };',
-  `while [ $n -lt ${HOLD_SECONDS} ]; do`,
+  'quorate() { ls -ld /etc/pve/local 2>&1 | grep -q ^lrw; };',
+  `marked() { [ -e ${LONE_RECORD} ] && [ -s $m ] && grep -q [^-0-9A-Za-z]$(cat $m).:.*online.:.1 /etc/pve/.members; };`,
+  `while [ $n -lt ${HOLD_SECONDS} ] || marked || ! quorate; do`,
   'd=/etc/pve; [ -L $d/local ] || d=/etc/corosync;',
   '[ -e $d/corosync.conf ] || { say no corosync.conf; exit; };',
   'pgrep -ax pmxcfs | grep -q -e -l -e -fl && { say local mode; exit; };',
-  'if ls -ld /etc/pve/local 2>&1 | grep -q ^lrw;',
-  `then say quorate, waiting ${HOLD_SECONDS} s for current configs; n=$((n+1));`,
+  `if quorate; then n=$((n+1)); [ -e ${LONE_RECORD} ] || rm -f ${MARKER_PREFIX}*;`,
+  `if [ $n -le ${HOLD_SECONDS} ]; then say quorate, waiting ${HOLD_SECONDS} s for current configs;`,
+  'else say ran alone, waiting for ProxWarden on the other node, see proxwarden status; fi;',
   'else say waiting for quorum, configs may be outdated; n=0; fi;',
   'sleep 1; done; say starting guests',
 ].join(' ');

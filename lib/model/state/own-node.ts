@@ -14,5 +14,5 @@ export const OwnNode = z.object({
   lowering: z.object({ at: z.number(), by: z.string() }).optional(),
 });
 
-/** Why a node cannot write the shared state. */
-export type Isolation = 'no-quorum' | 'no-cluster-fs';
+/** Why a node cannot write the shared state. `boot-hold`: it could, but its peer has yet to repair the configs. */
+export type Isolation = 'no-quorum' | 'no-cluster-fs' | 'boot-hold';

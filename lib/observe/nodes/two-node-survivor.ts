@@ -3,6 +3,7 @@
  * has no quorum. Read-only.
  */
 
+import { hasOneVoteEach } from '../../decide/nodes/quorum-without.ts';
 import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../../decide/nodes/two-node.ts';
 import { ifFailed } from '../../decide/remedies/failed-node.ts';
 import { lowerVotes } from '../../decide/remedies/safeguards.ts';
@@ -55,7 +56,7 @@ export async function viewOfSurvivor(
  */
 async function withManualSteps(
   view: ClusterView,
-  { endpoint, node }: ClusterView['endpoints'][number],
+  { endpoint, node }: Pick<ClusterView['endpoints'][number], 'endpoint' | 'node'>,
   { api, runtime, signal }: ViewDeps,
   { clusters, lastSeenOnline }: State,
 ): Promise<ClusterView> {
@@ -155,7 +156,7 @@ async function viewThroughSurvivor(
       node,
       other: other.name,
       bootedAt,
-      votes: Object.values(votes).reduce((sum, vote) => sum + vote, 0),
+      votes,
       device: device !== null ? 'silent' : isQdeviceStopped ? 'unheard' : 'none',
       guests: guests.map(({ type, vmid, name }, index) => ({
         name: labelWithName({ type, vmid, name }),
@@ -186,10 +187,14 @@ async function viewThroughSurvivor(
     if (booted.bootedAlone !== undefined) return booted;
     const starts = refusal.old ? await readAutostartGuests(deps, { node, host }) : null;
     const more = refusal.old ? `, ${outdatedConfigsText(node, starts?.map(labelWithName) ?? null)}` : '';
-    return {
+    const refused = {
       ...unreachableView,
       problems: [`${node} has no quorum without ${other.name}, and ${refusal.why}${more}`],
     };
+    if (survivor.device !== 'none' || hasOneVoteEach(votes)) return refused;
+    return state.ownNode === undefined
+      ? await withManualSteps(refused, seen, deps, state)
+      : { ...refused, hasWeightedVotes: true };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return { ...unreachableView, problems: [...unreachableView.problems, messageOf(error)] };

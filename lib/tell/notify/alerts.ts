@@ -65,7 +65,9 @@ export function alertsOf(
 
 /** Whether `status` lists the alert at its top. The other alerts are visible in its tables and notes. */
 export function isShownInStatus(key: string): boolean {
-  return /^(container|down|sight|ahead|again|space|distrusted|disarmed|unarmed|reset|service)( |$)/.test(key);
+  return /^(container|down|sight|boot-hold|ahead|again|space|distrusted|disarmed|unarmed|reset|service)( |$)/.test(
+    key,
+  );
 }
 
 /** Why a guest is not protected, and the operator's next step. */

@@ -1,7 +1,14 @@
 /** The alerts about the nodes that run ProxWarden with a shared state. Pure. */
 
 import type { RunResult } from '../../act/check-and-failover.ts';
-import { hasRebooted, loneRefusal, needsAttestation, twoNodesOf } from '../../decide/lone-node.ts';
+import {
+  guestsAwaitingQuorum,
+  hasRebooted,
+  loneRefusal,
+  needsAttestation,
+  ownGuestsDown,
+  twoNodesOf,
+} from '../../decide/lone-node.ts';
 import { failOver, ifFailed, unplug } from '../../decide/remedies/failed-node.ts';
 import { isOutageExpected } from '../../decide/view-problems.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -43,10 +50,13 @@ interface IsolatedNode {
   readonly inventory: Inventory;
   readonly isolation: Isolation;
   readonly bootedAt: number;
+  /** The guests with an open operation. */
+  readonly busy: ReadonlyMap<string, string>;
 }
 
 /** The only alert of an isolated node. It is sent again when more guests fail, or when its advice changes. */
 export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
+  if (own.isolation === 'boot-hold') return bootHoldAlert(result);
   const { state, observation } = result;
   const views = Object.values(observation.clusters);
   // Nodes that have quorum report the guests.
@@ -68,13 +78,33 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
       ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
     ].join('. '),
     parts: [...parts, ...failing],
-    delayMs: isExpected ? ALERT_DELAY_MS : QUORUM_ALERT_DELAY_MS,
+    // After a boot, only a node that last had quorum alone has a button. Its peer is not about to boot too.
+    delayMs:
+      content.action !== undefined && hasRebooted(state, own.bootedAt)
+        ? 0
+        : isExpected
+          ? ALERT_DELAY_MS
+          : QUORUM_ALERT_DELAY_MS,
+  };
+}
+
+function bootHoldAlert({ state }: RunResult): Alert {
+  const node = state.ownNode?.name ?? 'this node';
+  const other = twoNodesOf(state, node)?.other ?? 'the other node';
+  const waiting = ownGuestsDown(state);
+  return {
+    key: `boot-hold ${node}`,
+    container: null,
+    title: `${node} does not start its guests`,
+    text: `${node} has had quorum alone, so its boot hold waits until ProxWarden on ${other} has checked for newer copies. That has not happened${waiting.length === 0 ? '' : `. Waiting: ${listed(waiting, LIST_MAX)}`}`,
+    next: `run \`proxwarden reconcile --end-hold\` on ${node}, which keeps superseded guests stopped and starts the others`,
+    parts: waiting,
   };
 }
 
 function describeIsolation(
   { state, observation }: RunResult,
-  { inventory, isolation, bootedAt }: IsolatedNode,
+  { inventory, isolation, bootedAt, busy }: IsolatedNode,
 ): Pick<Alert, 'title' | 'text' | 'next' | 'remedies' | 'action' | 'parts'> {
   const node = state.ownNode?.name ?? 'this node';
   const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
@@ -103,7 +133,8 @@ function describeIsolation(
       ...nextStep({ text: refusal.next, remedies: refusal.remedies ?? [] }),
     };
   const steps = advice`. If it has failed, ${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}`;
-  const hasButton = guests.length > 0 && !needsAttestation(state, bootedAt);
+  const waiting = guestsAwaitingQuorum({ state, observation }, cluster, busy);
+  const hasButton = guests.length + waiting.length > 0 && !needsAttestation(state, bootedAt);
   return {
     title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
     text: hasRebooted(state, bootedAt)

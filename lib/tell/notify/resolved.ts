@@ -85,6 +85,8 @@ export function resolutionOf(
       return up.has(subject) ? { ...resolved(nodeIsBackTitle(node)), joins: 'return' } : null;
     case 'boot':
       return resolved(`no node of cluster ${subject} has to be powered off first`);
+    case 'boot-hold':
+      return resolved(`the boot hold of ${node} has ended`);
     case 'sight': {
       const monitoring = {
         title: 'ProxWarden is monitoring again',

@@ -9,14 +9,18 @@ const MAIL = `email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@e
 export const PHONE = 'ntfy: { url: env:NTFY_URL, confirm: true }';
 
 /** Carries out scenario steps. A number stands for that many minutes of polls on all nodes. */
-type Play = ((...steps: (string | number)[]) => Promise<void>) & { readonly stage: Stage };
+export type Play = ((...steps: (string | number)[]) => Promise<void>) & { readonly stage: Stage };
 
-/** web runs on pve1, and db on pve2. `more`: further lines of the inventory. */
-export async function clusterOf(t: TestContext, size: number, { to = MAIL, more = '' } = {}): Promise<Play> {
+/** web runs on pve1, and db on pve2. `more`: further lines of the inventory. `votes`: of pve1. */
+export async function clusterOf(
+  t: TestContext,
+  size: number,
+  { to = MAIL, more = '', votes = 1 } = {},
+): Promise<Play> {
   const nodes = ['pve1', 'pve2', 'pve3'].slice(0, size);
   const world = WorldFile.parse({
     onNodes: true,
-    nodes,
+    nodes: nodes.map((name) => ({ name, votes: name === 'pve1' ? votes : 1 })),
     containers: [
       { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] },
       { vmid: 102, name: 'db', node: 'pve2', serves: ['http 10.0.0.102:80'] },

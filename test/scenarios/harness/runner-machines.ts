@@ -9,6 +9,7 @@ import { openOperations } from '../../../lib/state/operations.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Machine } from './cluster-fs.ts';
 import { memoryOf } from './files.ts';
 import type { Labs } from './labs.ts';
+import { holdForMarkers } from './marker-hold.ts';
 import { Runner, runners, type Disk } from './runner.ts';
 import type { WorldFile } from './world.ts';
 
@@ -44,6 +45,7 @@ export class RunnerMachines {
       [mountLine('/', 'ext4'), mountLine(around.folder, stateFs), inCluster ? CLUSTER_MOUNT : ''].join(''),
     );
     this.clusterFs = inCluster ? new ClusterFs(around.folder, around.labs.main) : null;
+    if (this.clusterFs !== null) holdForMarkers(around.labs.main, this.clusterFs);
     if (onNodes) for (const lab of around.labs.all) lab.onChange(() => this.#follow());
   }
 

@@ -7,6 +7,7 @@ import { busyGuests, failoverUnderWay } from '../../../act/operation/running.ts'
 import { decideOnCompleteReads } from '../../../act/run/repeat-request.ts';
 import { applyObservation } from '../../../act/run/update-state.ts';
 import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
+import { ownGuestsDown } from '../../../decide/lone-node.ts';
 import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
@@ -41,7 +42,7 @@ export function guestsOn({ inventory, state }: ActContext, place: string): Prote
   });
 }
 
-/** Those, and in a mutual pair the guests of this node that are down, since they may be waiting for that node. */
+/** Those, and on one of two nodes its own guests that are down, since they may be waiting for that node. */
 export function guestsAffectedBy(context: ActContext, place: string): ProtectedGuest[] {
   const { inventory, state } = context;
   const own = ownNode(inventory);
@@ -50,7 +51,8 @@ export function guestsAffectedBy(context: ActContext, place: string): ProtectedG
     const verdict = containers[name]?.verdict;
     return verdict != null && verdict.kind !== 'healthy' && !isGuestStoppedManually(verdict);
   });
-  return [...new Set([...guestsOn(context, place), ...down])];
+  const isolated = ownGuestsDown(state.read()).flatMap((name) => inventory.guests[name] ?? []);
+  return [...new Set([...guestsOn(context, place), ...down, ...isolated])];
 }
 
 /**

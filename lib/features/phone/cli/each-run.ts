@@ -2,6 +2,7 @@
 
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { operationsRelyingOnFence } from '../../../act/fence/dependent-operations.ts';
+import { loneNodeOf } from '../../../act/run/newer-copies.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 import { nodesDown } from '../../../decide/node-down.ts';
@@ -155,11 +156,15 @@ function isAboutToMove({ state, now }: Situation, place: string): boolean {
 /** As long as a node waits for an operator, the target has a Review button that works. */
 function askAgain(session: Session, own: PhoneTarget, { observation, decisions }: RunResult): void {
   const { name } = own;
-  if (!decisions.some(({ kind }) => kind === 'blocked')) return;
+  // Without quorum, there are decisions only while the alert asks for a confirmation.
+  const lone = session.isolation !== null && decisions.length > 0 ? loneNodeOf(session) : null;
+  if (lone === null && !decisions.some(({ kind }) => kind === 'blocked')) return;
   const situation = situationOf(session, observation);
   const { codes, requests } = readQuestions(session);
   const queued = openOutbox(session.state.dir, session.runtime).waiting();
-  const peer = decisions.some(isAwaitingPeer) ? ownPeer(session.inventory) : null;
+  const peer = decisions.some(isAwaitingPeer)
+    ? ownPeer(session.inventory)
+    : lone && { cluster: lone.cluster, node: lone.other };
   for (const at of peer === null ? nodesDown(situation, decisions) : [peer]) {
     const place = nodeKey(at);
     const isOpen =

@@ -1,13 +1,14 @@
 /** Carries out the requests that a run has accepted from the phone. */
 
+import { hostBootTime } from '../../../act/fence/marker-rule.ts';
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
 import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
 import { continueAlone } from '../../../act/run/continue-alone.ts';
 import { loneNodeOf } from '../../../act/run/newer-copies.ts';
-import { hostBootTime } from '../../../cli/local-record.ts';
+import { startsAfterLowering } from '../../../cli/move/confirm-alone.ts';
 import { moveSeveral } from '../../../cli/move/move-several.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
-import { needsAttestation } from '../../../decide/lone-node.ts';
+import { hasRebooted, needsAttestation } from '../../../decide/lone-node.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { failOverIfFailed } from '../../../decide/remedies/replies.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
@@ -102,7 +103,7 @@ async function carryOut(session: Session, request: PhoneRequest): Promise<void> 
     case 'review':
       return sendQuestion(session, request);
     case 'failover': {
-      if (choice.moves.length === 0) return approveStart(session, request, choice);
+      if (choice.moves.length === 0) await approveStart(session, request, choice);
       const decisions = await approveFailover(session, request, choice);
       if (session.isolation !== null) return failOverAlone(session, request);
       if (decisions.length > 0)
@@ -122,12 +123,22 @@ async function carryOut(session: Session, request: PhoneRequest): Promise<void> 
 async function failOverAlone(session: Session, request: PhoneRequest): Promise<void> {
   const { args, invocation, runtime, state } = session;
   const nodes = loneNodeOf(session);
-  if (nodes === null || needsAttestation(state.read(), await hostBootTime(runtime)))
+  const bootedAt = await hostBootTime(runtime);
+  const hasBooted = hasRebooted(state.read(), bootedAt);
+  if (nodes === null || needsAttestation(state.read(), bootedAt))
     throw new BlockedError('this node has no quorum, and needs a confirmation at a terminal');
   await continueAlone(session, nodes, `a reader of ${request.target}`);
-  await withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) =>
-    carryOut(shared, request),
-  );
+  if (request.choice.kind === 'failover' && request.choice.moves.length > 0)
+    await withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) =>
+      carryOut(shared, request),
+    );
+  const starts = await startsAfterLowering(session, hasBooted);
+  if (starts.length > 0)
+    announce(session, request, {
+      title: 'request completed',
+      text: `${starts.join('. ')}.`,
+      asksAgain: false,
+    });
 }
 
 /** Sends the deciding buttons past the outbox: a question that arrived late would show old evidence. */

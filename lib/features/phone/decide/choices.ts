@@ -7,6 +7,7 @@ import { nodesThatMissedFailover } from '../../../decide/copies/outdated-view.ts
 import { trackedGuests } from '../../../decide/copies/removed-guests.ts';
 import { assess, decide } from '../../../decide/decide.ts';
 import { stoppingGate, tooOldBackup } from '../../../decide/gate.ts';
+import { guestsAwaitingQuorum } from '../../../decide/lone-node.ts';
 import { wouldAcceptConfirmation } from '../../../decide/node-down.ts';
 import { whyNotFence } from '../../../decide/nodes/may-fence.ts';
 import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
@@ -88,9 +89,10 @@ function reviewMoves(
   return { decisions: confirmed, choices };
 }
 
-/** The guests of this instance's node that wait for proof that `at`, the other node of its mutual pair, is off. */
+/** The guests of this instance's node that wait for proof that `at`, the other one of two, is off. */
 export function guestsAwaiting(situation: NodeSituation, at: Target): string[] {
-  if (ownPeer(situation.inventory)?.cluster !== at.cluster) return [];
+  if (ownPeer(situation.inventory)?.cluster !== at.cluster)
+    return guestsAwaitingQuorum(situation, at.cluster, situation.busy);
   return (
     decide(situation)
       // An operator who knows that the node is off need not wait for its boot.

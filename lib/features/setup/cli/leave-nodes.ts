@@ -5,12 +5,14 @@ import { dirname } from 'node:path';
 import { listGuestBackups } from '../../../act/backup/list.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
+import { settleWithoutSession } from '../../../cli/local-record.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { printErr, printWarnings } from '../../../cli/terminal/print.ts';
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
 import { hasQuorum } from '../../../state/directory/members.ts';
 import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
 import { installedNodes, unregisterNode } from '../../../state/installed-nodes.ts';
+import { removeMarker } from '../../../state/lone-record.ts';
 import { openState } from '../../../state/store.ts';
 import { isClusterFsRunning, LOCAL_COPY, SHARED_CONFIG } from '../../../system/shared-files.ts';
 import { BlockedError, rethrowUnlessExpected } from '../../../util/errors.ts';
@@ -44,7 +46,8 @@ export function isLastNode(state: string, force: boolean, invocation: Invocation
  */
 export async function leaveNodes(state: string, invocation: Invocation): Promise<boolean> {
   const { io, runtime } = invocation;
-  // It contains copies of the secrets.
+  await settleWithoutSession(state, invocation);
+  // It contains copies of the secrets. Without it, the boot hold ignores a marker.
   rmSync(dirname(LOCAL_COPY), { recursive: true, force: true });
   if (!isWritable()) {
     printWarnings(io, [
@@ -52,6 +55,7 @@ export async function leaveNodes(state: string, invocation: Invocation): Promise
     ]);
     return false;
   }
+  removeMarker(localHostName(runtime));
   await unregisterNode(openState(state, runtime), localHostName(runtime));
   const remaining = otherInstalledNodes(state, invocation);
   if (remaining.length > 0)

@@ -20,7 +20,7 @@ const LEFT: SurvivorFacts = {
   node: 'pve2',
   other: 'pve1',
   bootedAt: BOOTED + 1_000,
-  votes: 2,
+  votes: { pve1: 1, pve2: 1 },
   device: 'none',
   guests: [{ name: 'CT 105 (watch)', macs: ['BC:24:11:00:00:05'] }],
 };
@@ -73,7 +73,7 @@ const REFUSED: readonly (readonly [string, Parameters<typeof why>, RegExp])[] = 
   ],
   ['the QDevice does not respond', [{ device: 'silent' }], /the QDevice does not vote either/],
   ['corosync-qdevice is not running', [{ device: 'unheard' }], /corosync-qdevice is not running/],
-  ['a node has two votes', [{ votes: 3 }], /do not have one vote each/],
+  ['a node has two votes', [{ votes: { pve1: 2, pve2: 1 } }], /do not have one vote each/],
   [
     'the ProxWarden host is one of the nodes',
     [{}, { machine: { addresses: ['10.0.0.11'] } }],

@@ -4,7 +4,7 @@
  */
 
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
-import { deviceVotes, quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
+import { deviceVotes, hasOneVoteEach, quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
 import { nodesWithArmedWatchdog } from '../../../../decide/nodes/watchdog.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
@@ -107,6 +107,11 @@ function checkQuorumMargin(cluster: ClusterContext, context: DoctorContext, abou
   if (down.length > 0) return [finding('quorum-fragile', about, text, `bring ${listed(down)} back online`)];
   // The QDevice exists, and a separate finding reports that it does not vote.
   if (facts.qdevice !== null && facts.qdevice !== 'unread') return [finding('quorum-fragile', about, text)];
+  if (nodes.length === 2 && !hasOneVoteEach(facts.votes)) {
+    const fix =
+      'give each node one vote: set `quorum_votes: 1` for both in /etc/pve/corosync.conf, and increment config_version';
+    return [{ ...finding('quorum-fragile', about, text, fix), level: 'fail' }];
+  }
   if (nodes.length % 2 === 1)
     return [finding('quorum-fragile', about, text, 'give each node one vote', ['pvecm status'])];
   const unread = facts.qdevice === 'unread' ? ' (could not check for a QDevice)' : '';

@@ -1,6 +1,7 @@
 /** Determines whether one of two nodes would continue alone if the other failed. Pure. */
 
 import { whyVotesStay } from '../../../../decide/lone-node.ts';
+import { hasOneVoteEach } from '../../../../decide/nodes/quorum-without.ts';
 import type { SurvivingNode } from '../../../../model/cluster/two-node.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { pollsOn } from '../dependencies/locate.ts';
@@ -17,7 +18,7 @@ export function survivorWithout(
   const nodes = observation.clusters[cluster]?.nodes ?? [];
   const left = nodes.find(({ name }) => name !== other);
   if (nodes.length !== 2 || left?.online !== true) return null;
-  if (facts[cluster]?.qdevice !== null) return null;
+  if (facts[cluster]?.qdevice !== null || !hasOneVoteEach(facts[cluster].votes)) return null;
   const survivor = { node: left.name, other, bootedAt: left.bootedAt ?? 0 };
   if (pollsOn(known, left.name))
     return whyVotesStay(clusters[cluster]) === null ? { ...survivor, isHost: true } : null;

@@ -1,0 +1,64 @@
+/** Follows the guests that have waited for quorum on the remaining node of two. */
+
+import type { TwoNodes } from '../../decide/lone-node.ts';
+import type { AutostartGuest } from '../../model/cluster/two-node.ts';
+import { labelWithName } from '../../model/rehearsal.ts';
+import { readAutostartGuests } from '../../observe/nodes/shell-reads.ts';
+import { orUnknown } from '../../util/errors.ts';
+import { pollUntil } from '../../util/poll.ts';
+import { listed } from '../../util/text.ts';
+import { MINUTE_MS } from '../../util/units.ts';
+import { executeOperation, hasLeftGuestStopped } from '../failover/execute.ts';
+import type { ActContext } from '../operation/context.ts';
+import { tryTakeOver } from './operations.ts';
+
+const START_WITHIN_MS = 3 * MINUTE_MS;
+
+/** The guests that this node starts after a boot; null: they cannot be read. */
+export async function autostartGuestsOf(
+  context: ActContext,
+  { cluster: name, node }: TwoNodes,
+): Promise<AutostartGuest[] | null> {
+  const cluster = context.inventory.clusters[name];
+  const host = context.state.read().clusters[name]?.nodes.find((known) => known.name === node)?.ip ?? node;
+  return cluster === undefined ? null : readAutostartGuests({ ...context, cluster }, { node, host });
+}
+
+/** Resumes the moves that have left a guest stopped, and waits for the starts of a boot. Returns what has happened. */
+export async function awaitStarts(
+  context: ActContext,
+  nodes: TwoNodes,
+  hasBooted: boolean,
+): Promise<string[]> {
+  const { apis, operations, runtime, signal } = context;
+  const { cluster, node } = nodes;
+  const lines: string[] = [];
+  for (const op of operations.running().filter(hasLeftGuestStopped))
+    lines.push(
+      `${op.container}: ${(await tryTakeOver(context, op)) ? (await executeOperation(context, op)).text : 'the service is resuming its interrupted move'}`,
+    );
+  const api = apis.get(cluster);
+  if (!hasBooted || api === undefined) return lines;
+  const guests = (await autostartGuestsOf(context, nodes)) ?? [];
+  const started = new Set<AutostartGuest>();
+  const waiting = (): AutostartGuest[] => guests.filter((guest) => !started.has(guest));
+  await pollUntil(runtime.clock, signal, {
+    what: `${node} to start its guests`,
+    everyMs: 3_000,
+    limitMs: START_WITHIN_MS,
+    async read() {
+      for (const guest of waiting())
+        if ((await orUnknown(api.guestDetail(node, guest.vmid, { signal }), signal))?.status === 'running')
+          started.add(guest);
+      return waiting().length === 0;
+    },
+    isDone: Boolean,
+  });
+  if (started.size > 0)
+    lines.push(`${node} has started ${listed([...started].map(labelWithName), Infinity)}`);
+  if (waiting().length > 0)
+    lines.push(
+      `${node} has not yet started ${listed(waiting().map(labelWithName), Infinity)}; see its task "Bulk start"`,
+    );
+  return lines;
+}
