@@ -118,11 +118,11 @@ function readUnexpired({ state, view }: WatchdogInput, record: WatchdogRecord): 
   if (isPolledSlowly(state, view.cluster)) return unknown(POLLS_TOO_SLOW);
   if (!wasArmedBefore(offline, armedAt))
     return unknown(
-      'its watchdog proves nothing after a blackout or another long gap in the polls, so a failover needs your confirmation',
+      'its watchdog proves nothing after a blackout or another long gap in the polls',
     );
   if (offline.wasRunning !== true)
     return unknown(
-      'its watchdog may have been disarmed, because an HA resource was changed or polls were missed as the node failed',
+      'its watchdog may have been disarmed unseen (an HA resource was changed, or polls were missed)',
     );
   const leftMs = Math.max(FENCED_AFTER_MS - offlineMs(offline, view), 0);
   return {

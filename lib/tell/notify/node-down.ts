@@ -6,6 +6,7 @@ import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
 import { failOver, ifFailed } from '../../decide/remedies/failed-node.ts';
 import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import { advice, nextStep } from '../../model/remedy.ts';
@@ -30,7 +31,7 @@ export function nodeDownAlert(
     title: `${node} is down (${counted(requested.length, 'guest')})`,
     text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
     ...nextStep(
-      advice`check the power and network cable of ${node}${ifFailed(steps) ?? ''}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
+      advice`check the power and network cable of ${node}${ifFailed(steps) ?? ''}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
     ),
     replacesDown: true,
     // The remaining node of two has sent this while it had no quorum, and the confirmed failover is about to begin.
@@ -39,6 +40,12 @@ export function nodeDownAlert(
       : {}),
     action: { kind: 'failover', place: nodeKey({ cluster, node }) },
   };
+}
+
+/** An owner who has set up watchdog fencing expects no question. */
+function unprovenWatchdogText(view: ClusterView | undefined, node: string): string {
+const read = view?.fences.find((each) => each.node === node && each.driver === 'ha-watchdog');
+return read?.power === 'unknown' && read.dueAt === undefined ? `. This needs your confirmation, because ${read.detail}` : '';
 }
 
 /** The sentence after the failover command that names the guests that it leaves down; empty: there are none. */

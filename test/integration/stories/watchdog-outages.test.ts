@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clusterOf } from '../all-nodes/cluster.ts';
 import { KINDS, playHome, type Home, type StoryStep } from './one-guest.ts';
 
 const INIT = 'run init --watchdog --accept-resets --has-boot-hold';
 const PACE = '--for 55s --every 10s --detach';
 const service = (minutes: number): string => `cron ${minutes} ${PACE}`;
 const sentinel = (state: string): string => `api PUT /cluster/ha/resources/vm:999980001 state=${state}`;
+// With a VM in the world, the token has the privileges that sentinels need.
 const play = (steps: readonly StoryStep[], home: Home = {}): Promise<void> =>
-  playHome({ failover: 'auto: true', ...home }, ['boot hold of pve1 installed', INIT, service(1), ...steps]);
+  playHome({ failover: 'auto: true', ...home, world: { vms: [{ vmid: 201, name: 'nvr', node: 'pve2' }], ...home.world } }, [...(home.world?.onNodes === true ? ['as pve2'] : []), 'boot hold of pve1 installed', INIT, 'expect exit 0', service(1), ...steps]);
 const alerted =
   (key: string, expected: boolean): StoryStep =>
   (stage) =>
@@ -95,10 +95,9 @@ test('disarming works while a node is in maintenance', () =>
 const RESTORING = [
   'cut pve1',
   service(4),
-  'wait 40s',
   'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/',
 ];
-const SLOW = { throughputMiB: 2 };
+const SLOW = { throughputMiB: 0.3 };
 
 for (const kind of KINDS)
   test(`a restore is stopped when the original returns (${kind})`, () =>
@@ -120,12 +119,9 @@ test('a guest is failed over again if its original returns and does not start', 
     { world: SLOW },
   ));
 
-test('the proof does not need the lock that the failed node holds', async (t) => {
-  const onNodes = await clusterOf(t, 3);
-  const polls = (minutes: number): string[] => [`cron on pve2, ${minutes} times ${PACE}`, 'join'];
-  await onNodes('as pve2', INIT, ...polls(1));
-  await onNodes('as pve1', 'doom 1 writes', 'run check-and-failover', 'expect exit killed', 'kill pve1');
-  await onNodes(...polls(4), 'as pve2');
-  assert.equal(onNodes.stage.state().watchdogs['home/pve1']?.offline?.hasExpired, true);
-  assert.match(onNodes.stage.finish(), /priv.lock/);
-});
+test('the proof does not need the lock that the failed node holds', () =>
+play(['as pve1', 'doom 1 writes', 'run check-and-failover', 'expect exit killed', 'kill pve1', 'as pve2', `cron on pve2, 4 times ${PACE}`, 'join',
+(stage) => {
+assert.equal(stage.state().watchdogs['home/pve1']?.offline?.hasExpired, true);
+assert.match(stage.finish(), /priv.lock/);
+}], { world: { onNodes: true } }));

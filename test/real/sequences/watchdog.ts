@@ -1,6 +1,10 @@
 /** Three nodes with ProxWarden on each and no plug recover unattended. Proxmox HA handles the same fault, for comparison. */
 
 import assert from 'node:assert/strict';
+import * as z from 'zod';
+import { FENCED_AFTER_MS } from '../../../lib/decide/nodes/watchdog-record.ts';
+import { StoredState } from '../../../lib/model/state/state.ts';
+import { HaManagerReply } from '../../../lib/pve/replies/schemas.ts';
 import { DEFAULT_SETUP, inbox, initAnswers, paste, PATIENT } from '../default-setup.ts';
 import type { Guest } from '../guest.ts';
 import { exposeDevices, installDeb, PURGE, run } from '../on-nodes.ts';
@@ -8,7 +12,9 @@ import { Sequence, type Context } from '../sequence.ts';
 import { addBallast, slowDownRestores, untilRestoring } from '../slow-restores.ts';
 
 const OPTIONS = { ...DEFAULT_SETUP, topologies: ['three'] } as const;
-const GOAL = 1.6;
+const GOAL = 1.5;
+const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id';
+const STATE = '/etc/pve/priv/proxwarden/state/state.json.gz';
 const RECOVERY = { seconds: 720, everySeconds: 0.5 };
 /** Makes the block of corosync's ports outlast the reset. */
 const DROP_IN = '/etc/systemd/system/corosync.service.d/suite.conf';
@@ -69,6 +75,46 @@ export const actingNode = new Sequence('watchdog-acting', OPTIONS, async (t) => 
   await rejoin(t, web, () => t.cluster.connect(target));
 });
 
+export const restartedSentinel = new Sequence('watchdog-sentinel', OPTIONS, async (t) => {
+  const [home, other] = t.nodes;
+  const web = await setUp(t);
+  const sid = 'vm:999980001';
+  const manager = async () => HaManagerReply.parse(await pvesh(t, other, '/cluster/ha/status/manager_status')).manager_status;
+const bootId = await paste(t, home, BOOT_ID);
+const isStopped = async (): Promise<boolean> => (await manager()).service_status?.[sid]?.state === 'stopped';
+  const service = (verb: string, nodes: readonly string[]): Promise<unknown> =>
+    Promise.all(nodes.map((node) => paste(t, node, `systemctl ${verb} proxwarden.timer proxwarden.service`)));
+
+  await t.step('the sentinel is stopped and started again between two polls', async () => {
+    // A disconnected manager would leave the sentinel shown as stopped.
+    await paste(t, home, 'systemctl stop pve-ha-crm');
+    await t.until('another node manages HA', async () => (await manager())['master_node'] !== home, PATIENT);
+    await service('stop', t.nodes);
+    await paste(t, other, `ha-manager set ${sid} --state stopped`);
+await t.until('the sentinel is stopped', isStopped, PATIENT);
+    await t.sleep(15);
+    await paste(t, home, 'systemd-run --on-active=20 --timer-property=AccuracySec=1 systemctl restart pve-ha-lrm');
+    await t.cluster.disconnect(home);
+    await t.sleep(12);
+    await paste(t, other, `ha-manager set ${sid} --state started`);
+    await t.until('the sentinel has left that state', async () => !(await isStopped()), PATIENT);
+    await service('start --no-block', t.nodes.slice(1));
+    t.note(`the manager shows ${JSON.stringify((await manager()).service_status?.[sid])}`);
+  });
+
+  await t.step('no copy starts, and the original has kept running', async () => {
+    const received = inbox(t);
+    await t.sleep(270);
+    assert.match(received(), /needs your confirmation.* disarmed unseen/);
+    assert.doesNotMatch(received(), /failover started/);
+    await t.cluster.connect(home);
+    await t.cluster.untilOnline();
+    await paste(t, home, 'systemctl start pve-ha-crm proxwarden.timer');
+    assert.equal(await paste(t, home, BOOT_ID), bootId);
+    await web.expect({ node: home, vmid: web.vmid });
+  });
+});
+
 /** Returns a protected container on the first node. */
 async function setUp(t: Context): Promise<Guest> {
   const [home, ...others] = t.nodes;
@@ -80,8 +126,6 @@ async function setUp(t: Context): Promise<Guest> {
       t.defer(() => paste(t, node, `journalctl -u proxwarden -n 200 --no-hostname; ${PURGE}`));
     t.defer(() => t.cluster.untilOnline());
     await run(t, home, 'init', { answers: initAnswers(t, await exposeDevices(t)) });
-    // The run that `install` has started may displace the timer's next one, which leaves a minute without polls.
-    await t.sleep(120);
     await run(t, home, 'init --auto', { answers: [[/guests\? \[/, 'yes'], ...initAnswers(t, '')] });
     await untilArmed(t);
   });
@@ -128,7 +172,22 @@ async function compareWithHa(
     const [own, ha] = await Promise.all([downtime(web), downtime(managed)]);
     t.note(`downtime ${own} s, Proxmox HA ${ha} s: ${(own / ha).toFixed(2)} × (goal: ${GOAL} ×)`);
     await t.until('the owner is notified', () => received().includes('failover done'), PATIENT);
+t.note(`the restore started ${await secondsAfterProof(t, web)} s after the proof had expired (goal: 10 s)`);
   });
+}
+
+async function pvesh(t: Context, node: string, path: string): Promise<unknown> {
+  return JSON.parse(await paste(t, node, `pvesh get ${path} --output-format json 2>/dev/null`));
+}
+
+/** Counted from 180 s after the first offline poll, so it includes the wait for the HA manager's clock. */
+async function secondsAfterProof(t: Context, web: Guest): Promise<number> {
+  const { node } = await web.expect({});
+  const { watchdogs } = StoredState.parse(JSON.parse(await paste(t, node, `zcat ${STATE}`)));
+  const [since] = Object.values(watchdogs).flatMap(({ offline }) => offline?.since ?? []);
+  const [task] = z.array(z.object({ starttime: z.number() })).parse(await pvesh(t, node, `/nodes/${node}/tasks --typefilter vzrestore`));
+  assert.ok(since !== undefined && task !== undefined);
+  return Math.round(task.starttime - (since + FENCED_AFTER_MS) / 1000);
 }
 
 function rejoin(t: Context, web: Guest, repair: () => Promise<unknown>): Promise<void> {
