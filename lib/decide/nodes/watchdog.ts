@@ -117,9 +117,7 @@ function readUnexpired({ state, view }: WatchdogInput, record: WatchdogRecord): 
     );
   if (isPolledSlowly(state, view.cluster)) return unknown(POLLS_TOO_SLOW);
   if (!wasArmedBefore(offline, armedAt))
-    return unknown(
-      'its watchdog proves nothing after a blackout or another long gap in the polls',
-    );
+    return unknown('its watchdog proves nothing after a blackout or another long gap in the polls');
   if (offline.wasRunning !== true)
     return unknown(
       'its watchdog may have been disarmed unseen (an HA resource was changed, or polls were missed)',

@@ -44,8 +44,10 @@ export function nodeDownAlert(
 
 /** An owner who has set up watchdog fencing expects no question. */
 function unprovenWatchdogText(view: ClusterView | undefined, node: string): string {
-const read = view?.fences.find((each) => each.node === node && each.driver === 'ha-watchdog');
-return read?.power === 'unknown' && read.dueAt === undefined ? `. This needs your confirmation, because ${read.detail}` : '';
+  const read = view?.fences.find((each) => each.node === node && each.driver === 'ha-watchdog');
+  return read?.power === 'unknown' && read.dueAt === undefined
+    ? `. This needs your confirmation, because ${read.detail}`
+    : '';
 }
 
 /** The sentence after the failover command that names the guests that it leaves down; empty: there are none. */

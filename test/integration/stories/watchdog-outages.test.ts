@@ -10,7 +10,21 @@ const service = (minutes: number): string => `cron ${minutes} ${PACE}`;
 const sentinel = (state: string): string => `api PUT /cluster/ha/resources/vm:999980001 state=${state}`;
 // With a VM in the world, the token has the privileges that sentinels need.
 const play = (steps: readonly StoryStep[], home: Home = {}): Promise<void> =>
-  playHome({ failover: 'auto: true', ...home, world: { vms: [{ vmid: 201, name: 'nvr', node: 'pve2' }], ...home.world } }, [...(home.world?.onNodes === true ? ['as pve2'] : []), 'boot hold of pve1 installed', INIT, 'expect exit 0', service(1), ...steps]);
+  playHome(
+    {
+      failover: 'auto: true',
+      ...home,
+      world: { vms: [{ vmid: 201, name: 'nvr', node: 'pve2' }], ...home.world },
+    },
+    [
+      ...(home.world?.onNodes === true ? ['as pve2'] : []),
+      'boot hold of pve1 installed',
+      INIT,
+      'expect exit 0',
+      service(1),
+      ...steps,
+    ],
+  );
 const alerted =
   (key: string, expected: boolean): StoryStep =>
   (stage) =>
@@ -92,11 +106,7 @@ test('a lost QDevice leaves no spare vote', () =>
 test('disarming works while a node is in maintenance', () =>
   play(['maintain pve3', 'wait 30s', 'run fence disarm', 'expect exit 0']));
 
-const RESTORING = [
-  'cut pve1',
-  service(4),
-  'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/',
-];
+const RESTORING = ['cut pve1', service(4), 'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/'];
 const SLOW = { throughputMiB: 0.3 };
 
 for (const kind of KINDS)
@@ -120,8 +130,20 @@ test('a guest is failed over again if its original returns and does not start', 
   ));
 
 test('the proof does not need the lock that the failed node holds', () =>
-play(['as pve1', 'doom 1 writes', 'run check-and-failover', 'expect exit killed', 'kill pve1', 'as pve2', `cron on pve2, 4 times ${PACE}`, 'join',
-(stage) => {
-assert.equal(stage.state().watchdogs['home/pve1']?.offline?.hasExpired, true);
-assert.match(stage.finish(), /priv.lock/);
-}], { world: { onNodes: true } }));
+  play(
+    [
+      'as pve1',
+      'doom 1 writes',
+      'run check-and-failover',
+      'expect exit killed',
+      'kill pve1',
+      'as pve2',
+      `cron on pve2, 4 times ${PACE}`,
+      'join',
+      (stage) => {
+        assert.equal(stage.state().watchdogs['home/pve1']?.offline?.hasExpired, true);
+        assert.match(stage.finish(), /priv.lock/);
+      },
+    ],
+    { world: { onNodes: true } },
+  ));

@@ -14,7 +14,7 @@ import { addBallast, slowDownRestores, untilRestoring } from '../slow-restores.t
 const OPTIONS = { ...DEFAULT_SETUP, topologies: ['three'] } as const;
 const GOAL = 1.5;
 const BOOT_ID = 'cat /proc/sys/kernel/random/boot_id';
-const STATE = '/etc/pve/priv/proxwarden/state/state.json.gz';
+const STATE = '/etc/pve/proxwarden/state.json.gz';
 const RECOVERY = { seconds: 720, everySeconds: 0.5 };
 /** Makes the block of corosync's ports outlast the reset. */
 const DROP_IN = '/etc/systemd/system/corosync.service.d/suite.conf';
@@ -79,9 +79,11 @@ export const restartedSentinel = new Sequence('watchdog-sentinel', OPTIONS, asyn
   const [home, other] = t.nodes;
   const web = await setUp(t);
   const sid = 'vm:999980001';
-  const manager = async () => HaManagerReply.parse(await pvesh(t, other, '/cluster/ha/status/manager_status')).manager_status;
-const bootId = await paste(t, home, BOOT_ID);
-const isStopped = async (): Promise<boolean> => (await manager()).service_status?.[sid]?.state === 'stopped';
+  const manager = async () =>
+    HaManagerReply.parse(await pvesh(t, other, '/cluster/ha/status/manager_status')).manager_status;
+  const bootId = await paste(t, home, BOOT_ID);
+  const isStopped = async (): Promise<boolean> =>
+    (await manager()).service_status?.[sid]?.state === 'stopped';
   const service = (verb: string, nodes: readonly string[]): Promise<unknown> =>
     Promise.all(nodes.map((node) => paste(t, node, `systemctl ${verb} proxwarden.timer proxwarden.service`)));
 
@@ -91,9 +93,13 @@ const isStopped = async (): Promise<boolean> => (await manager()).service_status
     await t.until('another node manages HA', async () => (await manager())['master_node'] !== home, PATIENT);
     await service('stop', t.nodes);
     await paste(t, other, `ha-manager set ${sid} --state stopped`);
-await t.until('the sentinel is stopped', isStopped, PATIENT);
+    await t.until('the sentinel is stopped', isStopped, PATIENT);
     await t.sleep(15);
-    await paste(t, home, 'systemd-run --on-active=20 --timer-property=AccuracySec=1 systemctl restart pve-ha-lrm');
+    await paste(
+      t,
+      home,
+      'systemd-run --on-active=20 --timer-property=AccuracySec=1 systemctl restart pve-ha-lrm',
+    );
     await t.cluster.disconnect(home);
     await t.sleep(12);
     await paste(t, other, `ha-manager set ${sid} --state started`);
@@ -172,7 +178,9 @@ async function compareWithHa(
     const [own, ha] = await Promise.all([downtime(web), downtime(managed)]);
     t.note(`downtime ${own} s, Proxmox HA ${ha} s: ${(own / ha).toFixed(2)} × (goal: ${GOAL} ×)`);
     await t.until('the owner is notified', () => received().includes('failover done'), PATIENT);
-t.note(`the restore started ${await secondsAfterProof(t, web)} s after the proof had expired (goal: 10 s)`);
+    t.note(
+      `the restore started ${await secondsAfterProof(t, web)} s after the proof had expired (goal: 10 s)`,
+    );
   });
 }
 
@@ -185,7 +193,9 @@ async function secondsAfterProof(t: Context, web: Guest): Promise<number> {
   const { node } = await web.expect({});
   const { watchdogs } = StoredState.parse(JSON.parse(await paste(t, node, `zcat ${STATE}`)));
   const [since] = Object.values(watchdogs).flatMap(({ offline }) => offline?.since ?? []);
-  const [task] = z.array(z.object({ starttime: z.number() })).parse(await pvesh(t, node, `/nodes/${node}/tasks --typefilter vzrestore`));
+  const [task] = z
+    .array(z.object({ starttime: z.number() }))
+    .parse(await pvesh(t, node, `/nodes/${node}/tasks --typefilter vzrestore`));
   assert.ok(since !== undefined && task !== undefined);
   return Math.round(task.starttime - (since + FENCED_AFTER_MS) / 1000);
 }
