@@ -34,6 +34,15 @@ test('a node with memory for two guests takes two, in automatic and in manual fa
   assert.deepEqual(await fates(byHand), wanted('by-hand'));
 });
 
+test('the downtime of a confirmed failover includes the time until the alert', async () => {
+  const found = await fates((p) => {
+    crowded(p, 9);
+    p.journals.push(restored('other', 0.5));
+    p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
+  });
+  assert.equal(found['ct1'], 'by-hand, 5 min');
+});
+
 test('predicts downtimes from measured restores, which run one after the other', async () => {
   const found = await fates((p) => {
     crowded(p, 9);

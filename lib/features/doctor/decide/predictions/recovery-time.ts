@@ -29,7 +29,7 @@ export function withRecoveryTimes(
   const pollIntervalMs = facts.state.everyMs ?? measuredIntervalMs(facts.state.recentRuns) ?? 0;
   const turns = new Map<string, QueuedFailover[]>();
   const estimates = new Map<Consequence, QueuedFailover['way']>();
-  // A manual failover starts when the operator confirms it.
+  // A manual failover starts when the operator confirms it, after the alert.
   const keyOf = ({ cluster, node, outcome }: Consequence): string => `${cluster}/${node} ${outcome}`;
   const orderOf = ({ container, action }: Consequence) => ({
     priority: inventory.guests[container]?.priority ?? 0,
@@ -59,7 +59,7 @@ export function withRecoveryTimes(
       ...orderOf(consequence),
       manual,
       alone: consequence.twoCopies,
-      noticedMs: manual ? 0 : Math.max(detectionMs(guest, everyMs, usesStandby), fencedMs),
+      noticedMs: Math.max(detectionMs(guest, everyMs, usesStandby), manual ? 0 : fencedMs),
       everyMs,
       target: nodeKey(target),
       storage: `${from.cluster}/${takes?.backups ?? ''}`,
