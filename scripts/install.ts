@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runInstall } from '../lib/features/setup/cli/install.ts';
+import { runRefresh } from '../lib/features/setup/cli/refresh.ts';
 import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
 import { SERVICE_USER } from '../lib/features/setup/install/users.ts';
 
@@ -28,6 +29,7 @@ export const install = defineCommand({
         describe:
           'after `init --all-nodes`: also install this version, the hooks and the service on the other nodes [on if --sync is given]',
       })
+      .option('refresh', { type: 'boolean', hidden: true })
       .option('print', {
         type: 'boolean',
         default: false,
@@ -35,5 +37,5 @@ export const install = defineCommand({
       })
       .example('$0 install', 'install and start the timer')
       .example('$0 install --cron --print', 'show the file for /etc/cron.d'),
-  run: (args, invocation) => runInstall(args, invocation),
+  run: (args, invocation) => (args.refresh === true ? runRefresh : runInstall)(args, invocation),
 });

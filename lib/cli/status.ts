@@ -33,6 +33,7 @@ import { nodeRows } from '../tell/views/node-table.ts';
 import { leftInventory, statusRows } from '../tell/views/status-table.ts';
 import type { Status } from '../tell/views/status-text.ts';
 import { unprotectedLines } from '../tell/views/status-unprotected.ts';
+import { versionWarnings } from '../tell/views/versions.ts';
 import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 import { stateDir, type CommonArgs } from './directories.ts';
@@ -157,7 +158,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
           ({ guest, copies }) =>
             isSelected(guest.name) && observation?.clusters[(copies.current ?? guest).cluster]?.via === null,
         ),
-      syncWarnings: syncWarnings(inventory, now),
+      warnings: [...syncWarnings(inventory, now), ...versionWarnings(state)],
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),
       unprotected: only === undefined ? unprotectedLines(inventory, state, observation) : [],

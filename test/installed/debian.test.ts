@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
+import { withManagedHeader } from '../../lib/features/setup/install/managed-files.ts';
 import type { Shell } from './machine.ts';
 import {
   assertStateOwner,
@@ -74,8 +75,12 @@ describe('on Debian 13', { concurrency: 3 }, () => {
     await sh('proxwarden failback web --yes');
     await untilLab(sh, /^102 pve1 web running 1/m);
 
+    const timer = '/etc/systemd/system/proxwarden.timer';
+    const current = await sh(`cat ${timer}`);
+    await sh(`printf %s '${withManagedHeader('[Timer]\nOnCalendar=minutely\n')}' >${timer}`);
     await sh(`dpkg-deb -R /mnt/proxwarden.deb next; sed -i 's/^Version: .*/&+1/' next/DEBIAN/control
       dpkg-deb -Znone -b next /mnt/next.deb; ${APT} install /mnt/next.deb; test -e /run/timer`);
+    assert.equal(await sh(`cat ${timer}`), current);
     assert.match(await sh(POLL), /5 of 5 guests healthy/);
     await assertStateOwner(sh);
 

@@ -66,7 +66,7 @@ export interface Status {
     readonly isBlind?: boolean;
     /** The inventory and the copies of a listed guest disagree, so that it is not protected. */
     readonly hasConflict?: boolean;
-    readonly syncWarnings?: readonly string[];
+    readonly warnings?: readonly string[];
     readonly graceLines: readonly string[];
     readonly unprotected?: readonly string[];
     readonly instances?: InstanceStatus;
@@ -146,7 +146,7 @@ function standbyNotes(standbys: Status['standbys'], now: number): string[] {
 /** Why the tables may be wrong: they are too old, or something could not be read. */
 export function statusWarnings({ stale, lookedAt, problems, at, [INTERNAL]: internal }: Status): string[] {
   const silence = `this status is outdated because the last poll was ${formatAgo(lookedAt, at)}; check whether the timer is running, or run \`proxwarden check\` to poll now`;
-  return [...(stale ? [silence] : []), ...problems, ...(internal?.syncWarnings ?? [])];
+  return [...(stale ? [silence] : []), ...problems, ...(internal?.warnings ?? [])];
 }
 
 export function lastRunText({ lastRunAt, lookedAt, at }: Status): string {

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { chmodSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { serviceUserIn, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { syncDirectory } from '../../../util/directory.ts';
 import { BlockedError, errnoOf, InputError } from '../../../util/errors.ts';
@@ -77,14 +77,17 @@ export function readInstalledSettings(dir: string, kind: SchedulerKind): Install
 
 /** Writes the file atomically. Throws InputError. */
 export function writeManagedFile(dir: string, file: InstalledFile): void {
-  const path = join(dir, file.name);
+  writeSystemFile(join(dir, file.name), withManagedHeader(file.text));
+}
+
+export function writeSystemFile(path: string, text: string): void {
   try {
     // Set the mode regardless of the umask: cron and systemd read the file as root, and any user may read it.
-    replaceFile(path, withManagedHeader(file.text), {
+    replaceFile(path, text, {
       mode: 0o644,
       beforeReplace: (temp) => chmodSync(temp, 0o644),
     });
-    syncDirectory(dir);
+    syncDirectory(dirname(path));
   } catch (error) {
     throw fileError('write', path, error);
   }

@@ -1,0 +1,68 @@
+/** What an upgrade of the package does to the installed units and the boot hold. */
+
+import assert from 'node:assert/strict';
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { managedFileStatus, writeManagedFile } from '../../../lib/features/setup/install/managed-files.ts';
+import { refreshFiles, RELEASED_HOLDS } from '../../../lib/features/setup/install/refresh.ts';
+import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/install/service-files.ts';
+import { fileDigest } from '../../../lib/inventory/read/clone.ts';
+import { HOLD_FILE, HOLD_TEXT } from '../../../lib/model/cluster/boot-hold.ts';
+import { tempFolder } from '../observe/probe-helpers.ts';
+
+const JOB: ServiceConfig = {
+  user: 'warden',
+  node: '/usr/bin/node',
+  program: '/opt/prox warden/proxwarden.js',
+  inventory: '/etc/proxwarden/100%',
+  state: '/srv/$HOME',
+  writes: ['/srv/$HOME', '/srv/a b'],
+  reads: [],
+  allowedHooks: '',
+  every: '20s',
+  confined: true,
+};
+const SYNC = { clone: '/srv/my clone', owner: 'git', service: '/etc/systemd/system/proxwarden.service' };
+const NOTHING = { written: [], kept: [] };
+
+for (const [name, job, sync] of [
+  ['a confined service', JOB, null],
+  [
+    'hooks and a secret in a home',
+    { ...JOB, every: null, reads: ['/root/t'], allowedHooks: '/a b:/c' },
+    SYNC,
+  ],
+  [
+    'a node',
+    { ...JOB, user: 'root', confined: false, inventory: '/etc/pve/priv/proxwarden/inventory' },
+    SYNC,
+  ],
+] as const)
+  test(`a refresh keeps the settings of ${name}`, (t) => {
+    const dir = tempFolder(t);
+    const files = serviceFiles('systemd', job, sync);
+    for (const file of files) writeManagedFile(dir, { ...file, text: `${file.text}# older\n` });
+    assert.deepEqual(refreshFiles(dir, '/another/proxwarden.js'), NOTHING);
+    assert.equal(refreshFiles(dir, job.program).written.length, readdirSync(dir).length);
+    for (const file of files) assert.equal(managedFileStatus(dir, file), 'same', file.name);
+    assert.deepEqual(refreshFiles(dir, job.program), NOTHING);
+
+    const timer = join(dir, 'proxwarden.timer');
+    appendFileSync(timer, '# mine\n');
+    assert.deepEqual(refreshFiles(dir, job.program), { written: [], kept: [timer] });
+    assert.match(readFileSync(timer, 'utf8'), /# mine/);
+  });
+
+test('a refresh replaces a released boot hold, keeps an edited one, and installs none', (t) => {
+  const etc = tempFolder(t);
+  const [dir, hold] = [join(etc, 'systemd/system'), join(etc, HOLD_FILE)];
+  assert.deepEqual([refreshFiles(dir, JOB.program), readdirSync(etc)], [NOTHING, []]);
+  cpSync('test/integration/state/read-back/c18a7e07/proxwarden-boot-hold.conf', hold);
+  refreshFiles(dir, JOB.program);
+  assert.equal(readFileSync(hold, 'utf8'), HOLD_TEXT);
+  const digest = fileDigest(hold) ?? '';
+  assert.ok(RELEASED_HOLDS.includes(digest), `add ${digest} to RELEASED_HOLDS, for the next upgrade`);
+  writeFileSync(hold, `${HOLD_TEXT}# mine\n`);
+  assert.deepEqual(refreshFiles(dir, JOB.program), { written: [], kept: [hold] });
+});
