@@ -74,7 +74,11 @@ export async function confirm(
   place: NodeRef,
   { despitePower, json }: { readonly despitePower: boolean; readonly json: boolean },
 ): Promise<ExitCode> {
-  const word = await confirmNodeOff(session, place, { by: operatorName(session.runtime.env), despitePower });
+  const word = await confirmNodeOff(session, place, {
+    by: operatorName(session.runtime.env),
+    despitePower,
+    admit: (state) => void (state.runRequestedAt = session.runtime.clock.now()),
+  });
   printOut(session.invocation.io, json ? toJson(word, 0) : confirmationText(word));
   return EXIT.ok;
 }

@@ -3,12 +3,12 @@
 import type { StateStore } from '../../state/store.ts';
 import { StateError } from '../../util/errors.ts';
 
-/** Returns a function that shows whether a confirmation has been recorded since. */
+/** Returns a function that shows whether a confirmation has requested a run since. */
 export function watchConfirmations(state: Pick<StateStore, 'read'>): () => boolean {
-  const known = state.read().fenceConfirmed;
+  const known = state.read().runRequestedAt;
   return () => {
     try {
-      return Object.entries(state.read().fenceConfirmed).some(([key, { at }]) => known[key]?.at !== at);
+      return state.read().runRequestedAt !== known;
     } catch (error) {
       // The next run reports an unreadable state.
       if (error instanceof StateError) return false;

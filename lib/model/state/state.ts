@@ -218,6 +218,8 @@ export type Suspension = z.infer<typeof Suspension>;
 export const StoredState = z.object({
   version: z.literal(1),
   lastRunAt: z.number().nullable(),
+  /** Set by a confirmation that leaves the work to the service, which then runs at once. */
+  runRequestedAt: z.number().optional(),
   /** The times of the latest runs, oldest first. They show the actual interval. */
   recentRuns: z.array(z.number()).default([]),
   /** The interval of polls between runs, ms; absent: there are none. */

@@ -28,4 +28,5 @@ export async function approveStart(
     });
   if (basis === 'fence') await fenceNode(context, guest, { ...at, isRequested: true });
   else await recordConfirmation(context, request);
+  await context.state.update((s) => void (s.runRequestedAt = context.runtime.clock.now()));
 }
