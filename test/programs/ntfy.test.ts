@@ -12,7 +12,7 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import type { PhoneTarget } from '../../lib/features/phone/model/channel.ts';
-import { callNtfy, pollReplies } from '../../lib/features/phone/tell/ntfy.ts';
+import { awaitReply, callNtfy, pollReplies } from '../../lib/features/phone/tell/ntfy.ts';
 import { testReplyPath } from '../../lib/features/phone/tell/round-trip.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
@@ -218,6 +218,28 @@ test('the round trip waits for a server that stores messages in batches', { skip
   }));
   const { target, runtime } = targetAt(`${url}/${'0123456789abcdef'.repeat(2)}`);
   await assert.doesNotReject(testReplyPath(target, runtime, signal));
+});
+
+test('the stream delivers earlier and later replies, and ends on a signal', { skip }, async (t) => {
+  const { url } = await startNtfy(t);
+  const { target, runtime } = targetAt(`${url}/${NTFY_TOPIC}`);
+  const topic = { url: `${url}/pw-reply-stream`, after: null };
+  const post = (body: string) => callNtfy(target, { url: topic.url, body }, runtime, signal);
+  const heard: string[] = [];
+  const stop = new AbortController();
+  await post('earlier');
+  const endless = awaitReply(target, { ...topic, isWanted: () => false }, runtime, stop.signal);
+  const second = awaitReply(
+    target,
+    { ...topic, isWanted: (text) => heard.push(text) === 2 },
+    runtime,
+    signal,
+  );
+  await until('the stream is open', async () => heard.length > 0);
+  await post('later');
+  assert.deepEqual([await second, heard], ['later', ['earlier', 'later']]);
+  stop.abort(new Error('stopped'));
+  await assert.rejects(endless, /stopped/);
 });
 
 test('a flooded reply topic is read in parts, and the rate limit is recognized', { skip }, async (t) => {

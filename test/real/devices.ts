@@ -54,7 +54,7 @@ export class Devices {
   /** Handles `/plug/NODE[?turn=on|off]`, `/notify` and `/ntfy/…`, and returns the JSON body of the response. */
   async handle(path: string, body: string): Promise<string> {
     const { pathname, searchParams } = new URL(path, 'http://devices');
-    if (pathname.startsWith('/ntfy/')) return this.ntfy.handle(path.slice('/ntfy'.length), body).body;
+    if (pathname.startsWith('/ntfy/')) return (await this.ntfy.handle(path.slice('/ntfy'.length), body)).body;
     if (pathname === '/notify') {
       this.notifications.push(Notification.parse(JSON.parse(body)));
       return '{}';

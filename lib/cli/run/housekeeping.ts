@@ -27,7 +27,7 @@ import type { Turn } from './series.ts';
  */
 type Condition = 'all guests' | 'valid inventory' | 'quiet run';
 
-interface FinishedRun extends RunResult {
+export interface FinishedRun extends RunResult, Pick<Turn, 'background'> {
   /** The poll that counted toward the failure thresholds. */
   readonly counted: DecidedPoll;
   /** Guests with a running operation. */
@@ -104,6 +104,7 @@ export async function keepHouse(
   };
   const finished: FinishedRun = {
     ...result,
+    background: turn.background,
     counted,
     // The run may have started or ended operations since its poll.
     busy: busyGuests(session).busy,

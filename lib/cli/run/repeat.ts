@@ -6,18 +6,20 @@ import { InputError, type ExitCode } from '../../util/errors.ts';
 import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { parseDurationFlag } from '../arguments/end-time.ts';
-import { Series, type IterationResult, type SeriesDeps, type Turn } from './series.ts';
+import { Series, type BackgroundWork, type IterationResult, type SeriesDeps, type Turn } from './series.ts';
 
 const MAX_DURATION_MS = HOUR_MS;
 /** After this many intervals, the next poll starts although a run has not ended. */
 const PATIENCE = 1.5;
-/** The next command's first poll may come this many intervals after the last one. */
-const PATIENCE_AT_END = 1.8;
+/** The limit, in intervals, for the polls that fill a gap: an interim poll, and the next command's first. */
+const MAX_GAP = 1.7;
 /** What `--for 55s` leaves of its minute. */
 const SLACK_MS = 5_000;
 /** Well within the unit's TimeoutStartSec. */
 const MAX_OVERTIME_MS = 10 * MINUTE_MS;
-const NEWS_EVERY_MS = 250;
+const NEWS_EVERY_MS = 500;
+/** More would only add to the load of whatever makes them slow. */
+const MAX_INTERIM_POLLS = 4;
 
 export interface RepeatSchedule {
   readonly forMs: number;
@@ -91,20 +93,22 @@ export async function repeatRuns(
  */
 export async function repeatWithoutGaps(
   { forMs, everyMs }: RepeatSchedule,
-  deps: SeriesDeps & { readonly interimPoll: (signal: AbortSignal) => Promise<void> },
+  deps: SeriesDeps & { readonly interimPoll: BackgroundWork },
   run: (turn: Turn) => Promise<IterationResult>,
 ): Promise<ExitCode> {
   const { clock } = deps;
   const series = new Series(deps);
   const startedAt = clock.now();
   const [patienceMs, periodMs] = [PATIENCE * everyMs, forMs + Math.min(SLACK_MS, everyMs / 2)];
+  let [idleMs, interimPolls] = [0, 0];
   while (!series.mustEnd()) {
     let polledAt = clock.now();
     const running = series.start(run);
-    let result = await within(clock, patienceMs, running);
+    // A run that hangs records nothing, so the gap counts from the end of the previous one.
+    let result = await within(clock, Math.min(patienceMs, MAX_GAP * everyMs - idleMs), running);
     while (result === null && !series.hasActed() && !series.mustEnd()) {
       polledAt = clock.now();
-      series.startInterim(deps.interimPoll);
+      series.background(`interim poll ${interimPolls++ % MAX_INTERIM_POLLS}`, deps.interimPoll);
       result = await within(clock, patienceMs, running);
     }
     const now = clock.now();
@@ -112,7 +116,8 @@ export async function repeatWithoutGaps(
     const next = Math.min(nextStart(result, { startedAt, everyMs, now }), polledAt + patienceMs);
     const successorAt = nextTick(startedAt, periodMs, now);
     const wouldOverrun = next + (now - polledAt) + everyMs / 10 >= successorAt;
-    if (wouldOverrun && !series.isBusy() && successorAt - polledAt <= PATIENCE_AT_END * everyMs) break;
+    if (wouldOverrun && !series.isBusy() && successorAt - polledAt <= MAX_GAP * everyMs) break;
+    idleMs = next - now;
     if (!(await waitForNext(next, result, deps))) break;
   }
   return series.end();

@@ -13,7 +13,12 @@ export interface Turn {
   readonly markActed: () => void;
   /** A later run has acted, so this one's observation is outdated. */
   readonly isOvertaken: () => boolean;
+  /** Runs `work` beside this run and the later ones, unless it is running already. A single run starts nothing. */
+  readonly background: (name: string, work: BackgroundWork) => void;
 }
+
+/** Its signal aborts at the end of the series. */
+export type BackgroundWork = (signal: AbortSignal) => Promise<void>;
 
 export interface IterationResult {
   readonly code: ExitCode;
@@ -31,7 +36,13 @@ export interface SeriesDeps {
 }
 
 export function onlyTurn(): Turn {
-  return { overlaps: false, busyTasks: new Set(), markActed: () => undefined, isOvertaken: () => false };
+  return {
+    overlaps: false,
+    busyTasks: new Set(),
+    markActed: () => undefined,
+    isOvertaken: () => false,
+    background: () => undefined,
+  };
 }
 
 /** Most severe first. `locked` comes last, because it says nothing about the guests. */
@@ -45,13 +56,10 @@ const EXIT_CODE_PRIORITY: readonly ExitCode[] = [
   EXIT.locked,
 ];
 
-/** More would only add to the load of whatever makes them slow. */
-const MAX_INTERIM_POLLS = 4;
-
 export class Series {
   readonly #deps: SeriesDeps;
   readonly #runs = new Set<Promise<unknown>>();
-  readonly #interimPolls = new Set<Promise<unknown>>();
+  readonly #background = new Map<string, Promise<unknown>>();
   readonly #ended = new AbortController();
   readonly #codes = new Set<ExitCode>();
   readonly #fatal: unknown[] = [];
@@ -84,6 +92,7 @@ export class Series {
       busyTasks: this.#busyTasks,
       markActed: () => void (this.#lastActed = number),
       isOvertaken: () => this.#lastActed > number,
+      background: (name, work) => this.background(name, work),
     };
     const result: Promise<IterationResult> = run(turn)
       .catch((error: unknown) => ({ code: this.#fail(error) }))
@@ -96,21 +105,20 @@ export class Series {
     return result;
   }
 
-  /** Starts a poll that the end of the series cancels. */
-  startInterim(poll: (signal: AbortSignal) => Promise<void>): void {
-    if (this.#interimPolls.size >= MAX_INTERIM_POLLS) return;
+  background(name: string, work: BackgroundWork): void {
+    if (this.#background.has(name)) return;
     const signal = AbortSignal.any([this.#deps.signal, this.#ended.signal]);
-    const polled: Promise<unknown> = poll(signal)
+    const ended = work(signal)
       .catch((error: unknown) => signal.aborted || this.#fail(error))
-      .finally(() => this.#interimPolls.delete(polled));
-    this.#interimPolls.add(polled);
+      .finally(() => this.#background.delete(name));
+    this.#background.set(name, ended);
   }
 
   /** Waits for all runs. Returns the most severe exit code, or throws the error that has ended the series. */
   async end(): Promise<ExitCode> {
     await Promise.all(this.#runs);
     this.#ended.abort();
-    await Promise.all(this.#interimPolls);
+    await Promise.all(this.#background.values());
     if (this.#fatal.length > 0) throw this.#fatal[0];
     return EXIT_CODE_PRIORITY.find((code) => this.#codes.has(code)) ?? EXIT.failed;
   }

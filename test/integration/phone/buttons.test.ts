@@ -19,7 +19,9 @@ async function offer(t: TestContext, isPressed: boolean, lastAnswers: (guest: st
   const ntfy = new SimulatedNtfy();
   ntfy.onReceived = ({ actions }) => void (isPressed && actions.length > 0 && ntfy.press(/Test button/));
   const server = createServer((request, response) => {
-    void readText(request).then((body) => response.end(ntfy.handle(request.url ?? '', body).body));
+    void readText(request).then(async (body) =>
+      response.end((await ntfy.handle(request.url ?? '', body)).body),
+    );
   });
   const url = `http://127.0.0.1:${await listen(t, server)}/guessable`;
   const { sit, passwordFile } = await rootStage(t);

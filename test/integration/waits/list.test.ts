@@ -77,7 +77,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
   'lib/act/failover/preflight.ts': poll('the last five seconds of a grace period', SCENARIOS),
   'lib/features/phone/act/power-cycle.ts': poll('twelve tries, ten seconds apart', SCENARIOS),
-  'lib/features/phone/tell/ntfy.ts': deadline('ten seconds', 'programs/ntfy.test.ts'),
+  'lib/features/phone/cli/listen.ts': poll('the end of --for', 'integration/stories/poll-gaps.test.ts'),
+  'lib/features/setup/install/refresh.ts': regular,
+  'lib/features/phone/tell/ntfy.ts': deadline(
+    'ten seconds; ten minutes for a stream',
+    'programs/ntfy.test.ts',
+  ),
   'lib/features/phone/tell/round-trip.ts': poll('two minutes', 'integration/phone/buttons.test.ts'),
   'lib/act/operation/read-watch.ts': poll('30 minutes', SCENARIOS),
   'lib/act/copy/start/wait-for-evidence.ts': poll(

@@ -1,6 +1,6 @@
 /** Reads the replies to buttons from an ntfy server. Anybody may write to a reply topic, so nothing in it is trusted. */
 
-import { request } from 'undici';
+import { request, type Dispatcher } from 'undici';
 import * as z from 'zod';
 import { readSecret } from '../../../inventory/secrets.ts';
 import type { DeliverRuntime } from '../../../tell/notify/deliver.ts';
@@ -11,6 +11,8 @@ import { plainText } from '../../../util/text.ts';
 import { isGeneratedName, type PhoneTarget } from '../model/channel.ts';
 
 const TIMEOUT_MS = 10_000;
+/** A connection can be lost without notice. */
+const STREAM_MS = 600_000;
 /** A poll reads no more than this. The next one continues after the last whole message. */
 const MAX_RESPONSE_BYTES = 256 * 1024;
 
@@ -40,12 +42,29 @@ export interface NtfyCall {
 }
 
 /** Returns the status and the start of the response. Throws FailedError if there is none. */
-export async function callNtfy(
-  { name, via }: PhoneTarget,
-  { url, body, isAnonymous = body !== undefined }: NtfyCall,
+export function callNtfy(
+  target: PhoneTarget,
+  call: NtfyCall,
   runtime: DeliverRuntime,
   signal: AbortSignal | undefined,
 ): Promise<{ readonly status: number; readonly text: string }> {
+  return exchange(target, { ...call, limitMs: TIMEOUT_MS, signal }, runtime, async (response) => {
+    let text = '';
+    for await (const chunk of response.body) {
+      text += String(chunk);
+      if (text.length > MAX_RESPONSE_BYTES) break;
+    }
+    return { status: response.statusCode, text: text.slice(0, MAX_RESPONSE_BYTES) };
+  });
+}
+
+async function exchange<T>(
+  { name, via }: PhoneTarget,
+  call: NtfyCall & { readonly limitMs: number; readonly signal: AbortSignal | undefined },
+  runtime: DeliverRuntime,
+  read: (response: Dispatcher.ResponseData) => Promise<T>,
+): Promise<T> {
+  const { url, body, isAnonymous = body !== undefined, limitMs, signal } = call;
   const headers =
     isAnonymous || via.token === undefined
       ? {}
@@ -54,15 +73,9 @@ export async function callNtfy(
     const dispatcher = await (via.tls === undefined
       ? runtime.httpDispatcher()
       : runtime.dispatcher(new URL(url).origin, via.tls));
-    return await withDeadline(runtime.clock, TIMEOUT_MS, signal, async (inner) => {
+    return await withDeadline(runtime.clock, limitMs, signal, async (inner) => {
       const what = body === undefined ? ({ method: 'GET' } as const) : ({ method: 'POST', body } as const);
-      const response = await request(url, { dispatcher, headers, ...what, signal: inner });
-      let text = '';
-      for await (const chunk of response.body) {
-        text += String(chunk);
-        if (text.length > MAX_RESPONSE_BYTES) break;
-      }
-      return { status: response.statusCode, text: text.slice(0, MAX_RESPONSE_BYTES) };
+      return read(await request(url, { dispatcher, headers, ...what, signal: inner }));
     });
   } catch (error) {
     if (signal?.aborted === true) throw error;
@@ -92,8 +105,37 @@ export async function pollReplies(
     throw new FailedError(`cannot read the replies to the buttons of ${target.name} (ntfy): HTTP ${status}`, {
       hint: `run \`proxwarden notify test ${target.name}\``,
     });
-  const messages = text.split('\n').flatMap((line) => StoredMessage.safeParse(parseJson(line)).data ?? []);
+  const messages = messagesIn(text);
   return { texts: messages.map(({ message }) => message), last: messages.at(-1)?.id ?? null };
+}
+
+/** Reads the topic's stream up to the first wanted message. Throws FailedError if the stream ends, or is flooded. */
+export function awaitReply(
+  target: PhoneTarget,
+  {
+    url,
+    after,
+    isWanted,
+  }: { readonly url: string; readonly after: string | null; readonly isWanted: (text: string) => boolean },
+  runtime: DeliverRuntime,
+  signal: AbortSignal,
+): Promise<string> {
+  const call = { url: `${url}/json?since=${after ?? 'all'}`, limitMs: STREAM_MS, signal };
+  return exchange(target, call, runtime, async ({ body, statusCode }) => {
+    let text = '';
+    for await (const chunk of body) {
+      const lineStart = text.lastIndexOf('\n') + 1;
+      text += String(chunk);
+      if (text.length > MAX_RESPONSE_BYTES) break;
+      const wanted = messagesIn(text.slice(lineStart)).find(({ message }) => isWanted(message));
+      if (wanted !== undefined) return wanted.message;
+    }
+    throw new FailedError(`the stream has ended (HTTP ${statusCode})`);
+  });
+}
+
+function messagesIn(text: string): z.infer<typeof StoredMessage>[] {
+  return text.split('\n').flatMap((line) => StoredMessage.safeParse(parseJson(line)).data ?? []);
 }
 
 function parseJson(line: string): unknown {
