@@ -29,6 +29,9 @@ export function claimsOf(
   const [kind = '', ...rest] = key.split(' ');
   const subject = kind === 'ahead' ? rest.join(' ') : rest.at(kind === 'inventory' ? 0 : -1);
   const own = { condition: getOwn(CONDITIONS, kind) ?? kind, subject: subject ?? null, state };
+  // The first part identifies the error.
+  if (kind === 'run')
+    return [own, ...parts.slice(1).map((name) => ({ condition: 'not-responding', subject: name, state }))];
   if (state !== 'present' || (kind !== 'sight' && kind !== 'container')) return [own];
   const outages = parts.flatMap((part): Claim[] => {
     if (/^[\w.-]+\/[\w-]+$/.test(part)) return [{ condition: 'node-down', subject: part, state }];
