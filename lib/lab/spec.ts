@@ -255,8 +255,8 @@ export interface WorldSpec {
   /** The QDevice of a two-node cluster. `host` runs its qnetd. */
   readonly qdevice?: { readonly host: string; readonly connected?: boolean };
   /**
-   * `two_node: 1` in corosync.conf: either node has quorum alone. The lab does not simulate both nodes writing while
-   * their link is down.
+   * `two_node: 1` in corosync.conf: either node has quorum alone. While their link is down, each node writes its own
+   * files in /etc/pve, but the lab keeps one set of guest configs.
    */
   readonly twoNode?: boolean;
   readonly storages: readonly StorageSpec[];

@@ -7,6 +7,7 @@ import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { supportsHaRules } from '../copies/ha-guard.ts';
+import { hasSpareVote } from '../remedies/watchdog.ts';
 
 export function resetWarning(nodes: readonly string[]): string {
   const effect = nodes.length === 1 ? 'resets with all its guests' : 'reset with all their guests';
@@ -21,11 +22,6 @@ export const FASTER_POLLS = 'run `proxwarden install --every 10s`';
 /** `needed`: the nodes without any one of which the cluster has no quorum. */
 export function noSpareVoteWarning(needed: readonly string[]): string {
   return `if ${needed.join(' or ')} reboots or fails now, the cluster loses quorum, and the watchdogs reset the remaining nodes with all their guests`;
-}
-
-/** Whether the cluster would keep quorum without any one of its nodes, as last read. */
-export function hasSpareVote({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): boolean {
-  return (neededVoters?.[cluster] ?? []).length === 0;
 }
 
 export function rearmingAdvice(state: Pick<State, 'neededVoters'>, cluster: string): string {

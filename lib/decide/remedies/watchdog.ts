@@ -2,7 +2,11 @@
 
 import type { Advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
-import { hasSpareVote } from '../nodes/watchdog-advice.ts';
+
+/** Whether the cluster would keep quorum without any one of its nodes, as last read. */
+export function hasSpareVote({ neededVoters }: Pick<State, 'neededVoters'>, cluster: string): boolean {
+  return (neededVoters?.[cluster] ?? []).length === 0;
+}
 
 export function beforeNetworkWork(cluster?: string): string {
   return `before network work, run \`${disarmCommand(cluster)}\``;

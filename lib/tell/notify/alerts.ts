@@ -32,6 +32,7 @@ import { nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts'
 import type { Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
+import { splitAlerts } from './split-alerts.ts';
 import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
 import { watchdogAlerts } from './watchdog-alerts.ts';
 
@@ -51,6 +52,7 @@ export function alertsOf(
   const alerts = [
     ...guestAlerts(result, inventory, running, now),
     ...bootOrderAlerts(result),
+    ...splitAlerts(result),
     ...visibilityAlerts(result, inventory),
     ...poweredOffAlerts(result, inventory, now),
     ...distrustedFenceAlerts(result, inventory),
@@ -65,7 +67,7 @@ export function alertsOf(
 
 /** Whether `status` lists the alert at its top. The other alerts are visible in its tables and notes. */
 export function isShownInStatus(key: string): boolean {
-  return /^(container|down|sight|boot-hold|ahead|again|space|distrusted|disarmed|unarmed|reset|service)( |$)/.test(
+  return /^(container|down|sight|split|boot-hold|ahead|again|space|distrusted|disarmed|unarmed|reset|service)( |$)/.test(
     key,
   );
 }

@@ -10,7 +10,8 @@ import {
   twoNodesOf,
 } from '../../decide/lone-node.ts';
 import { failOver, ifFailed, unplug } from '../../decide/remedies/failed-node.ts';
-import { isOutageExpected } from '../../decide/view-problems.ts';
+import { maintenanceGate } from '../../decide/suspensions.ts';
+import { isOutageExpected, isQuorumLossPlanned } from '../../decide/view-problems.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { advice, nextStep } from '../../model/remedy.ts';
@@ -85,6 +86,7 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
         : isExpected
           ? ALERT_DELAY_MS
           : QUORUM_ALERT_DELAY_MS,
+    ...(isPlanned(result, own, failing) ? { delayMs: Infinity } : {}),
   };
 }
 
@@ -100,6 +102,23 @@ function bootHoldAlert({ state }: RunResult): Alert {
     next: `run \`proxwarden reconcile --end-hold\` on ${node}, which keeps superseded guests stopped and starts the others`,
     parts: waiting,
   };
+}
+
+/** Whether a maintenance explains both the loss of quorum and all `failing` guests. */
+function isPlanned(
+  { state, observation }: RunResult,
+  { isolation }: IsolatedNode,
+  failing: readonly string[],
+): boolean {
+  const isInMaintenance = (container: string): boolean => {
+    const current = state.containers[container]?.current ?? null;
+    return maintenanceGate({ state, observation, container, current, now: observation.at }) !== null;
+  };
+  return (
+    isolation === 'no-quorum' &&
+    Object.values(observation.clusters).some((view) => isQuorumLossPlanned(state, view)) &&
+    failing.every(isInMaintenance)
+  );
 }
 
 function describeIsolation(

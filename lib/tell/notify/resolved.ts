@@ -83,6 +83,11 @@ export function resolutionOf(
         : null;
     case 'reset':
       return up.has(subject) ? { ...resolved(nodeIsBackTitle(node)), joins: 'return' } : null;
+    case 'split':
+      return general(
+        `cluster ${subject} is no longer split`,
+        'Check the changes that were made during the split.',
+      );
     case 'boot':
       return resolved(`no node of cluster ${subject} has to be powered off first`);
     case 'boot-hold':

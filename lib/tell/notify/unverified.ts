@@ -67,6 +67,7 @@ function whyUnknown(key: string, need: Need, { state, observation }: Poll): stri
       return inCluster(name, ({ haProblem }) => haProblem ?? null);
     case 'unarmed':
     case 'reset':
+    case 'split':
       return inCluster(name, () => null);
     case 'boot order':
       return hasConnectivity(observation) ? null : inCluster(name, () => null);

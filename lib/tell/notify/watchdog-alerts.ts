@@ -5,7 +5,6 @@ import { isQueued } from '../../decide/gate.ts';
 import {
   armingAdvice,
   FASTER_POLLS,
-  hasSpareVote,
   noSpareVoteWarning,
   QDEVICE_RISK,
   rearmingAdvice,
@@ -20,7 +19,7 @@ import {
   type WatchdogRead,
 } from '../../decide/nodes/watchdog.ts';
 import { ensureOff } from '../../decide/remedies/failed-node.ts';
-import { disarmWithoutSpareVote } from '../../decide/remedies/watchdog.ts';
+import { disarmWithoutSpareVote, hasSpareVote } from '../../decide/remedies/watchdog.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { NodeView } from '../../model/cluster/observation.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';

@@ -3,6 +3,7 @@
 import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Claim, Item } from '../../model/items.ts';
+import type { Remedy } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
 import { isShownInStatus, errorStateReason } from '../notify/alerts.ts';
@@ -21,6 +22,7 @@ import {
 export type RequiredAction = GuestMessage & {
   readonly since: number;
   readonly [INTERNAL]?: readonly Claim[];
+  readonly remedies?: readonly Remedy[];
 };
 
 /**
@@ -66,7 +68,7 @@ export function requiredActions(
     return key === 'sight' && moved.length > 0;
   };
   const others = Object.entries(needs).flatMap(
-    ([key, { since, container, title, text, next, dormant, isUnknown, parts }]): RequiredAction[] =>
+    ([key, { since, container, title, text, next, remedies, dormant, isUnknown, parts }]): RequiredAction[] =>
       isShownInStatus(key) &&
       dormant !== true &&
       !hasEnded(key, container) &&
@@ -79,6 +81,7 @@ export function requiredActions(
               title,
               text,
               ...(next === undefined ? {} : { next }),
+              ...(remedies === undefined ? {} : { remedies }),
               [INTERNAL]: claimsOf({ key, parts }, isUnknown === true ? 'unknown' : 'present'),
             },
           ]

@@ -15,11 +15,12 @@ export type Play = ((...steps: (string | number)[]) => Promise<void>) & { readon
 export async function clusterOf(
   t: TestContext,
   size: number,
-  { to = MAIL, more = '', votes = 1 } = {},
+  { to = MAIL, more = '', twoNode = false, votes = 1 } = {},
 ): Promise<Play> {
   const nodes = ['pve1', 'pve2', 'pve3'].slice(0, size);
   const world = WorldFile.parse({
     onNodes: true,
+    twoNode,
     nodes: nodes.map((name) => ({ name, votes: name === 'pve1' ? votes : 1 })),
     containers: [
       { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] },

@@ -7,6 +7,7 @@ import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { deviceVotes, hasOneVoteEach, quorateWithout } from '../../../../decide/nodes/quorum-without.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
 import { nodesWithArmedWatchdog } from '../../../../decide/nodes/watchdog.ts';
+import { leaveHaCommands } from '../../../../decide/remedies/safeguards.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import { sentinelsIn } from '../../../../model/cluster/sentinel.ts';
 import { fenceName } from '../../../../model/inventory/fence.ts';
@@ -174,13 +175,16 @@ function checkSelfFencing(cluster: ClusterContext): DoctorFinding[] {
     );
     if (services.length === 0) return checkArmedWatchdog(cluster, node.name);
     const sids = services.map(({ sid }) => sid);
+    const commands = leaveHaCommands(view, sids);
     return [
       finding(
         'ha-resets-node',
         { cluster: name, kind: 'node', name: node.name },
         `Proxmox HA manages ${listed(sids)} on this node; if another node failed, this node would lose quorum and reset with all its guests after 65 s`,
-        'set up a QDevice, or remove these resources from HA:',
-        sids.map((sid) => `ha-manager remove ${sid}`),
+        commands.length === 0
+          ? 'bring the missing node or QDevice back online, or add one'
+          : 'set up a QDevice, or remove these resources from HA:',
+        commands,
       ),
     ];
   });
