@@ -33,6 +33,7 @@ import type { Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
 import { splitAlerts } from './split-alerts.ts';
+import { withUnverified } from './unverified.ts';
 import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
 import { watchdogAlerts } from './watchdog-alerts.ts';
 
@@ -62,7 +63,7 @@ export function alertsOf(
     ...dailyCheckAlerts(result),
     ...jobAlerts(result, inventory, running, now),
   ];
-  return withDowntime(alerts, result, { inventory, running, now });
+  return withUnverified(withDowntime(alerts, result, { inventory, running, now }), result);
 }
 
 /** Whether `status` lists the alert at its top. The other alerts are visible in its tables and notes. */
@@ -116,6 +117,9 @@ function guestAlerts(
       // The failure of its node is news, even if the guest already has an alert.
       parts: all.flatMap(({ action, parts = [] }) => action?.place ?? parts),
       joins: 'outage' as const,
+      ...(state.containers[container]?.verdict?.kind === 'healthy' && !off.has(container)
+        ? { isAboutCopies: true as const }
+        : {}),
       isHarmless: state.containers[container]?.down !== true && all.every((why) => why.isHarmless === true),
       text: all.map(({ text }) => text).join('; '),
       ...nextStep(next === undefined ? null : { text: next, remedies }),
