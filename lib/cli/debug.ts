@@ -23,7 +23,7 @@ function tracedRuntime(runtime: Runtime): Runtime {
   return {
     ...runtime,
     dispatcher: async (...args) => (await runtime.dispatcher(...args)).compose(traceRequests),
-    httpDispatcher: async () => (await runtime.httpDispatcher()).compose(traceRequests),
+    httpDispatcher: async (saved) => (await runtime.httpDispatcher(saved)).compose(traceRequests),
     certificate: (endpoint, ...rest) =>
       traced(`certificate of ${endpoint}`, runtime.certificate(endpoint, ...rest), ({ subject }) => subject),
     probe: (spec, ...rest) =>

@@ -27,7 +27,7 @@ import { readablePath } from '../system/shared-files.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
-import { openOutbox } from '../tell/notify/outbox.ts';
+import { usableOutbox } from '../tell/notify/outbox.ts';
 import { createReporter } from '../tell/progress/reporter.ts';
 import { InputError, rethrowUnlessExpected, StateError, NodeAsGuestError } from '../util/errors.ts';
 import { getOwn } from '../util/lists.ts';
@@ -45,6 +45,7 @@ import {
   updateRecord,
 } from './local-record.ts';
 import { aliasesOf, followRenames, whileNamesApply, withNamesIn, withStoredNames } from './renames.ts';
+import { withSavedAddresses } from './saved-addresses.ts';
 import { printWarnings } from './terminal/print.ts';
 
 /** Loads the inventory, from the cache if possible. Rejects with InventoryError. */
@@ -216,7 +217,10 @@ export async function openSession(
       ? await openValidInventory(args, invocation)
       : { ...(await openInventoryFromArgs(args, invocation)), broken: null, opened: null };
   const written = await onThisHost(loaded.inventory, invocation);
-  const runtime = withPinnedFiles(invocation.runtime, written);
+  const runtime = withPinnedFiles(
+    withSavedAddresses(invocation.runtime, stateDir(args, invocation)),
+    written,
+  );
   // Runs report the whole problem at their end.
   if (options.steps !== true) warnIfBroken(broken, invocation);
   // This is not in openInventory, since a checkout that is only validated may belong to anybody.
@@ -267,7 +271,7 @@ export async function openSession(
     host: own === null ? undefined : memberName(inventory, own.cluster),
     targets: args.dryRun === true ? [] : inventory.notify.to,
     progress: () => ({ state: state.read(), running: operations.running(), now: runtime.clock.now() }),
-    outbox: openOutbox(state.dir, { clock: runtime.clock }),
+    outbox: usableOutbox(state, runtime),
     runtime,
   });
   let warned = false;

@@ -33,8 +33,8 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     clock: systemClock,
     env,
     randomHex: (bytes) => Buffer.from(crypto.getRandomValues(new Uint8Array(bytes))).toString('hex'),
-    dispatcher: async (endpoint, tls) => endpointDispatcher(endpoint, tls),
-    httpDispatcher: async () => plainDispatcher(),
+    dispatcher: async (...args) => endpointDispatcher(...args),
+    httpDispatcher: async (saved) => plainDispatcher(saved),
     certificate: async (endpoint, options) => {
       const shown = readCertificate(endpoint, { clock: systemClock, ...options });
       return waitingFor(`the certificate of ${endpoint}`, shown);

@@ -24,6 +24,6 @@ export function withPinnedFiles(
     ...runtime,
     exec: (request) => runtime.exec({ ...request, file: pin(request.file) }),
     probe: (spec, signal) => runtime.probe(pinCheck(spec), signal),
-    dispatcher: (endpoint, tls) => runtime.dispatcher(endpoint, pinTls(tls)),
+    dispatcher: (endpoint, tls, saved) => runtime.dispatcher(endpoint, pinTls(tls), saved),
   };
 }

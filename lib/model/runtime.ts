@@ -21,9 +21,9 @@ export interface Runtime {
   /** `bytes` random bytes as hexadecimal digits. */
   randomHex(bytes: number): string;
   /** A dispatcher for one HTTPS API endpoint. `tls` is enforced here: on a mismatch nothing is sent. */
-  dispatcher(endpoint: string, tls: Tls): Promise<Dispatcher>;
+  dispatcher(endpoint: string, tls: Tls, saved?: SavedAddress): Promise<Dispatcher>;
   /** A dispatcher for plain HTTP(S) calls that are not to a PVE API (smart plugs). */
-  httpDispatcher(): Promise<Dispatcher>;
+  httpDispatcher(saved?: SavedAddress): Promise<Dispatcher>;
   /**
    * The certificate that an HTTPS endpoint presents; no request is sent. `ca`: PEM text of the CA to verify it against;
    * default: Node's bundled root CAs. Rejects with FailedError if none is presented within five seconds.
@@ -69,6 +69,9 @@ export interface Runtime {
   };
 }
 
+/** A host's last known address. It is used if the name server fails, and only where TLS verifies the server. */
+export type SavedAddress = (host: string) => string | undefined;
+
 export interface HostRoute {
   /** Null: the name was not resolved. */
   readonly address: string | null;
@@ -108,6 +111,7 @@ export interface MailRequest {
   readonly subject: string;
   readonly text: string;
   readonly urgent: boolean;
+  readonly saved?: SavedAddress | undefined;
 }
 
 /** `send`: base64; empty: only connect. `name`: the TLS server name; empty: none. */

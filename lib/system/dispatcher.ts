@@ -3,28 +3,22 @@
  * part of a request, and so the token, is sent.
  */
 
-import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { Agent, buildConnector, Pool, type Dispatcher } from 'undici';
 import type { Tls } from '../model/inventory/references.ts';
+import type { SavedAddress } from '../model/runtime.ts';
 import { FingerprintError, InputError } from '../util/errors.ts';
 import { once } from '../util/once.ts';
-import { beginWait } from '../util/waits.ts';
 import { certificateOptions, fingerprintMismatch } from './certificate.ts';
 import { limitConnections } from './limit-connections.ts';
+import { lookupWith } from './lookup.ts';
 
 /** The options of a connection. The time limit includes a slow name server. */
-const CONNECT = {
-  timeout: 3000,
-  lookup: ((name, options, callback) => {
-    const endWait = beginWait(`the DNS lookup of ${name}`, 'cause');
-    lookup(name, options, (...answer) => {
-      endWait();
-      callback(...answer);
-    });
-  }) satisfies LookupFunction,
-};
+function connectOptions(saved?: SavedAddress): { timeout: number; lookup: LookupFunction } {
+  return { timeout: 3000, lookup: lookupWith(saved) };
+}
+
 /** A pool has at most eight connections, each with one request at a time; idle ones are kept for the next. */
 const POOL = { connections: 8, pipelining: 1 } as const;
 
@@ -32,35 +26,52 @@ const POOL = { connections: 8, pipelining: 1 } as const;
  * A dispatcher for one HTTPS endpoint. `system` means the roots that Node comes with, plus $NODE_EXTRA_CA_CERTS. Throws
  * InputError when the endpoint isn't https or the CA file cannot be used.
  */
-export async function endpointDispatcher(endpoint: string, tls: Tls): Promise<Dispatcher> {
+export async function endpointDispatcher(
+  endpoint: string,
+  tls: Tls,
+  saved?: SavedAddress,
+): Promise<Dispatcher> {
   const url = new URL(endpoint);
   if (url.protocol !== 'https:')
     throw new InputError(
       `${url.origin} does not use HTTPS, so the server cannot be verified and credentials would be sent unencrypted.`,
     );
-  return limitConnections(new Pool(url.origin, { ...POOL, connect: connector(url.origin, tls) }));
+  return limitConnections(
+    new Pool(url.origin, {
+      ...POOL,
+      connect: connector(url.origin, tls, tls.kind === 'insecure' ? undefined : saved),
+    }),
+  );
 }
 
 /** A dispatcher for any HTTP(S) address; certificates are checked against the roots that Node comes with. */
-export function plainDispatcher(): Dispatcher {
-  return new Agent({ ...POOL, connect: CONNECT });
+export function plainDispatcher(saved?: SavedAddress): Dispatcher {
+  const [verified, plain] = [buildConnector(connectOptions(saved)), buildConnector(connectOptions())];
+  return new Agent({
+    ...POOL,
+    connect: (target, callback) => (target.protocol === 'https:' ? verified : plain)(target, callback),
+  });
 }
 
-function connector(origin: string, tls: Tls): buildConnector.connector {
-  if (tls.kind === 'fingerprint') return pinned(origin, tls);
+function connector(origin: string, tls: Tls, saved?: SavedAddress): buildConnector.connector {
+  if (tls.kind === 'fingerprint') return pinned(origin, tls, saved);
   const options = certificateOptions(tls);
   // Otherwise Node would reload the CA certificates for each connection.
-  return buildConnector({ ...CONNECT, ...options, secureContext: createSecureContext(options) });
+  return buildConnector({
+    ...connectOptions(saved),
+    ...options,
+    secureContext: createSecureContext(options),
+  });
 }
 
 /** The TLS context shared by connections that consult no CA. */
 const noAuthority = once(() => createSecureContext({ ca: [] }));
 
 /** Accepts only certificates with these fingerprints or names. */
-function pinned(origin: string, tls: Tls): buildConnector.connector {
+function pinned(origin: string, tls: Tls, saved?: SavedAddress): buildConnector.connector {
   const options = certificateOptions(tls);
   const secureContext = options.ca === undefined ? createSecureContext() : noAuthority();
-  const how = { ...CONNECT, ...options, secureContext };
+  const how = { ...connectOptions(saved), ...options, secureContext };
   // A resumed session has no certificate to compare, so none is kept.
   const connect = buildConnector({ ...how, maxCachedSessions: 0 });
   return (target, callback) =>

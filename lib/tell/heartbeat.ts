@@ -11,7 +11,7 @@ import type { Runtime } from '../model/runtime.ts';
 import { writeHeartbeatRecord, readHeartbeatRecord, type HeartbeatRecord } from '../state/heartbeat.ts';
 import { withCertificateHint } from '../system/certificate.ts';
 import { withDeadline } from '../util/clock.ts';
-import { EXIT, FailedError, messageOf, type ExitCode } from '../util/errors.ts';
+import { EXIT, FailedError, messageOf, rethrowUnlessExpected, type ExitCode } from '../util/errors.ts';
 import { redact } from '../util/redact.ts';
 import { MINUTE_MS } from '../util/units.ts';
 import { waitingFor } from '../util/waits.ts';
@@ -71,47 +71,25 @@ interface Options {
   readonly folder: string;
   readonly runtime: Pick<Runtime, 'clock' | 'env' | 'httpDispatcher' | 'dispatcher'>;
   readonly signal?: AbortSignal | undefined;
+  /** The monitor is then the only way left to reach the operator. */
+  readonly hasStuckAlert?: () => boolean;
+  /** Whether this host may report that result, where several call the same monitor. */
+  readonly vote?: (hasFailed: boolean) => boolean;
 }
 
-export function createHeartbeat({ listener, folder, runtime, signal }: Options): Heartbeat {
+export function createHeartbeat({
+  listener,
+  folder,
+  runtime,
+  signal,
+  hasStuckAlert,
+  vote,
+}: Options): Heartbeat {
   const { clock } = runtime;
   let lastError: string | null = null;
   let last: Promise<void> = Promise.resolve();
   if (listener === null) return { beat: () => undefined, end: () => Promise.resolve(null) };
   const ref = listener;
-
-  /** Returns the delivery error, or null. */
-  async function call(what: Beat, body: string): Promise<string | null> {
-    try {
-      const { url, method } = callOf(ref.kind === 'url' ? ref.url : readSecret(ref, runtime.env), what);
-      const { tls } = ref;
-      const dispatcher =
-        tls === undefined
-          ? await runtime.httpDispatcher()
-          : await runtime.dispatcher(new URL(url).origin, tls);
-      const pending = withDeadline(clock, TIMEOUT_MS, signal, async (inner) => {
-        const answer = await request(url, {
-          dispatcher,
-          method,
-          ...(method === 'POST' ? { body } : {}),
-          signal: inner,
-        });
-        if (answer.statusCode >= 300) {
-          await answer.body.dump();
-          return `HTTP ${answer.statusCode}`;
-        }
-        let text = '';
-        for await (const chunk of answer.body) {
-          text += String(chunk);
-          if (text.length > MAX_RESPONSE_LENGTH) break;
-        }
-        return errorInResponse(text);
-      });
-      return await waitingFor(`${new URL(url).host} to accept the heartbeat`, pending);
-    } catch (error) {
-      return withCertificateHint(messageOf(error));
-    }
-  }
 
   async function send(what: Beat, log: readonly string[]): Promise<void> {
     const record = readHeartbeatRecord(folder) ?? { calls: [], heard: null };
@@ -123,17 +101,29 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
     const tail = Buffer.from(redact(log.join('\n')))
       .subarray(-TAIL_BYTES)
       .toString();
-    const why = await call(what, tail);
+    const why = await ping(ref, { what, body: tail }, { runtime, signal });
     lastError = why === null ? null : redact(why);
     if (why === null) writeHeartbeatRecord(folder, { calls, heard: what });
+  }
+
+  function maySend(what: Beat): boolean {
+    try {
+      return vote?.(what === 'fail') ?? true;
+    } catch (error) {
+      rethrowUnlessExpected(error, undefined);
+      lastError = error.message;
+      return what === 'done';
+    }
   }
 
   return {
     beat(code, log) {
       // Another run holds the lock and reports its own result.
       if (code === EXIT.locked) return;
-      const what = FAILED.has(code) ? 'fail' : 'done';
-      const lines = [...log];
+      const isStuck = hasStuckAlert?.() === true;
+      const what = isStuck || FAILED.has(code) ? 'fail' : 'done';
+      if (!maySend(what)) return;
+      const lines = [...log, ...(isStuck ? ['an urgent alert is undelivered; run `proxwarden status`'] : [])];
       // Pings are sent in sequence, because the monitor uses the last one it receives.
       last = last.then(() => send(what, lines));
     },
@@ -142,4 +132,39 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
       return lastError === null ? null : `cannot send the heartbeat: ${lastError}`;
     },
   };
+}
+
+/** Calls the monitor once. Returns the delivery error, or null. */
+export async function ping(
+  ref: MonitorEndpoint,
+  { what, body }: { readonly what: Beat; readonly body: string },
+  { runtime, signal }: Pick<Options, 'runtime' | 'signal'>,
+): Promise<string | null> {
+  try {
+    const { url, method } = callOf(ref.kind === 'url' ? ref.url : readSecret(ref, runtime.env), what);
+    const { tls } = ref;
+    const dispatcher =
+      tls === undefined ? await runtime.httpDispatcher() : await runtime.dispatcher(new URL(url).origin, tls);
+    const pending = withDeadline(runtime.clock, TIMEOUT_MS, signal, async (inner) => {
+      const answer = await request(url, {
+        dispatcher,
+        method,
+        ...(method === 'POST' ? { body } : {}),
+        signal: inner,
+      });
+      if (answer.statusCode >= 300) {
+        await answer.body.dump();
+        return `HTTP ${answer.statusCode}`;
+      }
+      let text = '';
+      for await (const chunk of answer.body) {
+        text += String(chunk);
+        if (text.length > MAX_RESPONSE_LENGTH) break;
+      }
+      return errorInResponse(text);
+    });
+    return await waitingFor(`${new URL(url).host} to accept the heartbeat`, pending);
+  } catch (error) {
+    return withCertificateHint(messageOf(error));
+  }
 }

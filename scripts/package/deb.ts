@@ -75,6 +75,11 @@ async function build(work: string): Promise<string> {
   await $`mkdir ${lib}/.github`;
   await $`mv ${unpacked}/.github/workflows ${lib}/.github`;
   await $`ln -s ../lib/proxwarden/dist/proxwarden.js ${root}/usr/bin/proxwarden`;
+  // The notification target `proxmox` needs these.
+  const templates = join(root, 'usr/share/pve-manager/templates/default');
+  await $`mkdir -p ${templates}`;
+  writeFileSync(join(templates, 'proxwarden-subject.txt.hbs'), '{{title}}');
+  writeFileSync(join(templates, 'proxwarden-body.txt.hbs'), '{{text}}');
   const proxwarden = async (...args: string[]): Promise<string> =>
     (await $`${process.execPath} ${lib}/dist/proxwarden.js ${args}`).stdout;
   // A dash would start the Debian revision, and 1.0.0~rc.1 sorts before 1.0.0.

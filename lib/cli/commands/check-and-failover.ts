@@ -25,6 +25,7 @@ import { ChangeLog } from '../run/change-log.ts';
 import { watchConfirmations } from '../run/confirmations.ts';
 import { afterFailedRun, afterFinishedRun } from '../run/failed-run.ts';
 import { runWorker } from '../run/handover.ts';
+import { voteOnHeartbeat } from '../run/heartbeat-vote.ts';
 import type { HousekeepingTask } from '../run/housekeeping.ts';
 import { notifyNotPolling } from '../run/notify-not-polling.ts';
 import { QuickPoller } from '../run/quick-poll.ts';
@@ -37,6 +38,7 @@ import {
 } from '../run/repeat.ts';
 import { runOnce } from '../run/run-once.ts';
 import { onlyTurn, type IterationResult, type Turn } from '../run/series.ts';
+import { withSavedAddresses } from '../saved-addresses.ts';
 import { runDirsOf, selectGuests, withSession, openEffectiveInventory, type Session } from '../session.ts';
 import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 
@@ -59,11 +61,12 @@ export async function runCheckAndFailover(
   tasks: readonly HousekeepingTask[],
 ): Promise<ExitCode> {
   if (args.worker === true) return runWorker(args, given);
+  const invocation = { ...given, runtime: withSavedAddresses(given.runtime, runDirsOf(args, given).state) };
   try {
-    return await pollAndReport(args, given, tasks);
+    return await pollAndReport(args, invocation, tasks);
   } catch (error) {
     if (error instanceof InventoryError && !args.dryRun)
-      printWarnings(given.io, await notifyNotPolling(error, runDirsOf(args, given), given));
+      printWarnings(given.io, await notifyNotPolling(error, runDirsOf(args, given), invocation));
     throw error;
   }
 }
@@ -87,7 +90,7 @@ async function pollAndReport(
     : null;
   const invocation = captureLog(given, log, changes);
   const { runtime, signal, io } = invocation;
-  const heartbeat: { begun?: Heartbeat } = {};
+  const heartbeat: { begun?: Heartbeat; notifier?: Session['notifier'] } = {};
   const last: { broken: InventoryError | null } = { broken: null };
   const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
   const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };
@@ -97,9 +100,17 @@ async function pollAndReport(
     changes?.beginPoll();
     return withSession(args, invocation, options, async (session) => {
       last.broken = session.broken;
+      heartbeat.notifier = session.notifier;
       if (heartbeat.begun === undefined) {
         const listener = args.dryRun ? null : session.inventory.heartbeat;
-        heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
+        heartbeat.begun = createHeartbeat({
+          listener,
+          folder: session.state.local,
+          runtime,
+          signal,
+          hasStuckAlert: () => heartbeat.notifier?.hasStuckAlert() === true,
+          vote: (hasFailed) => voteOnHeartbeat(runDirsOf(args, given).state, hasFailed, runtime),
+        });
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
       const run = runAndPrint(session, args, tasks, { pace, quickPolls, changes, turn });

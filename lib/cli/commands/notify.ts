@@ -7,12 +7,14 @@ import { table } from '../../tell/formats/tables.ts';
 import { deliver } from '../../tell/notify/deliver.ts';
 import { testMessage } from '../../tell/notify/message.ts';
 import { openOutbox } from '../../tell/notify/outbox.ts';
-import { EXIT, InputError, messageOf, type ExitCode } from '../../util/errors.ts';
+import { EXIT, FailedError, InputError, messageOf, type ExitCode } from '../../util/errors.ts';
 import { formatAgo } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
+import { withSavedAddresses } from '../saved-addresses.ts';
 import { openInventory } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
+import { askYesNo, prompterFor } from '../terminal/prompt.ts';
 
 export interface NotifyArgs extends CommonArgs {
   readonly action: 'test' | 'status';
@@ -23,20 +25,21 @@ export interface NotifyArgs extends CommonArgs {
 export async function runNotify(
   args: NotifyArgs,
   invocation: Invocation,
-  testMore: (target: NotifyTarget) => Promise<string | null>,
+  testMore: (target: NotifyTarget, runtime: Invocation['runtime']) => Promise<string | null>,
 ): Promise<ExitCode> {
   const inventory = await openInventory(args, invocation);
   const targets = chosen(inventory.notify.to, args.names);
   return args.action === 'test' ? test() : status();
 
   async function test() {
-    const { runtime, io, signal } = invocation;
+    const { io, signal } = invocation;
+    const runtime = withSavedAddresses(invocation.runtime, stateDir(args, invocation));
     const message = testMessage(runtime.clock.now());
     const results = await Promise.all(
       targets.map(async (target) => {
         try {
           await deliver(target, message, runtime, signal);
-          return { target: target.name, failure: null, more: await testMore(target) };
+          return { target: target.name, failure: null, more: await testMore(target, runtime) };
         } catch (error) {
           if (signal.aborted) throw error;
           return { target: target.name, failure: messageOf(error), more: null };
@@ -47,6 +50,10 @@ export async function runNotify(
     else
       for (const { target, failure, more } of results)
         printOut(io, failure ?? `${target}: test notification sent${more === null ? '' : `, and ${more}`}`);
+    const isUnconfirmed = targets.some(
+      ({ via }, index) => via.kind === 'proxmox' && results[index]?.failure === null,
+    );
+    if (isUnconfirmed && !args.json) await confirmArrival(args, invocation);
     return results.every(({ failure }) => failure === null) ? EXIT.ok : EXIT.failed;
   }
 
@@ -75,6 +82,21 @@ export async function runNotify(
       );
     return waiting.some(({ failure }) => failure !== null) ? EXIT.failed : EXIT.ok;
   }
+}
+
+/** Proxmox VE reports success also for a message that no matcher takes, or that ends in a mailbox on the node. */
+async function confirmArrival(args: CommonArgs, invocation: Invocation): Promise<void> {
+  const { runtime } = invocation;
+  const asker = prompterFor(invocation);
+  if (asker === null) return;
+  const hasArrived = await askYesNo(asker, 'Has the test notification of Proxmox VE reached you?', false);
+  await openState(stateDir(args, invocation), runtime).update((state) => {
+    state.proxmoxTestedAt = hasArrived ? runtime.clock.now() : undefined;
+  });
+  if (!hasArrived)
+    throw new FailedError('the notifications of Proxmox VE do not reach you', {
+      hint: 'check Datacenter → Notifications, or run `proxwarden init` to add another target',
+    });
 }
 
 function chosen(targets: readonly NotifyTarget[], names: readonly string[]): readonly NotifyTarget[] {

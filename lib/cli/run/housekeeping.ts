@@ -16,6 +16,7 @@ import { saveConfigs } from '../../act/run/save-configs.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { copySharedFiles } from '../local-record.ts';
+import { saveAddresses } from '../saved-addresses.ts';
 import type { Session } from '../session.ts';
 import { startOwedBackup } from './owed-backup.ts';
 import type { Turn } from './series.ts';
@@ -77,6 +78,11 @@ export const CORE_TASKS: readonly HousekeepingTask[] = [
     run: (s, { counted }) => recordAvailability(s, counted.observation, counted.decisions, counted.moving),
   },
   { name: 'save the inventory', needs: ['all guests', 'valid inventory'], run: (s) => s.saveLastValid() },
+  {
+    name: 'save the addresses of the targets',
+    needs: ['quiet run'],
+    run: (s) => saveAddresses(s.inventory, s.state.local, s.runtime),
+  },
   { name: 'copy the shared inventory', needs: ['all guests', 'valid inventory'], run: copySharedFiles },
   { name: 'repeat a postponed backup', needs: ['all guests'], run: startOwedBackup },
 ];

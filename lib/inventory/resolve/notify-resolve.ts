@@ -93,6 +93,8 @@ function resolveVia(
         ),
         ...server(via),
       };
+    case 'proxmox':
+      return via;
     case 'exec': {
       const found = context.finder.program(via.path);
       if ('path' in found) return { ...via, path: found.path };

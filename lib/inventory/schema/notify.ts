@@ -223,6 +223,11 @@ const CHANNELS = {
     .transform((program): NotifyChannel => ({ kind: 'exec', ...program }))
     .optional()
     .describe('A program that receives the notification as JSON on standard input.'),
+  proxmox: z
+    .literal(true)
+    .transform((): NotifyChannel => ({ kind: 'proxmox' }))
+    .optional()
+    .describe('The notification system of the Proxmox VE node that ProxWarden runs on.'),
 } satisfies Record<NotifyChannel['kind'], z.ZodType<NotifyChannel | undefined>>;
 
 const KINDS = z.object(CHANNELS).keyof().options;

@@ -49,6 +49,7 @@ export type NotifyChannel =
       /** A template; undefined: everything as JSON. */
       readonly body?: string;
     })
+  | { readonly kind: 'proxmox' }
   | ({ readonly kind: 'exec' } & Hook);
 
 export interface NotifyTarget {

@@ -406,6 +406,8 @@ export const StoredState = z.object({
     .optional(),
   /** The digest of the synced inventory with which the daily check last ran. */
   checkedInventory: z.string().optional(),
+  /** When an operator confirmed that a test of the target `proxmox` had arrived. */
+  proxmoxTestedAt: z.number().optional(),
   /** Problems that require action, by subject. */
   needs: z.record(z.string(), Need).default({}),
   /** By host: the alert that its runs fail. It is not in `needs`, where any other host's run would resolve it. */

@@ -16,6 +16,7 @@ import { errorInResponse } from '../response-errors.ts';
 import { httpRequestOf, type HttpRequest } from './http-requests.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
+import { sendThroughProxmox } from './proxmox.ts';
 
 /** A slower service counts as unreachable, and the message waits in the outbox. */
 const TIMEOUT_MS = 10_000;
@@ -43,6 +44,7 @@ export async function deliver(
     new FailedError(`cannot notify ${name} (${via.kind}): ${plainText(redact(why), 200)}`, { cause });
   try {
     if (via.kind === 'exec') return await runProgram(via, message, runtime, signal, failed);
+    if (via.kind === 'proxmox') return await sendThroughProxmox(message, runtime, signal);
     if (via.kind !== 'email')
       return await sendHttp(httpRequestOf(via, message, read), tlsOf(via), runtime, signal, failed);
     const password = via.password === undefined ? null : read(via.password);

@@ -28,11 +28,10 @@ export function failedRunAlert(
   return {
     key: failedRunKey(host),
     container: null,
-    title: `ProxWarden is failing on ${host}`,
+    title: `ProxWarden is failing on ${host}${offline.length === 0 ? '' : `, with ${listed(offline)} offline`}`,
     text: [
       cause,
       'Until that is fixed, guests may be neither monitored nor protected',
-      ...(offline.length === 0 ? [] : [`Offline: ${listed(offline)}`]),
       ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
     ].join('. '),
     next: redact(hint ?? `fix that on ${host}; the next run then continues automatically`),

@@ -7,6 +7,7 @@ import type { SMTPEnvelope } from 'nodemailer/lib/smtp-connection';
 import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import type { MailRequest } from '../../model/runtime.ts';
 import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
+import { lookupWith } from '../../system/lookup.ts';
 import { isLoopback } from '../../util/address.ts';
 import { formatStamp } from '../../util/units.ts';
 import type { Message } from './message.ts';
@@ -33,7 +34,7 @@ export function mailOf(via: Email, message: Message, password: string | null): M
  */
 export async function sendMail(request: MailRequest, limitMs: number, signal?: AbortSignal): Promise<void> {
   const { createTransport } = await import('nodemailer');
-  const { server, login, urgent, ...mail } = request;
+  const { server, login, urgent, saved, ...mail } = request;
   const composer = createTransport({ streamTransport: true, buffer: true, newline: 'windows' });
   const { message, envelope } = await composer.sendMail({
     ...mail,
@@ -44,13 +45,13 @@ export async function sendMail(request: MailRequest, limitMs: number, signal?: A
     disableFileAccess: true,
     disableUrlAccess: true,
   });
-  await sendSmtp({ message, envelope }, { server, login }, limitMs, signal);
+  await sendSmtp({ message, envelope }, { server, login, saved }, limitMs, signal);
 }
 
 /** Runs the SMTP session. nodemailer's own transport would log in before the certificate can be checked. */
 async function sendSmtp(
   { message, envelope }: { readonly message: string | Buffer | Readable; readonly envelope: SMTPEnvelope },
-  { server, login }: Pick<MailRequest, 'server' | 'login'>,
+  { server, login, saved }: Pick<MailRequest, 'server' | 'login' | 'saved'>,
   limitMs: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -58,7 +59,8 @@ async function sendSmtp(
   const tls = server.certificate ?? { kind: 'system' };
   const options = certificateOptions(tls);
   signal?.throwIfAborted();
-  const socket = connect({ host: server.host, port: server.port });
+  const lookup = lookupWith(server.plaintext || tls.kind === 'insecure' ? undefined : saved);
+  const socket = connect({ host: server.host, port: server.port, lookup });
   const abort = (): void => void socket.destroy();
   signal?.addEventListener('abort', abort, { once: true });
   try {

@@ -4,6 +4,7 @@ import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
+import { groupBy } from '../../util/lists.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { waitingFor } from '../../util/waits.ts';
@@ -12,7 +13,8 @@ import { isEventOpen, type Progress } from './bundling.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
 import { composeMessage, withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
-import type { OutboxStore } from './outbox.ts';
+import type { OutboxEntry, OutboxStore } from './outbox.ts';
+import { isMailQueued, MailQueuedError } from './proxmox.ts';
 
 const TEXT_MAX = 2000;
 
@@ -29,6 +31,8 @@ export interface Notifier {
   flush(signal?: AbortSignal): Promise<void>;
   /** The queued notices whose last delivery has failed. */
   undelivered(): readonly Notice[];
+  /** Whether one of them is still urgent. Beside other targets, `proxmox` does not count: many homes cannot send mail. */
+  hasStuckAlert(): boolean;
   /** The error messages since the last call. */
   failures(): readonly string[];
 }
@@ -49,13 +53,20 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
 
   let buttonsFor: ButtonSource = () => [];
 
-  function messageFor(target: NotifyTarget, queued: readonly Notice[]): Message {
+  const ownHost = (): string => (runtime.runner?.self ?? thisProcess()).host;
+
+  function asOfNow(entries: readonly OutboxEntry[]): Notice[] {
+    const queued = entries.map(({ notice }) => notice);
     const present = tolerate(() => progress?.());
-    const notices = present === undefined ? queued : atDelivery(queued, present).map(sanitize);
-    const message = withHost(
-      composeMessage(notices, runtime.clock.now()),
-      host ?? (runtime.runner?.self ?? thisProcess()).host,
-    );
+    return present === undefined ? queued : atDelivery(queued, present).map(sanitize);
+  }
+
+  function failedEntries(): OutboxEntry[] {
+    return tolerate(() => outbox.waiting())?.filter(({ failure }) => failure !== null) ?? [];
+  }
+
+  function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
+    const message = withHost(composeMessage(notices, runtime.clock.now()), host ?? ownHost());
     const buttons = tolerate(() => buttonsFor(target, notices)) ?? [];
     return buttons.length === 0 ? message : { ...message, buttons };
   }
@@ -86,25 +97,34 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
     await Promise.all(
       targets.map(async (target) => {
         const own = due.filter((entry) => entry.target === target.name);
-        if (own.length === 0) return;
-        try {
-          const message = messageFor(
-            target,
-            own.map((entry) => entry.notice),
-          );
-          await waitingFor(
-            `${target.name} to accept a notification`,
-            deliver(target, message, runtime, signal),
-          );
-          outbox.settle(own, null);
-        } catch (error) {
-          const why = messageOf(error);
-          failures.push(why);
-          for (const { notice } of outbox.settle(own, why))
-            failures.push(`gave up notifying ${target.name} of "${notice.title}"`);
-        }
+        for (const entries of groupBy(own, ({ mailedAt }) => mailedAt?.[ownHost()]).values())
+          await send(target, entries, signal);
       }),
     );
+  }
+
+  /** A message that waits in this node's mail queue is only looked for there. */
+  async function send(
+    target: NotifyTarget,
+    entries: readonly OutboxEntry[],
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const mailedAt = entries[0]?.mailedAt?.[ownHost()];
+    try {
+      if (mailedAt === undefined)
+        await waitingFor(
+          `${target.name} to accept a notification`,
+          deliver(target, messageFor(target, asOfNow(entries)), runtime, signal),
+        );
+      else if (await isMailQueued(mailedAt, runtime, signal)) throw new MailQueuedError(mailedAt);
+      outbox.settle(entries, null);
+    } catch (error) {
+      const why = messageOf(error);
+      failures.push(why);
+      const mailed = error instanceof MailQueuedError ? { [ownHost()]: error.sentAt } : undefined;
+      for (const { notice } of outbox.settle(entries, why, mailed))
+        failures.push(`gave up notifying ${target.name} of "${notice.title}"`);
+    }
   }
 
   function put(notices: readonly Notice[], recipients: () => readonly NotifyTarget[]): void {
@@ -128,10 +148,12 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
         .catch((error: unknown) => void failures.push(messageOf(error)));
       return last;
     },
-    undelivered: () =>
-      (tolerate(() => outbox.waiting()) ?? []).flatMap(({ failure, notice }) =>
-        failure === null ? [] : [notice],
-      ),
+    undelivered: () => failedEntries().map(({ notice }) => notice),
+    hasStuckAlert() {
+      const counted = targets.filter(({ via }) => via.kind !== 'proxmox' || targets.length === 1);
+      const stuck = failedEntries().filter(({ target }) => counted.some(({ name }) => name === target));
+      return stuck.length > 0 && asOfNow(stuck).some(({ urgency }) => urgency === 'urgent');
+    },
     failures: () => [...new Set(failures.splice(0))],
   };
 }

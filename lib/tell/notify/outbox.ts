@@ -34,8 +34,10 @@ const Entry = z.object({
   notBefore: z.number(),
   /** Why the last attempt failed; null if there was none. */
   failure: z.string().nullable(),
+  /** By host: when its Postfix accepted the message, which it has yet to deliver. */
+  mailedAt: z.record(z.string(), z.number()).optional(),
 });
-type OutboxEntry = z.infer<typeof Entry>;
+export type OutboxEntry = z.infer<typeof Entry>;
 
 const Outbox = z.object({
   version: z.literal(1),
@@ -58,7 +60,11 @@ export interface OutboxStore {
    */
   take(targets: readonly NotifyTarget[], isOpen?: (notice: Notice) => boolean): readonly OutboxEntry[];
   /** Records the result of claimed messages: null if sent, otherwise the error. Returns the abandoned messages. */
-  settle(taken: readonly OutboxEntry[], failure: string | null): readonly OutboxEntry[];
+  settle(
+    taken: readonly OutboxEntry[],
+    failure: string | null,
+    mailedAt?: OutboxEntry['mailedAt'],
+  ): readonly OutboxEntry[];
 }
 
 /** Opens the outbox in the state directory `dir`, which openState has checked. */
@@ -133,7 +139,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         });
       });
     },
-    settle(taken, failure) {
+    settle(taken, failure, mailedAt) {
       if (taken.length === 0) return [];
       const now = clock.now();
       return change((outbox) => {
@@ -142,6 +148,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           if (!taken.some(same(entry))) return true;
           if (failure === null) return false;
           entry.failure = failure;
+          if (mailedAt !== undefined) entry.mailedAt = { ...entry.mailedAt, ...mailedAt };
           entry.notBefore = now + (RETRY_DELAYS_MS[entry.attempts] ?? RETRY_DELAYS_MS.at(-1) ?? 0);
           entry.attempts += 1;
           if (now - entry.notice.at < EXPIRY_MS) return true;

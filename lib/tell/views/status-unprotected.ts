@@ -1,5 +1,6 @@
-/** Names, for `status`, the guests that no failover would bring back. Pure. */
+/** Names, for `status`, the guests that no failover would bring back, and a missing alert target. Pure. */
 
+import { whyNobodyIsAlerted } from '../../decide/alert-targets.ts';
 import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -11,8 +12,8 @@ const MAX_NAMED = 20;
 
 /** One line for each reason. Stopped guests, ProxWarden's copies and guests of Proxmox HA need no entry. */
 export function unprotectedLines(
-  { guests }: Pick<Inventory, 'guests'>,
-  { containers }: Pick<State, 'containers'>,
+  { guests, notify }: Pick<Inventory, 'guests' | 'notify'>,
+  { containers, proxmoxTestedAt }: Pick<State, 'containers' | 'proxmoxTestedAt'>,
   observation: Observation | null,
 ): string[] {
   const entries = Object.values(guests);
@@ -24,7 +25,9 @@ export function unprotectedLines(
     names.length === 0 ? [] : [`not protected (${why}): ${listed(names, MAX_NAMED)}${advice}`];
   const inMode = (mode: string): string[] =>
     entries.filter((guest) => guest.mode === mode).map(({ name }) => name);
+  const unalerted = whyNobodyIsAlerted({ notify }, { proxmoxTestedAt });
   return [
+    ...(unalerted === null ? [] : [unalerted]),
     ...line('not in the inventory', unlisted, '; to add one, run `proxwarden init --add VMID`'),
     ...line('mode: observe', inMode('observe')),
     ...line('mode: off', inMode('off')),

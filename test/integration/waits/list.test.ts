@@ -331,6 +331,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/tell/heartbeat.ts': deadline('5 s', PEERS),
   'lib/tell/notify/deliver.ts': deadline('10 s', PEERS),
   'lib/tell/notify/delayed-notices.ts': poll('a minute', SCENARIOS),
+  'lib/tell/notify/proxmox.ts': deadline(
+    '30 s, and 5 s for the mail queue',
+    'integration/tell/notify/proxmox.test.ts',
+  ),
+  'lib/system/lookup.ts': deadline('that of the connection', 'integration/tell/notify/name-server.test.ts'),
   'lib/tell/notify/mail.ts': deadline('10 s', PEERS),
   'lib/lab/cli/demo.ts': poll('a minute in all', 'e2e/interrupt.test.ts'),
   'lib/cli/commands/drift.ts': {

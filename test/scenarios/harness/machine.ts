@@ -3,7 +3,7 @@
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import { LabUnreachable, type LabRequest } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import type { Runtime } from '../../../lib/model/runtime.ts';
+import type { Runtime, SavedAddress } from '../../../lib/model/runtime.ts';
 import { withDeadline } from '../../../lib/util/clock.ts';
 import { FailedError } from '../../../lib/util/errors.ts';
 import type { Labs } from './labs.ts';
@@ -76,9 +76,9 @@ export function runtimeOf(
     if (resolved === null) throw new LabUnreachable(origin, 'timeout');
     return labs.nodeAt(resolved);
   });
-  const plugsAt = (origin: string): string => {
+  const plugsAt = (origin: string, saved?: SavedAddress): string => {
     const { hostname } = new URL(origin);
-    if (!reaches(hostname, hostname === NTFY_HOST ? 'alerts' : 'plugs'))
+    if (!reaches(saved?.(hostname) ?? hostname, hostname === NTFY_HOST ? 'alerts' : 'plugs'))
       throw new LabUnreachable(origin, 'timeout');
     return hostname === NTFY_HOST ? NTFY_HOST : PLUGS;
   };
@@ -92,10 +92,12 @@ export function runtimeOf(
     },
     randomHex: around.hex,
     dispatcher: () => Promise.resolve(api),
-    httpDispatcher: () => Promise.resolve(labDispatcher(its, clock, plugsAt)),
+    httpDispatcher: (saved) => Promise.resolve(labDispatcher(its, clock, (origin) => plugsAt(origin, saved))),
     probe: (spec, signal) =>
       runner.alive(probeLab(spec, { labs: labs.all, network, clock, signal, from: runner.node })),
     exec: async ({ file, env, signal }) => {
+      // The lab's nodes have no notification matcher and no mail queue.
+      if (file === '/usr/bin/perl') return { exitCode: 0, stdout: '', stderr: '' };
       const hook = file.slice(file.lastIndexOf('/') + 1);
       const code = around.hookCodes.get(hook) ?? 0;
       const { PROXWARDEN_HOOK: when = '', PROXWARDEN_OPERATION: operation = '' } = env;
@@ -107,8 +109,8 @@ export function runtimeOf(
       await runner.alive(clock.sleep(100, signal));
       return { exitCode: code, stdout: '', stderr: code === 0 ? '' : 'no' };
     },
-    mail: async ({ server, subject, to, text }, limitMs, signal) => {
-      if (!reaches(server.host, 'alerts')) {
+    mail: async ({ server, subject, to, text, saved }, limitMs, signal) => {
+      if (!reaches(saved?.(server.host) ?? server.host, 'alerts')) {
         await runner.alive(clock.sleep(limitMs, signal));
         throw new FailedError(`${server.host} does not respond`);
       }

@@ -345,6 +345,8 @@ export interface NetworkFacts {
   readonly routes: Readonly<Record<string, HostRoute>>;
   /** The hosts of the notification targets whose URL is a secret, by their names. */
   readonly secretHosts?: Readonly<Record<string, string>>;
+  /** The targets' hosts whose addresses the runs save, so that they need no name server. */
+  readonly savedHosts?: readonly string[];
   /** All running guests whose config could be read, protected or not. */
   readonly guests: readonly Machine[];
 }

@@ -1,6 +1,7 @@
 /** Everything that `doctor` reads: one full observation, and how the clusters are set up. Never writes. */
 
 import { readPlugSettings } from '../../../fence/power-on-state.ts';
+import { verifiedHosts } from '../../../inventory/verified-hosts.ts';
 import { withReadings, withViews } from '../../../model/cluster/reading.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
@@ -118,7 +119,12 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     drilling: input.drilling,
     standbys: input.standbys,
     journals: input.journals,
-    network: { routes, secretHosts, guests: [...examined.values()].flatMap(({ guests }) => guests) },
+    network: {
+      routes,
+      secretHosts,
+      savedHosts: verifiedHosts(inventory, runtime.env),
+      guests: [...examined.values()].flatMap(({ guests }) => guests),
+    },
     clusters: Object.fromEntries(
       clusters.flat().map(([name, facts]) => [
         name,

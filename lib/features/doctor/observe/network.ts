@@ -9,6 +9,7 @@ import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { counted, plainText } from '../../../util/text.ts';
+import { ANY_INTERNET_HOST } from '../decide/dependencies/dependencies.ts';
 import { identityOf, locate } from '../decide/dependencies/locate.ts';
 import type { Machine } from '../decide/facts.ts';
 
@@ -24,13 +25,22 @@ export async function readRoutes(
   const visit = async (host: string): Promise<void> => {
     if (visited.has(host)) return;
     visited.add(host);
-    const route = await runtime.route?.(host);
+    const route = await (host === ANY_INTERNET_HOST ? routeToInternet(runtime) : runtime.route?.(host));
     if (route === undefined) return;
     routes.set(host, route);
     await Promise.all([...route.nameServers, route.gateway ?? ''].map(visit));
   };
   await Promise.all(hosts.map(visit));
   return Object.fromEntries(routes);
+}
+
+/** Any public address has that route. Nothing is sent to it. */
+async function routeToInternet(runtime: Pick<Runtime, 'route'>): Promise<HostRoute | undefined> {
+  const [byName, byAddress] = await Promise.all([
+    runtime.route?.(ANY_INTERNET_HOST),
+    runtime.route?.('203.0.113.1'),
+  ]);
+  return byAddress && { ...byAddress, nameServers: byName?.nameServers ?? [] };
 }
 
 /** The machine in `machines` that has this host name or address; null: no match is known. */

@@ -15,9 +15,9 @@ type Args = Omit<NotifyArgs, 'action'> & { readonly action: NotifyArgs['action']
 export async function runNotifyWithButtons(args: Args, invocation: Invocation): Promise<ExitCode> {
   const { action } = args;
   if (action !== 'resume')
-    return runNotify({ ...args, action }, invocation, async (target) => {
+    return runNotify({ ...args, action }, invocation, async (target, runtime) => {
       if (!isPhoneTarget(target)) return null;
-      await testReplyPath(target, invocation.runtime, invocation.signal);
+      await testReplyPath(target, runtime, invocation.signal);
       return 'the reply of a button gets back';
     });
   if (args.names.length > 0 || args.json)

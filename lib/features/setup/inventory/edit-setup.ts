@@ -12,6 +12,10 @@ export function withNotify(text: string, notify: object): string {
   return `${text}\n# Where alerts go. \`proxwarden notify test\` sends a test.\n${stringify({ notify }, STYLE)}`;
 }
 
+export function withHeartbeat(text: string, heartbeat: object): string {
+  return `${text}\n# This monitor alerts when ProxWarden cannot.\n${stringify({ heartbeat }, STYLE)}`;
+}
+
 /** Puts the fence before the node's others, so that `manual` remains for when the plug does not respond. */
 export function withFence(text: string, node: string, fence: object): string {
   const fences: unknown = parseDocument(text).getIn(['nodes', node, 'fence'], true);

@@ -68,8 +68,8 @@ test('a node with a full disk reports the failure of the other, and a reboot doe
   await poll(2);
   await home.step('kill pve1');
   const alerts = await poll(4);
-  assert.equal(alerts.length, 1);
-  assert.match(alerts[0]?.text ?? '', /Offline: pve1\. Not responding: web and hass/);
+  assert.deepEqual(titles(alerts), ['ProxWarden is failing on pve2, with pve1 offline']);
+  assert.match(alerts[0]?.text ?? '', /Not responding: web and hass/);
   repair();
   await home.step('revive pve1', 'wait 3m');
   assert.equal(titles(await poll(3)).filter((title) => title.includes('working again')).length, 2);

@@ -8,6 +8,9 @@ import { getOwn } from '../../../../util/lists.ts';
 import { hostIn } from '../../../../util/url.ts';
 import type { ClusterFacts } from '../facts.ts';
 
+/** Stands for the targets of Proxmox VE, which are assumed to need the name server and the gateway. */
+export const ANY_INTERNET_HOST = 'internet.invalid';
+
 export interface Dependency {
   readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'share' | 'canary' | 'notification';
   /** Null: the dependency belongs to no cluster. */
@@ -18,7 +21,7 @@ export interface Dependency {
   readonly name: string;
   /** The host name or address; empty: the ProxWarden host, or a host that the inventory does not show. */
   readonly host: string;
-  /** The host is part of a secret URL, and is never printed. */
+  /** The host is part of a secret URL or only assumed, and is never printed. */
   readonly isSecret?: boolean;
 }
 
@@ -55,7 +58,7 @@ export function dependenciesOf(
       cluster: null,
       name,
       host: getOwn(secretHosts, name) ?? hostOfChannel(via) ?? '',
-      isSecret: Object.hasOwn(secretHosts, name),
+      isSecret: Object.hasOwn(secretHosts, name) || via.kind === 'proxmox',
     })),
   ];
 }
@@ -99,6 +102,8 @@ function hostOfChannel(via: NotifyChannel): string | null {
       return 'slack.com';
     case 'discord':
       return 'discord.com';
+    case 'proxmox':
+      return ANY_INTERNET_HOST;
     case 'exec':
       return null;
   }

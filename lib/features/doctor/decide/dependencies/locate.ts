@@ -50,7 +50,7 @@ export function lossesWhile(
   facts: DoctorFacts,
   isDown: (machine: Machine) => boolean,
 ): Loss[] {
-  const { routes = {}, secretHosts } = facts.network ?? {};
+  const { routes = {}, secretHosts, savedHosts = [] } = facts.network ?? {};
   const machines = machinesOf(inventory, facts);
   const failed = machines.filter(isDown);
   const down = (identity: Identity, role: Loss['role']): Cause | null => {
@@ -92,6 +92,7 @@ export function lossesWhile(
     if (kind === 'host')
       return inventory.mutual !== undefined || hasOtherHost(facts) ? null : down(facts.runner, 'provider');
     if (kind === 'storage' || kind === 'share' || kind === 'qdevice') return fromNodes(cluster, host);
+    if (kind === 'notification' && savedHosts.includes(host)) return onRoute(host);
     const cause = onRoute(host) ?? onLookup(host);
     // A node's own API is part of the node.
     return kind === 'endpoint' && cause?.role === 'provider' && cause.machine.guest === null ? null : cause;

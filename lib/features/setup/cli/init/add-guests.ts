@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { connectCluster } from '../../../../cli/connect.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { whyNobodyIsAlerted } from '../../../../decide/alert-targets.ts';
 import { loadValidParts } from '../../../../inventory/load.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
@@ -20,6 +21,7 @@ import { offerJoinedNodes } from './add-nodes.ts';
 import { chooseAddedStorages } from './backups/added-storages.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
 import { chooseGuests } from './chosen-guests.ts';
+import { offerAlertTarget } from './devices/alerts.ts';
 import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
 import type { InitContext, InitResult } from './types.ts';
 
@@ -110,9 +112,13 @@ export async function addNewGuests(
       asksPassword: true,
     };
     const isJobCreated = await offerBackupJob(api, offer, context);
+    const hasNewTarget =
+      whyNobodyIsAlerted(inventory, state) !== null &&
+      (await askAgainForTarget({ cluster, draft }, inventory, context));
     const common = { draft, tokenFile: null, isNew: false };
     if (draft.containers.length === 0) {
-      if (isJobCreated || hasNewNodes) return { ...common, text: '', reviews: 0, file: cluster.file };
+      if (isJobCreated || hasNewNodes || hasNewTarget)
+        return { ...common, text: '', reviews: 0, file: cluster.file };
       throw nothingNewError(cluster.name, draft.leftOut, state);
     }
     const text = additionalFileText(draft);
@@ -121,6 +127,23 @@ export async function addNewGuests(
   } finally {
     await api.close();
   }
+}
+
+/** Only a plain `init` at a terminal asks. The target's secret is stored beside the token. */
+async function askAgainForTarget(
+  {
+    cluster: { credentials, file },
+    draft,
+  }: { readonly cluster: Cluster; readonly draft: InitResult['draft'] },
+  inventory: Inventory,
+  context: InitContext,
+): Promise<boolean> {
+  const { asker, flags } = context;
+  if (asker === null || flags.yes || flags.dryRun || flags.add !== undefined || flags.endpoint.length > 0)
+    return false;
+  const tokenFile =
+    credentials.kind === 'token' && credentials.token.kind === 'file' ? credentials.token.path : null;
+  return offerAlertTarget({ draft, file, tokenFile, isNew: false }, inventory, context);
 }
 
 /** The nodes outside a stand-alone node that take its guests, or whose guests it takes: `pve2/pve2`. */

@@ -1,13 +1,18 @@
-/** Asks where alerts go, sends a test, and adds the target to the new inventory file. */
+/** Asks where alerts go, sends a test, and adds the target to the inventory. */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { notify } from '../../../../../inventory/schema/notify.ts';
+import type { Inventory } from '../../../../../model/inventory/inventory.ts';
+import { isClusterFsRunning } from '../../../../../system/shared-files.ts';
 import { deliver } from '../../../../../tell/notify/deliver.ts';
 import { testMessage } from '../../../../../tell/notify/message.ts';
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { getOwn } from '../../../../../util/lists.ts';
 import { withNotify } from '../../../inventory/edit-setup.ts';
-import { editInventoryFile } from '../inventory-file.ts';
+import { editInventoryFile, nextInventoryFile, writeInventoryFile } from '../inventory-file.ts';
+import { mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { offerButtons, offerOfflineAccepted } from './buttons.ts';
 import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
@@ -52,28 +57,63 @@ const TARGETS: Readonly<Record<string, AskTarget>> = {
   webhook: bySecretUrl('webhook', 'URL of the webhook'),
 };
 
-/** Asks until a target has accepted a test alert, or the operator answers `none`. */
+type Destination = Pick<InitResult, 'draft' | 'tokenFile' | 'file' | 'isNew'>;
+
+/** Asks until a target has accepted a test alert. The default is `proxmox` on a node. Returns whether one was added. */
 export async function offerAlertTarget(
-  result: Pick<InitResult, 'draft' | 'tokenFile' | 'file'>,
-  asker: Prompter,
+  result: Destination,
+  inventory: Inventory,
   context: InitContext,
-): Promise<void> {
-  const { log } = context;
+): Promise<boolean> {
+  const { asker, flags, log } = context;
+  const isFirst = inventory.notify.to.length === 0;
+  const hasDefault = isFirst && isClusterFsRunning() && mayWriteNewKey('proxmox', inventory, context);
+  const fallback = hasDefault || !isFirst ? 'proxmox' : 'none';
+  const useDefault = (): boolean => {
+    if (hasDefault) addInNewFile({ proxmox: true }, result, context);
+    return hasDefault;
+  };
+  if (asker === null || flags.yes) return useDefault();
   const kinds = Object.keys(TARGETS).join(', ');
   log(`\nProxWarden alerts you when a guest or a node fails. Targets: ${kinds}.`);
+  if (fallback === 'proxmox')
+    log(
+      'The default uses the notifications of Proxmox VE. Choose ntfy to confirm a failover with buttons on your phone.',
+    );
   for (;;) {
-    const kind = (await asker.ask('Where should alerts go?', 'none')).toLowerCase();
-    if (kind === 'none' || kind === 'no') return;
+    const kind = (await asker.ask('Where should alerts go?', fallback)).toLowerCase();
+    if (kind === 'none' || kind === 'no') return false;
+    if (kind === fallback) return useDefault();
     const entry = await getOwn(TARGETS, kind)?.(asker);
     if (entry === undefined) log(`Enter one of ${kinds}, or none.`);
     else if (await passesTest(entry, context)) {
-      const withButtons = kind === 'ntfy' ? await offerButtons(entry.secret, asker, context) : null;
-      const to = [storeSecret(withButtons ?? entry, kind, result, context)];
-      editInventoryFile(result.file, (text) => withNotify(text, { to }));
-      if (withButtons !== null) await offerOfflineAccepted(result.file, asker, context);
-      return;
+      await addTarget(kind, entry, result, { ...context, asker });
+      return true;
     }
   }
+}
+
+async function addTarget(
+  kind: string,
+  entry: DeviceEntry,
+  result: Destination,
+  context: InitContext & { readonly asker: Prompter },
+): Promise<void> {
+  const withButtons = kind === 'ntfy' ? await offerButtons(entry.secret, context.asker, context) : null;
+  const target = storeSecret(withButtons ?? entry, kind, result, context);
+  if (!result.isNew) return addInNewFile(target, result, context);
+  editInventoryFile(result.file, (text) => withNotify(text, { to: [target] }));
+  if (withButtons !== null) await offerOfflineAccepted(result.file, context.asker, context);
+}
+
+/** The owner's files may have a `notify` key already, or get one later. */
+function addInNewFile(target: object, { draft }: Destination, { dir, log }: InitContext): void {
+  const name = `${draft.cluster}-alerts`;
+  const file = existsSync(join(dir, `${name}.yaml`))
+    ? nextInventoryFile(name, dir)
+    : join(dir, `${name}.yaml`);
+  writeInventoryFile(file, dir, withNotify('', { to: [target] }).trimStart());
+  log(`wrote the notification target to ${file}`);
 }
 
 async function passesTest(entry: DeviceEntry, { invocation, log }: InitContext): Promise<boolean> {

@@ -1,11 +1,13 @@
 /** The order of the steps that lead from a new inventory to monitored guests. Each asks at most one kind of question. */
 
+import { whyNobodyIsAlerted } from '../../../../../decide/alert-targets.ts';
 import { loadInventory } from '../../../../../inventory/load.ts';
 import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
 import { EXIT } from '../../../../../util/errors.ts';
 import { offerFrequentJob } from '../backups/frequent-backups.ts';
 import { offerBootHold } from '../boot-hold.ts';
 import { offerAlertTarget } from '../devices/alerts.ts';
+import { offerHeartbeat } from '../devices/heartbeat.ts';
 import { offerPlugs } from '../devices/plugs.ts';
 import { editInventoryFile } from '../inventory-file.ts';
 import { offerPairSetup } from '../pair/pair.ts';
@@ -21,6 +23,7 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   await offerDevices(setup);
   if (result.draft.standalone) await offerPairSetup(context);
   const diagnosed = await fixAndTest(setup, undefined);
+  const silentFailures = await offerHeartbeat(setup, diagnosed);
   await offerFrequentJob(context, diagnosed.inventory, diagnosed.facts);
   // The installation on all nodes includes it.
   if (!isSharedInventory(context.dir))
@@ -28,24 +31,23 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   applyAutoFlag(setup, diagnosed);
   if (context.flags.auto) await offerWatchdog(diagnosed.inventory, context);
   const service = await startMonitoring(setup);
+  const unalerted = whyNobodyIsAlerted(diagnosed.inventory, diagnosed.facts.state);
   const lines = [
     ...(await closingAssessment(diagnosed, setup)),
     ...untestedLines(diagnosed),
-    ...(diagnosed.inventory.notify.to.length > 0
-      ? []
-      : ['No notification target is set. `proxwarden doctor` shows how to add one.']),
+    ...(unalerted === null ? [] : [unalerted]),
+    ...silentFailures,
     ...service.lines,
   ];
   return { lines, code: service.code };
 }
 
-/** An alert target and plugs have no default, so they need an operator. */
+/** Plugs have no default, so they need an operator. */
 async function offerDevices({ context, result }: GuidedSetup): Promise<void> {
   const { asker, dir, flags, invocation } = context;
-  if (asker === null || flags.yes) return;
-  if (loadInventory(dir, { env: invocation.runtime.env }).notify.to.length === 0)
-    await offerAlertTarget(result, asker, context);
-  await offerPlugs(result, asker, context);
+  const inventory = loadInventory(dir, { env: invocation.runtime.env });
+  if (inventory.notify.to.length === 0) await offerAlertTarget(result, inventory, context);
+  if (asker !== null && !flags.yes) await offerPlugs(result, asker, context);
 }
 
 function applyAutoFlag({ context, result }: GuidedSetup, diagnosed: SetupDiagnosis): void {

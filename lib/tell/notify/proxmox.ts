@@ -1,0 +1,102 @@
+/** Sends a message through the notification system of the node that ProxWarden runs on (docs/dev/proxmox.md). */
+
+import type { ExecResult, Runtime } from '../../model/runtime.ts';
+import { withDeadline } from '../../util/clock.ts';
+import { FailedError } from '../../util/errors.ts';
+import { mailOf } from './mail.ts';
+import type { Message } from './message.ts';
+
+type ProxmoxRuntime = Pick<Runtime, 'clock' | 'exec' | 'mail'>;
+
+/** Each of Proxmox's own targets may take 10 s. */
+const CALL_MS = 30_000;
+const LOCAL_MS = 5_000;
+const QUEUE_WAITS_MS = [500, 1500, 3000];
+const SEVERITY = { info: 'info', warning: 'warning', urgent: 'error' } as const;
+
+/** Prints the names of the targets that only pass mail to Postfix. Proxmox logs each target's result to stderr. */
+const NOTIFY = String.raw`
+use JSON::PP; use PVE::Cluster; use PVE::INotify; use PVE::Notify;
+my $given = decode_json(do { local $/; <STDIN> });
+PVE::Cluster::cfs_update();
+my $config = PVE::Notify::read_config();
+$| = 1;
+print "$_->{name}\n" for @{ $config->get_sendmail_endpoints() };
+my $fields = { type => 'proxwarden', hostname => PVE::INotify::nodename() };
+PVE::Notify::notify($given->{severity}, 'proxwarden', $given->{data}, $fields, $config);
+`;
+
+/** Filters the list, which may be longer than the output that `exec` keeps. */
+const LIST_QUEUED = String.raw`
+print grep { /"arrival_time": *(\d+)/ && $1 >= $ARGV[0] && $1 <= $ARGV[1] } qx(postqueue -j);
+`;
+
+/** Proxmox VE forwards root's mail to its notification system. A confined service can use SMTP, but not sendmail. */
+const ROOT_MAIL = {
+  kind: 'email',
+  server: { host: '127.0.0.1', port: 25, tls: false, plaintext: true },
+  from: 'root@localhost',
+  to: ['root@localhost'],
+} as const;
+
+/** Postfix has the message and keeps trying, so it must not be sent again. */
+export class MailQueuedError extends FailedError {
+  readonly sentAt: number;
+  constructor(sentAt: number) {
+    super('the mail of Proxmox VE is queued, but not delivered; run `postqueue -p` on the node to see why');
+    this.sentAt = sentAt;
+  }
+}
+
+/** Resolves also if no matcher applies, which Proxmox does not report. Only an operator's test can show that. */
+export async function sendThroughProxmox(
+  message: Message,
+  runtime: ProxmoxRuntime,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const sentAt = runtime.clock.now();
+  const mail = mailOf(ROOT_MAIL, message, null);
+  // A test must take the way of an urgent alert.
+  const severity = SEVERITY[message.topic === 'test' ? 'urgent' : message.urgency];
+  const stdin = JSON.stringify({ severity, data: { title: mail.subject, text: mail.text } });
+  const { exitCode, stdout, stderr, failure, notFound } = await perl(
+    [NOTIFY],
+    { stdin, timeoutMs: CALL_MS, signal },
+    runtime,
+  );
+  const notified = [...stderr.matchAll(/notified via target `([^`]+)`/g)].map(([, name = '']) => name);
+  if (notified.some((name) => !stdout.split('\n').includes(name))) return;
+  if (notified.length === 0) {
+    // The call needs root, the package's templates, a running pmxcfs, and an interface that is internal.
+    const isBroken = notFound === true || (exitCode ?? 0) !== 0 || /could not notify.*template/.test(stderr);
+    const why = /could not notify.*/.exec(stderr)?.[0] ?? failure;
+    if (isBroken)
+      await withDeadline(runtime.clock, LOCAL_MS, signal, (inner) => runtime.mail(mail, LOCAL_MS, inner));
+    else if (why !== undefined) throw new Error(why);
+  }
+  for (const waitMs of QUEUE_WAITS_MS) {
+    await runtime.clock.sleep(waitMs, signal);
+    if (!(await isMailQueued(sentAt, runtime, signal))) return;
+  }
+  throw new MailQueuedError(sentAt);
+}
+
+/** Goes by the time, since a mail's queue ID changes. False also if this user may not list the queue. */
+export async function isMailQueued(
+  sentAt: number,
+  runtime: ProxmoxRuntime,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const range = [sentAt, sentAt + CALL_MS].map((ms) => String(Math.floor(ms / 1000)));
+  const { stdout } = await perl([LIST_QUEUED, ...range], { stdin: '', timeoutMs: LOCAL_MS, signal }, runtime);
+  return stdout !== '';
+}
+
+function perl(
+  args: readonly string[],
+  options: { readonly stdin: string; readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
+  runtime: ProxmoxRuntime,
+): Promise<ExecResult> {
+  const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C.UTF-8' };
+  return runtime.exec({ file: '/usr/bin/perl', args: ['-e', ...args], env, ...options });
+}

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { loadInventory } from '../../../lib/inventory/load.ts';
+import { ADDRESSES, worldFor } from '../../faults/random/default-setup/setups.ts';
+import { atTerminal } from '../../faults/random/default-setup/terminal.ts';
+import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import type { WorldFile } from '../../scenarios/harness/world.ts';
+import { password } from '../../secrets.ts';
+
+process.umask(0o077);
+const HOST = 'mail.example.org';
+const MAIL: [RegExp, string][] = [
+  [/Where should alerts go/, 'email'],
+  [/Recipient/, 'anna@example.org'],
+  [/Mail server/, `smtp://${HOST}`],
+];
+
+/** An owner on a node, who presses Enter unless `replies` has an answer. */
+function owner(t: TestContext, network: Partial<WorldFile>) {
+  const world = worldFor({ topology: 'on-two', alerts: 'email', job: 'all guests', isLarge: false });
+  const stage = new Stage({ ...world, ...network }, { inventory: '' });
+  t.after(() => stage.close());
+  Object.assign(stage, { who: 'pve2', certificatesEnd: stage.clock.now() + 1e11 });
+  rmSync(join(stage.folder, 'inventory/home.yaml'));
+  const run = async (line: string, ...replies: [RegExp, string][]): Promise<string> => {
+    const { output } = await atTerminal(stage, line, [
+      ...replies,
+      [/Address of one node/, ADDRESSES.pve1],
+      [/Password of root/, password('root')],
+      [/fingerprint match/, 'yes'],
+      [/Install the service|from all nodes|test restore|boot hold/, 'no'],
+    ]);
+    return output.replaceAll(/\s+/g, ' ');
+  };
+  const init = `init --token-file ${join(stage.folder, 'home.token')}`;
+  return { run, init, inventory: () => loadInventory(join(stage.folder, 'inventory')) };
+}
+
+test('the default target counts only once it is tested, and until then init asks again', async (t) => {
+  const { run, init, inventory } = owner(t, { router: 'web' });
+  assert.match(await run(init), /may not reach you.*A failure of pve1 would be silent.*add a heartbeat/);
+  assert.match(await run('status'), /may not reach you/);
+  await run('notify test', [/reached you/, 'yes']);
+  assert.doesNotMatch(await run('status'), /alert/);
+  await run('notify test', [/reached you/, 'no']);
+  await run('init', ...MAIL);
+  assert.deepEqual(
+    inventory()
+      .notify.to.map(({ name }) => name)
+      .toSorted(),
+    ['email', 'proxmox'],
+  );
+  assert.doesNotMatch(await run('status'), /alert/);
+});
+
+for (const [guest, network, heartbeat] of [
+  ['mail server', { names: { [HOST]: '10.0.0.101' } }, 'file'],
+  ['name server', { names: { [HOST]: '203.0.113.7' }, nameServer: '10.0.0.101' }, undefined],
+] as const)
+  test(`no failure is silent although the ${guest} is a guest`, async (t) => {
+    const { run, init, inventory } = owner(t, network);
+    const output = await run(init, ...MAIL, [/Heartbeat URL/, `http://${NTFY_HOST}/beat`]);
+    assert.equal(inventory().heartbeat?.kind, heartbeat);
+    assert.match(output, /guests are ready(?!.*silent)/);
+  });

@@ -1,0 +1,90 @@
+/** Runs the real Perl programs against stand-ins for Proxmox's modules and for Postfix. */
+
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
+import { loadInventory } from '../../../../lib/inventory/load.ts';
+import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
+import { openOutbox } from '../../../../lib/tell/notify/outbox.ts';
+import { folder } from '../../../unit/inventory/folder.ts';
+import { tempFolder } from '../../observe/probe-helpers.ts';
+import { about, NOW } from './about.ts';
+
+const NOTIFY = String.raw`package PVE::Notify;
+sub read_config { die "permission denied" if $ENV{LOG} eq 'die'; bless {} }
+sub get_sendmail_endpoints { [{ name => 'mail-to-root' }] }
+sub notify {
+  my ($severity, $template, $data, $fields) = @_;
+  open my $calls, '>>:utf8', "$ENV{PERL5LIB}/calls";
+  print $calls "$severity $template $fields->{type} $fields->{hostname} $data->{title}\n";
+  print STDERR $ENV{LOG};
+} 1;`;
+const MAILED = 'INFO: notified via target `mail-to-root`\n';
+const PUSHED = 'INFO: notified via target `gotify`\n';
+const REFUSED = 'ERROR: could not notify via target `hook`: connection refused\n';
+const UNRENDERED = 'ERROR: could not notify via target `hook`: failed to render notification template\n';
+const TITLE = 'wéb {{is}} `down` $0';
+
+/** A node whose notification system logs `log`, and whose mail queue has a mail that arrived at `queuedAt`. */
+function node(t: TestContext, log: string, queuedAt: number) {
+  const dir = folder(t, {
+    'a.yaml': 'notify: { to: [ proxmox: true ] }',
+    'PVE/Notify.pm': NOTIFY,
+    'PVE/Cluster.pm': 'package PVE::Cluster; sub cfs_update {} 1;',
+    'PVE/INotify.pm': 'package PVE::INotify; sub nodename { "pve2" } 1;',
+    calls: '',
+  });
+  const setQueue = (at: number): void =>
+    writeFileSync(join(dir, 'postqueue'), `#!/bin/sh\necho '{"arrival_time": ${at / 1000}}'\n`, {
+      mode: 0o755,
+    });
+  setQueue(queuedAt);
+  let now = NOW;
+  // Only the time limit of the mail takes 5 s.
+  const clock = {
+    now: () => now,
+    sleep: (ms: number) => new Promise<void>((resolve) => void (ms < 5000 && resolve())),
+  };
+  const mails: string[] = [];
+  const system = systemRuntime({});
+  const notifier = createNotifier({
+    targets: loadInventory(dir).notify.to,
+    outbox: openOutbox(tempFolder(t), { clock }),
+    runtime: {
+      ...system,
+      clock,
+      exec: (request) => system.exec({ ...request, env: { PATH: dir, PERL5LIB: dir, LOG: log } }),
+      mail: ({ to }) => Promise.resolve(void mails.push(...to)),
+    },
+  });
+  notifier.add([about(TITLE, { urgency: 'urgent' })]);
+  const flush = (): Promise<void> => notifier.flush().then(() => void (now += 300_000));
+  return { notifier, mails, flush, setQueue, calls: () => readFileSync(join(dir, 'calls'), 'utf8') };
+}
+
+for (const [name, log, queuedAt, isStuck, mails] of [
+  ['one target accepts', REFUSED + MAILED + PUSHED, NOW, false, []],
+  ['all targets fail', REFUSED, 0, true, []],
+  ['only an older mail is queued', MAILED, NOW - 60_000, false, []],
+  ['no matcher applies', '', 0, false, []],
+  ['the templates are missing', UNRENDERED, 0, false, ['root@localhost']],
+  ['the call breaks', 'die', 0, false, ['root@localhost']],
+] as const)
+  test(`an alert through Proxmox VE, when ${name}`, async (t) => {
+    const pve = node(t, log, queuedAt);
+    await pve.flush();
+    assert.deepEqual([pve.notifier.hasStuckAlert(), pve.mails], [isStuck, mails]);
+  });
+
+test('a queued mail is undelivered until it leaves the queue, and is not sent again', async (t) => {
+  const pve = node(t, MAILED, NOW);
+  await pve.flush();
+  await pve.flush();
+  assert.equal(pve.notifier.hasStuckAlert(), true);
+  pve.setQueue(0);
+  await pve.flush();
+  assert.deepEqual(pve.notifier.undelivered(), []);
+  assert.equal(pve.calls(), `error proxwarden proxwarden pve2 [ProxWarden] ${TITLE}\n`);
+});
