@@ -6,6 +6,8 @@ import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import type { PveReads } from '../../pve/api.ts';
+import { firstQuorate } from '../../pve/quorate.ts';
 import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { formatUntil } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -110,10 +112,27 @@ async function assertNotResponding(
 ): Promise<string[]> {
   const api = apis.get(cluster);
   if (api === undefined) return [`cannot check whether ${node} responds`];
-  const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
-  const own = views.find((view) => view.ok && view.node === node);
-  if (own !== undefined) throw stillOnlineError({ cluster, node }, `its API responds at ${own.endpoint}`);
-  const quorate = views.find((view) => view.ok && view.quorate);
+  const views = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
+  const assertOwnApiSilent = async (): Promise<void> => {
+    const own = (await Promise.all(views)).find((view) => view.ok && view.node === node);
+    if (own !== undefined) throw stillOnlineError({ cluster, node }, `its API responds at ${own.endpoint}`);
+  };
+  // Both requests to a failed node take their whole timeout, so they run side by side.
+  const relayed = firstQuorate(views).then((quorate) =>
+    assertNoRelayedResponse(api, quorate, { cluster, node }, signal),
+  );
+  const direct = assertOwnApiSilent();
+  await Promise.allSettled([direct, relayed]);
+  await direct;
+  return relayed;
+}
+
+async function assertNoRelayedResponse(
+  api: PveReads,
+  quorate: Awaited<ReturnType<typeof firstQuorate>>,
+  { cluster, node }: NodeRef,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
   if (quorate === undefined)
     return [`cannot check whether ${node} responds, because no quorate node of ${cluster} is reachable`];
   api.useEndpoint(quorate.endpoint);
