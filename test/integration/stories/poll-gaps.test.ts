@@ -1,11 +1,15 @@
 /** The service keeps polling whatever else it waits for, and acts on a confirmation at once. */
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { parse } from 'yaml';
 import { lastPollAt } from '../../../lib/state/last-poll.ts';
 import { SERVICE_FLAGS } from '../../bench/measure.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import { AUTOMATIC, playHome } from './one-guest.ts';
+import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { WorldFile } from '../../scenarios/harness/world.ts';
+import { AUTOMATIC, playHome, playSteps } from './one-guest.ts';
 
 const SERVICE = `run check-and-failover ${SERVICE_FLAGS} &`;
 const SLOW_NAS = '99 times /GET .*storage.nas.content/ waits 50s';
@@ -35,6 +39,30 @@ for (const [during, before, node] of [
       'cron',
       `expect running web on ${node}`,
     ]));
+
+for (const [how, isStreaming, wait] of [
+  ['at once through the stream', true, 'wait 5s'],
+  ['by a poll if the stream is mute', false, 'wait 35s'],
+] as const)
+  test(`a press is answered ${how}`, () => {
+    const folder = 'test/scenarios/phone-unplugged';
+    const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
+    const stage = new Stage(world, { inventory: readInventory(folder) });
+    stage.ntfy.isStreaming = isStreaming;
+    return playSteps(stage, [
+      ...OUTAGE,
+      'run check-and-failover --detach --for 85s --every 10s &',
+      'wait 12s',
+      'press /Review/',
+      wait,
+      'press /cord/',
+      wait,
+      ({ ntfy }) => assert.ok(ntfy.received.some(({ title }) => title.includes('request accepted'))),
+      'join',
+      'expect running web on pve2',
+      ({ ntfy }) => assert.equal(ntfy.streams, 2),
+    ]);
+  });
 
 test('a confirmation does not wait for the next poll', () =>
   playHome({ failover: 'auto: true' }, [

@@ -4,7 +4,9 @@ import type { RunResult } from '../../../act/check-and-failover.ts';
 import { operationsRelyingOnFence } from '../../../act/fence/dependent-operations.ts';
 import { loneNodeOf } from '../../../act/run/newer-copies.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
-import type { Session } from '../../../cli/session.ts';
+import type { FinishedRun } from '../../../cli/run/housekeeping.ts';
+import { withSession, type Session } from '../../../cli/session.ts';
+import { printWarnings } from '../../../cli/terminal/print.ts';
 import { nodesDown } from '../../../decide/node-down.ts';
 import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
 import { responseFrom } from '../../../decide/proof/failed-reads.ts';
@@ -22,6 +24,7 @@ import { readQuestions, updateQuestions } from '../state/questions.ts';
 import { announcement, labelOf } from '../tell/messages.ts';
 import { pollReplies, topicUrlOf } from '../tell/ntfy.ts';
 import { enableReviewButtons } from './buttons.ts';
+import { listenForPresses } from './listen.ts';
 import { announce, isAbandoned } from './requests.ts';
 
 /** A new process has this long to take its request. */
@@ -30,7 +33,7 @@ const START_WITHIN_MS = 30_000;
 const BEGIN_WITHIN_MS = 120_000;
 
 /** Returns the errors. None of them stops the run, or keeps a node from being powered on. */
-export async function servePhone(session: Session, result: RunResult): Promise<string[]> {
+export async function servePhone(session: Session, result: FinishedRun): Promise<string[]> {
   const targets = phoneTargets(session.inventory.notify);
   const problems: string[] = [];
   const attempt = async (work: () => Promise<void> | void): Promise<void> => {
@@ -42,11 +45,32 @@ export async function servePhone(session: Session, result: RunResult): Promise<s
     }
   };
   enableReviewButtons(session);
+  for (const target of targets) listen(session, target, result);
   await attempt(() => voidOutdatedCodes(session, result));
   for (const target of targets) await attempt(() => readReplies(session, target));
   await attempt(async () => void problems.push(...(await startRequests(session))));
   for (const target of targets) await attempt(() => askAgain(session, target, result));
   return [...new Set(problems)];
+}
+
+/** The listener starts before the alert, which gets its button only when it is delivered. */
+function listen(session: Session, target: PhoneTarget, { decisions, background }: FinishedRun): void {
+  if (decisions.every(({ kind }) => kind !== 'blocked')) return;
+  const { args, invocation, state, runtime } = session;
+  const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: true };
+  const take = (reply: string): Promise<void> =>
+    withSession(args, invocation, options, async (fresh) => {
+      enableReviewButtons(fresh);
+      const input = { target: target.name, replies: [reply], now: runtime.clock.now() };
+      announcePresses(
+        fresh,
+        updateQuestions(fresh, (questions) => consumeReplies(questions, input)),
+      );
+      printWarnings(invocation.io, await startRequests(fresh));
+    });
+  background(`replies of ${target.name} in ${state.dir}`, (signal) =>
+    listenForPresses({ state, runtime, signal }, target, take),
+  );
 }
 
 function voidOutdatedCodes(session: Session, { observation }: RunResult): void {
@@ -112,14 +136,17 @@ async function readReplies(session: Session, target: PhoneTarget): Promise<void>
     own.after = replies.last ?? own.after;
     return consumeReplies(questions, { target: name, replies: replies.texts, now });
   });
-  if (presses === null) return;
+  if (presses !== null) announcePresses(session, presses);
+}
+
+function announcePresses(session: Session, presses: ReturnType<typeof consumeReplies>): void {
   for (const offer of presses.refused) {
     const text = 'An earlier request for this node is still in progress. You are notified of its result.';
     announce(session, offer, { title: 'request not accepted', text, asksAgain: false });
   }
   for (const request of presses.accepted.filter(({ choice }) => choice.kind !== 'review')) {
     const label = labelOf(request.choice, parseNodeKey(request.place).node);
-    const text = `"${label}" was pressed on ${name}. ProxWarden checks all preconditions again, and then acts.`;
+    const text = `"${label}" was pressed on ${request.target}. ProxWarden checks all preconditions again, and then acts.`;
     announce(session, request, { title: 'request accepted', text, asksAgain: false });
   }
 }
@@ -132,11 +159,14 @@ async function startRequests(session: Session): Promise<string[]> {
     (request) => isAbandoned(session, request) && Math.abs(now - request.startedAt) >= START_WITHIN_MS,
   );
   const problems: string[] = [];
-  for (const { place } of due) {
-    updateQuestions(session, ({ requests }) => {
-      for (const own of requests)
-        if (own.place === place) Object.assign(own, { starts: own.starts + 1, startedAt: now });
+  for (const { place, starts } of due) {
+    // All hosts hear a press in the same instant, and only one starts its process.
+    const isOurs = updateQuestions(session, ({ requests }) => {
+      const own = requests.find((request) => request.place === place && request.starts === starts);
+      if (own !== undefined) Object.assign(own, { starts: starts + 1, startedAt: now });
+      return own !== undefined;
     });
+    if (!isOurs) continue;
     try {
       await runtime.detach(['notify', 'resume', ...directoryFlags(args, invocation)], {});
     } catch (error) {
