@@ -38,7 +38,7 @@ test('lists guests that stay down first, with the cause and the fix', async () =
 
 No protected guest runs on pve2 and pve3.
 ct5 and ct6 would stay down if their nodes failed now.
-Downtime is detection (polls and nodeGrace) or your response, plus queuing,
+Downtime is detection (polls and nodeGrace) and your response, plus queuing,
 restore and start. Max loss is the longest gap between backups, or the age of
 the backup if that is greater.
 Downtime is counted until the copy runs; the startup time of its service is
@@ -66,7 +66,7 @@ test('shows one command for all guests that need confirmation', async () => {
 No protected guest runs on pve2 and pve3.
 Every protected guest would recover if its node failed; 4 would wait for you
 first.
-Downtime is detection (polls and nodeGrace) or your response, plus queuing,
+Downtime is detection (polls and nodeGrace) and your response, plus queuing,
 restore and start. Max loss is the longest gap between backups, or the age of
 the backup if that is greater.
 Restore times are unknown. Run \`proxwarden drill NAME\` to measure them.`,

@@ -123,7 +123,7 @@ export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): 
 /** What the columns consist of; null: no table is shown. */
 export function columnsText(audit: readonly NodeAudit[]): string | null {
   return audit.some((nodeAudit) => rowsOf(nodeAudit, audit).length > 0)
-    ? 'Downtime is detection (polls and nodeGrace) or your response, plus queuing, restore and start. Max loss is the longest gap between backups, or the age of the backup if that is greater.'
+    ? 'Downtime is detection (polls and nodeGrace) and your response, plus queuing, restore and start. Max loss is the longest gap between backups, or the age of the backup if that is greater.'
     : null;
 }
 
