@@ -16,10 +16,15 @@ function changelog(version: string, epoch: string): string {
   const date = new Date(Number(epoch) * 1000).toUTCString().replace('GMT', '+0000');
   return `proxwarden (${version}) stable; urgency=medium
 
-  * See the release notes on GitHub.
+  * See /usr/share/doc/proxwarden/docs/changelog.md.
 
  -- ${MAINTAINER}  ${date}
 `;
+}
+
+/** With the commit's time in UTC, so that apt takes the package of a later commit for an upgrade. */
+function packageVersion(version: string, epoch: string): string {
+  return `${version}+${new Date(Number(epoch) * 1000).toISOString().slice(0, 19).replaceAll(/\D/g, '')}`;
 }
 
 function manual(version: string, help: string): string {
@@ -94,7 +99,7 @@ async function build(work: string): Promise<string> {
   await $`rm ${unpacked}/LICENSE`;
   await $`mv ${unpacked} ${doc}`;
   const epoch = process.env['SOURCE_DATE_EPOCH'] ?? (await $`git log -1 --format=%ct`).stdout.trim();
-  writeFileSync(join(doc, 'changelog'), changelog(version, epoch));
+  writeFileSync(join(doc, 'changelog'), changelog(packageVersion(version, epoch), epoch));
   writeFileSync(join(man, 'proxwarden.1'), manual(version, await proxwarden('help', '--all')));
   await $`gzip -9n ${doc}/changelog ${man}/proxwarden.1`;
   writeFileSync(join(words, 'proxwarden'), await proxwarden('completion', 'bash'));
@@ -104,7 +109,10 @@ async function build(work: string): Promise<string> {
   await $`chmod 755 ${root}/DEBIAN/*`;
   await $`find ${doc} -type f -exec chmod 644 {} +`;
   const size = (await $`du -sk --apparent-size ${root}/usr`).stdout;
-  writeFileSync(join(root, 'DEBIAN', 'control'), control(version, size.split('\t', 1)[0] ?? ''));
+  writeFileSync(
+    join(root, 'DEBIAN', 'control'),
+    control(packageVersion(version, epoch), size.split('\t', 1)[0] ?? ''),
+  );
   await $({ cwd: root })`find usr -type f -exec md5sum {} + | LC_ALL=C sort -k 2 >DEBIAN/md5sums`;
   await $`find ${root} -exec touch --no-dereference --date @${epoch} {} +`;
   const deb = join(out, `proxwarden_${version}_all.deb`);
