@@ -6,7 +6,7 @@ import { clusterOf } from './cluster.ts';
 test('the command for a hung node works, and no prediction then advises unplugging the other', async (t) => {
   const play = await clusterOf(t, 2);
   await play('hang pve1', 'break web', 'cron on pve2, 5 times', 'join');
-  await play('expect mail /If pve1 has failed.*`proxwarden failover --node pve1` on pve2/');
+  await play('expect 1 mails of /If pve1 has failed.*`proxwarden failover --node pve1` on pve2/');
   await play(
     'kill pve1',
     'fix web',
@@ -36,7 +36,7 @@ test('the maintenance of one node does not hide a failed guest of the other', as
 
 test('with two_node, both sides report a partition, also without the API of the other', async (t) => {
   const play = await clusterOf(t, 2, { twoNode: true });
-  await play('link of pve1 cut', 3, 'expect 2 mails of /home is split/', 'expect no calls');
-  await play('hang pve2', 1, 'unhang pve2', 'expect 0 mails of /no longer split/');
-  await play('link of pve1 mended', 3, 'expect 1 mails of /no longer split/');
+  await play('link of pve1 cut', 3, 'expect 2 mails of /corosync does not connect/', 'expect no calls');
+  await play('hang pve2', 1, 'unhang pve2', 'expect 0 mails of /during the split/');
+  await play('link of pve1 mended', 3, 'expect 1 mails of /during the split/');
 });

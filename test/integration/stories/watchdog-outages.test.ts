@@ -41,6 +41,16 @@ test('a sentinel that is stopped and started again between two polls proves noth
     NO_RESTORE,
   ]));
 
+test('doctor predicts the failover during the wait, and advises nothing that would prevent it', () =>
+  play([
+    'kill pve1',
+    service(2),
+    NO_RESTORE,
+    'expect audit web automatic',
+    'run doctor',
+    'expect not said /add a fence|ha-manager remove/',
+  ]));
+
 test('slow polls are announced once, and prove nothing', () =>
   play([
     'cron 3',

@@ -9,8 +9,8 @@ const DANGEROUS = new RegExp(
   [
     'proxwarden (?:fence (?:confirm|off|disarm)|failover --node)',
     String.raw`\$\{(?:failoverNode|fenceOff)Command\(`,
-    `${IMPERATIVE}(?:run ..?)?pvecm expected 1(?:'|(?<=run .{17,18}))`,
-    String.raw`${IMPERATIVE}(?:unplug (?!its network)|pull .*(?:cord|plug)|power (?:off |\S+ off)|cut (?:its|the) power )`,
+    "(?:run ..?|')pvecm expected 1",
+    String.raw`${IMPERATIVE}(?:unplug (?!its network|\})|pull .*(?:cord|plug)|power (?:off |\S+ off)|cut (?:its|the) power )`,
     String.raw`(?:make sure|verify) that .{1,30} (?:is|are) (?:powered )?off`,
     'set .{0,50}(?:Risk: accepted|offline-accepted)',
     'ha-manager remove',
@@ -22,6 +22,7 @@ const DANGEROUS = new RegExp(
 const OTHER_USES: Readonly<Record<string, readonly string[]>> = {
   'names a step or a button': [
     'model/step-names.ts',
+    'observe/nodes/booted-alone.ts',
     'features/rehearsal/tell/rehearsal.ts',
     'features/phone/tell/messages.ts',
     'features/phone/tell/messages.ts',
@@ -29,6 +30,7 @@ const OTHER_USES: Readonly<Record<string, readonly string[]>> = {
   'explains what to do in a future event': [
     'model/cluster/sentinel.ts',
     'inventory/schema/fence.ts',
+    'inventory/schema/file.ts',
     'features/setup/inventory/draft/text.ts',
     'features/doctor/decide/cluster/cluster.ts',
     'features/doctor/decide/cluster/watchdog.ts',
