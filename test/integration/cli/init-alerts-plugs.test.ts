@@ -46,7 +46,11 @@ test('a target is added once it accepts a test alert', async (t) => {
   const url = `http://${ntfy.host}/${topic}`;
   const page = 'https://status.example.org/';
   const answers = ['pigeon', 'ntfy', '', 'ntfy', `http://${broken.host}/x`, 'ntfy', url, 'no'];
-  await offerAlertTarget(result, person(...answers), context);
+  await offerAlertTarget(result, loadInventory(context.dir), {
+    ...context,
+    asker: person(...answers),
+    flags: { ...context.flags, yes: false },
+  });
   assert.deepEqual([broken.requests.length, ntfy.requests.length], [1, 1]);
 
   const [target, other] = loadInventory(context.dir, { env: {} }).notify.to;
@@ -68,7 +72,11 @@ test('the link survives when a chat message is shortened', () => {
 
 test('declining both offers leaves the file as it is', async (t) => {
   const { context, result } = await initialized(t);
-  await offerAlertTarget(result, person(''), context);
+  await offerAlertTarget(result, loadInventory(context.dir), {
+    ...context,
+    asker: person(''),
+    flags: { ...context.flags, yes: false },
+  });
   await offerPlugs(result, person(''), context);
   assert.equal(readFileSync(result.file, 'utf8'), result.text);
 });

@@ -39,7 +39,11 @@ async function offer(t: TestContext, isPressed: boolean, lastAnswers: (guest: st
     ...context,
     invocation: { ...invocation, runtime: { ...invocation.runtime, clock: quick } },
   };
-  await offerAlertTarget(result, person('ntfy', url, 'yes', '', ...lastAnswers(guest)), hurried);
+  await offerAlertTarget(result, loadInventory(context.dir), {
+    ...hurried,
+    asker: person('ntfy', url, 'yes', '', ...lastAnswers(guest)),
+    flags: { ...context.flags, yes: false },
+  });
   const { notify, guests } = loadInventory(context.dir, { env: {} });
   const via = notify.to[0]?.via;
   assert.ok(via?.kind === 'ntfy' && via.url.kind === 'file');
