@@ -16,7 +16,7 @@ import { ONBOOT_MARK } from '../model/copies/onboot-note.ts';
 import type { ShellCommand } from '../model/runtime.ts';
 import { CHECK_CONTAINER_SCRIPT, askArguments } from './check-container-copy.ts';
 import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './check-vm-copy.ts';
-import { READ_PATHS_SCRIPT } from './host-paths.ts';
+import { LOOKUP_FUNCTIONS, READ_PATHS_SCRIPT } from './host-paths.ts';
 
 /** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
 const WATCH_SECONDS = 2;
@@ -32,6 +32,8 @@ const PREAMBLE = `
 PATH=$PATH:/usr/sbin:/sbin
 # A local shell inherits the strict umask of the service, with which pct cannot restore an unprivileged container.
 umask 022
+# A login may set any locale. The scripts read English messages, and treat configs as bytes.
+export LC_ALL=C
 node=$1 root=$2
 shift 2
 refuse() { echo "$1"; echo 'proxwarden: not begun'; exit 0; }
@@ -56,19 +58,22 @@ quorate() {
 
 /**
  * Arguments: the number of paths, the paths, pct's arguments. A slow pct command continues in the background, in its
- * own session.
+ * own session. pct decodes its arguments by the locale.
  */
-const PCT = `
+const PCT = `${LOOKUP_FUNCTIONS}
 paths=$1
 shift
 while [ "$paths" -gt 0 ]; do
-  [ -e "$1" ] || refuse "$1 does not exist on $node"
+  case $(look_up "$1") in
+    missing) refuse "$1 does not exist on $node" ;;
+    '') refuse "$1 does not respond on $node" ;;
+  esac
   shift
   paths=$((paths - 1))
 done
 command -v pct >/dev/null || refuse "pct not found on $node"
 said=$(mktemp) || refuse ''
-setsid sh -c 'said=$1; shift; pct "$@" >"$said" 2>&1; echo $? >"$said.code"; mv "$said.code" "$said.end"; sleep 10; rm -f "$said" "$said.end"' sh "$said" "$@" </dev/null >/dev/null 2>&1 &
+setsid sh -c 'said=$1; shift; LC_ALL=C.UTF-8 pct "$@" >"$said" 2>&1; echo $? >"$said.code"; mv "$said.code" "$said.end"; sleep 10; rm -f "$said" "$said.end"' sh "$said" "$@" </dev/null >/dev/null 2>&1 &
 looks=0
 while [ ! -f "$said.end" ] && [ "$looks" -lt ${WATCH_SECONDS * 10} ]; do sleep 0.1; looks=$((looks + 1)); done
 if [ -f "$said.end" ]; then cat "$said"; ended "$(cat "$said.end")"; else echo 'proxwarden: begun'; fi

@@ -5,8 +5,9 @@
 
 import { hostname } from 'node:os';
 import type { ShellConfig } from '../model/inventory/inventory.ts';
-import type { ShellRequest, ShellResult } from '../model/runtime.ts';
+import type { ShellCommand, ShellRequest, ShellResult } from '../model/runtime.ts';
 import { shellQuote, sh, type CommandResult } from '../system/sh.ts';
+import { fileExists } from '../util/cluster-files.ts';
 import { errnoOf } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { plainText } from '../util/text.ts';
@@ -15,6 +16,25 @@ import { scriptOf } from './scripts.ts';
 
 const CONNECT_SECONDS = 10;
 const TIMEOUT_MS = 60_000;
+const PMXCFS = '/etc/pve';
+/** Separates the script's output from what the login prints, such as a greeting in root's .bashrc. */
+const OUTPUT_MARK = 'proxwarden: output';
+const OUTCOME = /^proxwarden: (?:begun|not begun|ended (\d{1,3}))$/;
+
+/**
+ * These must not count against the service's limits of memory and tasks. A restore can exceed them, and each lookup on a
+ * hung share can leave a process behind.
+ */
+const UNLIMITED: ReadonlySet<ShellCommand['kind']> = new Set(['pct', 'read-paths']);
+/**
+ * Runs a command line in a separate systemd scope, or directly if systemd cannot create one. The line is passed as input,
+ * because some versions of systemd-run expand variables in arguments.
+ */
+const IN_SCOPE = `
+scope='systemd-run --scope --quiet --collect --no-ask-password --description=ProxWarden'
+timeout 5 $scope true >/dev/null 2>&1 || scope=
+printf '%s\\n' "$1" | $scope sh
+`;
 
 interface ShellOptions {
   /** The PATH that is searched for ssh. */
@@ -30,7 +50,7 @@ interface ShellOptions {
 /** Runs a command on the node. Rejects only when the signal aborts. */
 export async function rootShell(
   request: ShellRequest,
-  { path, pmxcfs = '/etc/pve', timeoutMs = TIMEOUT_MS, uid = 0 }: ShellOptions,
+  { path, pmxcfs = PMXCFS, timeoutMs = TIMEOUT_MS, uid = 0 }: ShellOptions,
 ): Promise<ShellResult> {
   const { node, order, signal } = request;
   if (request.shell.kind === 'local' && uid !== 0)
@@ -39,11 +59,12 @@ export async function rootShell(
       why: `\`shell: local\` needs root, but ProxWarden runs as user ${uid}`,
       hint: 'run `proxwarden install` as root, which changes the user of the service',
     };
-  const inner = ['-c', ...scriptOf(order, node, pmxcfs)];
-  const target = sshTarget(request);
+  const target = sshTarget(request, pmxcfs);
   if (target !== null && 'kind' in target) return target;
-  const command =
-    target === null ? ['sh', ...inner] : ['ssh', ...target, ['sh', ...inner].map(shellQuote).join(' ')];
+  const script = ['sh', '-c', ...scriptOf(order, node, pmxcfs)];
+  const line = `echo ${OUTPUT_MARK}; exec ${script.map(shellQuote).join(' ')}`;
+  const local = UNLIMITED.has(order.kind) ? [IN_SCOPE, 'sh', line] : [line];
+  const command = target === null ? ['sh', '-c', ...local] : ['ssh', ...target, line];
   const $ = sh({ env: { PATH: path, LC_ALL: 'C' }, timeoutMs, signal });
   return parseShellResult(await $`${command}`, request, timeoutMs);
 }
@@ -52,11 +73,10 @@ export async function rootShell(
  * The ssh arguments up to and including the host; null if ProxWarden runs on that node. If ssh can't be used, returns a
  * result with the reason.
  */
-export function sshTarget({
-  shell,
-  node,
-  host,
-}: Pick<ShellRequest, 'shell' | 'node' | 'host'>): string[] | ShellResult | null {
+export function sshTarget(
+  { shell, node, host }: Pick<ShellRequest, 'shell' | 'node' | 'host'>,
+  pmxcfs = PMXCFS,
+): string[] | ShellResult | null {
   if (!/^[0-9A-Za-z]([0-9A-Za-z.:_-]*[0-9A-Za-z])?$/.test(host))
     return { kind: 'not-sent', why: `${JSON.stringify(host)} is not a valid SSH address` };
   const commonOptions = [
@@ -72,30 +92,26 @@ export function sshTarget({
   if (shell.kind === 'local') {
     if (hostname().split('.')[0] === node) return null;
     // Uses the same host keys as the nodes of a cluster among themselves (PVE::SSHInfo of 8.2 and later).
-    const known = [`/etc/pve/nodes/${node}/ssh_known_hosts`, '/etc/pve/priv/known_hosts'].join(' ');
-    return [
-      ...commonOptions,
-      '-o',
-      `HostKeyAlias=${node}`,
-      '-o',
-      `UserKnownHostsFile=${known}`,
-      '--',
-      `root@${host}`,
-    ];
+    // The older, shared files may still have a key that the node has replaced.
+    const own = `${pmxcfs}/nodes/${node}/ssh_known_hosts`;
+    const known = fileExists(own) ? trustOnly(own) : ['-o', `UserKnownHostsFile=${pmxcfs}/priv/known_hosts`];
+    return [...commonOptions, '-o', `HostKeyAlias=${node}`, ...known, '--', `root@${host}`];
   }
   const problem = keyProblem(shell);
   if (problem !== null) return { kind: 'not-sent', why: problem };
   return [
     ...commonOptions,
     ...(shell.key === null ? [] : ['-i', shell.key, '-o', 'IdentitiesOnly=yes']),
-    ...(shell.knownHosts === null
-      ? []
-      : ['-o', `UserKnownHostsFile="${shell.knownHosts}"`, '-o', 'GlobalKnownHostsFile=/dev/null']),
+    ...(shell.knownHosts === null ? [] : trustOnly(shell.knownHosts)),
     '-p',
     String(shell.port),
     '--',
     `${shell.user}@${host}`,
   ];
+}
+
+function trustOnly(knownHosts: string): string[] {
+  return ['-o', `UserKnownHostsFile="${knownHosts}"`, '-o', 'GlobalKnownHostsFile=/dev/null'];
 }
 
 /**
@@ -143,26 +159,37 @@ const CONNECTION_ERRORS: readonly (readonly [
   ],
 ];
 
+/** Null: the script has reported no outcome. */
+function scriptResult(stdout: string, isComplete: boolean): ShellResult | null {
+  const all = stdout.trimEnd().split('\n');
+  const lines = all.slice(all.findIndex((line) => line.endsWith(OUTPUT_MARK)) + 1);
+  // What the login has started may print after the script has ended.
+  const end = isComplete ? lines.findLastIndex((line) => OUTCOME.test(line)) : lines.length - 1;
+  const [outcome, code] = OUTCOME.exec(lines[end] ?? '') ?? [];
+  if (outcome === undefined) return null;
+  if (outcome === 'proxwarden: begun') return { kind: 'begun' };
+  const output = lines.slice(0, end).join('\n').trim();
+  return code === undefined
+    ? { kind: 'not-sent', why: plainText(output, 300) || 'the command could not be started' }
+    : { kind: 'ended', exitCode: Number(code), output };
+}
+
 function parseShellResult(
   { exitCode, stdout, stderr, timedOut }: CommandResult,
   request: ShellRequest,
   timeoutMs: number,
 ): ShellResult {
-  const lines = stdout.trimEnd().split('\n');
-  const last = lines.at(-1) ?? '';
-  const scriptOutput = lines.slice(0, -1).join('\n').trim();
-  const [, code] = /^proxwarden: ended (\d{1,3})$/.exec(last) ?? [];
-  if (last === 'proxwarden: begun') return { kind: 'begun' };
-  if (code !== undefined) return { kind: 'ended', exitCode: Number(code), output: scriptOutput };
-  if (last === 'proxwarden: not begun')
-    return { kind: 'not-sent', why: plainText(scriptOutput, 300) || 'the command could not be started' };
-  if (exitCode === 127 && request.shell.kind === 'ssh')
+  const reported = scriptResult(stdout, exitCode === 0);
+  if (reported !== null) return reported;
+  // After the login, a message such as "Permission denied" is not from ssh.
+  const mayHaveRun = timedOut || stdout.includes(OUTPUT_MARK);
+  if (exitCode === 127 && request.shell.kind === 'ssh' && !mayHaveRun)
     return {
       kind: 'not-sent',
       why: 'ssh is not installed on the ProxWarden host',
       hint: 'install openssh-client',
     };
-  const unreached = timedOut ? undefined : CONNECTION_ERRORS.find(([pattern]) => pattern.test(stderr));
+  const unreached = mayHaveRun ? undefined : CONNECTION_ERRORS.find(([pattern]) => pattern.test(stderr));
   const detail = plainText(stderr.trim().split('\n').at(-1) ?? '', 300);
   if (unreached !== undefined && exitCode === 255) {
     const { why, hint } = unreached[1](request);

@@ -60,6 +60,8 @@ export function sh({ env, timeoutMs, signal, onLine }: ShOptions): Sh {
       quote: shellQuote,
     })(pieces, ...words);
     const endTrace = beginTrace(`run ${commandName(run.cmd)}`);
+    // zx decodes each chunk separately, which garbles a character that spans two.
+    for (const stream of [run.child?.stdout, run.child?.stderr]) stream?.setEncoding('utf8');
     if (onLine !== undefined)
       for (const input of [run.stdout, run.stderr]) createInterface({ input }).on('line', onLine);
     releasePipes(run.child);

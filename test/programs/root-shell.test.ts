@@ -17,10 +17,11 @@ import {
 import { createServer } from 'node:net';
 import { hostname, tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { after, afterEach, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QDEVICE_STOPPED_MARKER } from '../../lib/model/cluster/two-node.ts';
 import type { ShellCommand, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
+import { parseHostPaths } from '../../lib/shell/host-paths.ts';
 import { rootShell } from '../../lib/shell/ssh.ts';
 import { Bench, WORLD } from '../unit/lab/world.ts';
 
@@ -66,6 +67,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
     writeFileSync(file('known'), `[127.0.0.1]:${port} ${publicKey('host')}\n`);
     writeFileSync(file('known-wrong'), `[127.0.0.1]:${port} ${publicKey('other-host')}\n`);
     writeFileSync(file('known-none'), '');
+    writeFileSync(file('bashrc'), '');
     writeFileSync(
       file('config'),
       [
@@ -78,6 +80,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
         'UsePAM no',
         'PermitRootLogin yes',
         'PidFile none',
+        `ForceCommand . ${file('bashrc')}; eval "$SSH_ORIGINAL_COMMAND"`,
         `SetEnv PATH=${bin}:/usr/bin:/bin`,
       ].join('\n'),
     );
@@ -413,6 +416,110 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.deepEqual(await greeted(), { kind: 'ended', exitCode: 0, output: '' });
       rmSync(join(bin, 'systemctl'));
       untouched();
+    });
+  });
+
+  describe('among the programs of a node', () => {
+    const TEXT = 'Schlüssel ☕ 备份 🏠 $HOME $$ %n';
+    const script = (name: string, text: string): void => program(name, `#!/bin/sh\n${text}\n`);
+    const onNode = (node: string, order: ShellCommand): Promise<ShellResult> =>
+      rootShell(
+        { shell: { kind: 'local' }, node, host: '127.0.0.1', order },
+        { path: `${bin}:/usr/bin:/bin`, pmxcfs: file('pve') },
+      );
+    async function statesOf(paths: string[]): Promise<string[]> {
+      const result = await call({ order: { kind: 'read-paths', paths } });
+      assert.ok(result.kind === 'ended', JSON.stringify(result));
+      return Object.values(parseHostPaths(paths, result.output)).map(({ state }) => state);
+    }
+    afterEach(() => {
+      writeFileSync(file('bashrc'), '');
+      script('uname', 'echo pve2.home.example');
+      for (const name of ['sh', 'ssh', 'systemd-run']) rmSync(join(bin, name), { force: true });
+    });
+
+    test('pct decodes its arguments as UTF-8, whatever the locale of the login', async () => {
+      writeFileSync(file('bashrc'), 'export LC_ALL=POSIX');
+      script('pct', 'locale charmap; printf %s "$1"');
+      const result = await call({ order: { kind: 'pct', args: [TEXT], paths: [] } });
+      assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: `UTF-8\n${TEXT}` });
+    });
+
+    test('characters survive in output that arrives in several chunks', async () => {
+      const text = '备'.repeat(100_000);
+      writeFileSync(file('pve/long.conf'), text);
+      const result = await call({ order: { kind: 'read-config', path: 'long.conf' } });
+      assert.ok(result.kind === 'ended' && result.output.endsWith(`-\n${text}`));
+    });
+
+    test('what a login prints changes no result', async () => {
+      behaves('');
+      for (const bashrc of ['echo Welcome', "printf 'no line end'; trap 'echo Bye' EXIT"]) {
+        writeFileSync(file('bashrc'), bashrc);
+        assert.deepEqual(await call(), { kind: 'ended', exitCode: 0, output: 'extracting archive' });
+      }
+      writeFileSync(file('bashrc'), "echo 'motd: Permission denied' >&2");
+      script('uname', 'kill -9 $PPID');
+      assert.equal((await call()).kind, 'unknown');
+    });
+
+    test('a hung share fails only the lookups and restores that use it', async (t) => {
+      behaves('');
+      // Like a process that waits for a FUSE server, this one survives the timeout with its output open.
+      const hang = `echo $$ >>${bin}/hung; exec setsid sleep 600`;
+      script('sh', `case $4 in /hung/*) ${hang} ;; esac; exec /bin/sh "$@"`);
+      t.after(() => {
+        for (const pid of read('hung').trim().split('\n')) process.kill(Number(pid));
+      });
+      const hung = Array.from({ length: 28 }, (_, n) => `/hung/${n}`);
+      const [states, restore] = await Promise.all([
+        statesOf([...hung, '/dev/null']),
+        call({ order: { kind: 'pct', args: [], paths: ['/hung/0'] } }),
+      ]);
+      assert.deepEqual(states, [...hung.map(() => 'unresponsive'), 'present']);
+      assert.deepEqual(restore, { kind: 'not-sent', why: '/hung/0 does not respond on pve2' });
+      untouched();
+    });
+
+    test('at most four pvesm run at once', async () => {
+      script('pvesm', `printf + >>${bin}/marks; sleep 0.3; printf - >>${bin}/marks; echo /dev/null`);
+      const volumes = Array.from({ length: 10 }, (_, n) => `nas:snippets/${n}.yaml`);
+      assert.deepEqual(
+        await statesOf(volumes),
+        volumes.map(() => 'present'),
+      );
+      let running = 0;
+      for (const mark of read('marks')) {
+        running += mark === '+' ? 1 : -1;
+        assert.ok(running <= 4, read('marks'));
+      }
+    });
+
+    test('a local restore runs in a separate scope, or directly if systemd fails', async () => {
+      rmSync(join(bin, 'uname'));
+      script('pct', 'printf %s "$WHERE$1"');
+      for (const [systemdRun, where] of [
+        ['export WHERE=$1; while [ "${1#--}" != "$1" ]; do shift; done; exec "$@"', '--scope'],
+        ['exit 1', ''],
+      ] as const) {
+        script('systemd-run', systemdRun);
+        const result = await onNode(hostname().split('.')[0] ?? '', { kind: 'pct', args: [TEXT], paths: [] });
+        assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: `${where}${TEXT}` });
+      }
+    });
+
+    test('the shared host keys count only for a node without its own file', async () => {
+      behaves('');
+      script('ssh', `exec /usr/bin/ssh -p ${port} -l ${userInfo().username} -i ${file('user')} "$@"`);
+      mkdirSync(file('pve/priv'), { recursive: true });
+      for (const [path, key, kind] of [
+        ['priv/known_hosts', 'host', 'ended'],
+        ['nodes/pve2/ssh_known_hosts', 'other-host', 'not-sent'],
+        ['nodes/pve2/ssh_known_hosts', 'host', 'ended'],
+      ] as const) {
+        writeFileSync(file(`pve/${path}`), `pve2 ${publicKey(key)}\n`);
+        assert.equal((await onNode('pve2', { kind: 'greet' })).kind, kind, `${key} in ${path}`);
+      }
     });
   });
 
