@@ -10,7 +10,7 @@ import { INTERNAL } from '../model/internal.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { advice, type AdvicePart } from '../model/remedy.ts';
 import { installedNodes } from '../state/installed-nodes.ts';
-import { shellQuote } from '../system/sh.ts';
+import { shellWord } from '../util/text.ts';
 import { formatAgo } from '../util/units.ts';
 import { homeOf } from './copies/home.ts';
 import { onlineNodesText, outdatedText } from './copies/outdated-view.ts';
@@ -102,10 +102,10 @@ function losslessAdvice(
     return null;
   // A node does not know its own host key.
   if (installedNodes(state).includes(copy.node))
-    return `restore the saved config with \`cp ${shellQuote(record.savedConfig)} /etc/pve/${configPath(copy.node, copy)}\` on ${copy.node}`;
+    return `restore the saved config with \`cp ${shellWord(record.savedConfig)} /etc/pve/${configPath(copy.node, copy)}\` on ${copy.node}`;
   const host = view.nodes.find(({ name }) => name === copy.node)?.ip ?? copy.node;
-  const write = shellQuote(`cat > /etc/pve/${configPath(copy.node, copy)}`);
-  return `restore the saved config with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\``;
+  const write = shellWord(`cat > /etc/pve/${configPath(copy.node, copy)}`);
+  return `restore the saved config with \`ssh root@${host} ${write} < ${shellWord(record.savedConfig)}\``;
 }
 
 function restoreAdvice({ guest: { name }, now }: GuestCase, { action, gates }: Decision): AdvicePart {

@@ -3,9 +3,10 @@
  * invalid. It stays on this host even if the state is on pmxcfs, where an inventory may exceed the file size limit.
  */
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { StateError } from '../util/errors.ts';
 import { stateLocation } from './directory/location.ts';
 import { DurableJson, readHead } from './durable.ts';
 
@@ -49,6 +50,14 @@ export function readStoredInventory(local: string, dir: string): StoredInventory
   const file = lastValidFile(local);
   // The state directory may not exist either, if the operator only validates.
   if (!existsSync(file.path)) return null;
+  // The inventory names programs, and says where secrets are sent.
+  if (process.geteuid?.() === 0 && ![local, file.path].every(isOnlyRoots))
+    throw new StateError(`root does not load ${file.path}, because another user can write to it`);
   const stored = file.read();
   return stored !== null && stateLocation(stored.dir).dir === stateLocation(dir).dir ? stored : null;
+}
+
+function isOnlyRoots(path: string): boolean {
+  const found = statSync(path, { throwIfNoEntry: false });
+  return found?.uid === 0 && (found.mode & 0o022) === 0;
 }

@@ -4,7 +4,8 @@
  */
 
 import * as z from 'zod';
-import { plainText } from '../util/text.ts';
+import { redactReply } from '../util/redact.ts';
+import { foreignText } from '../util/text.ts';
 
 const Refusal = z.looseObject({
   ok: z.literal(false),
@@ -13,16 +14,21 @@ const Refusal = z.looseObject({
   description: z.string().optional(),
 });
 
+/** A server's reply, as a message may show it. */
+export function replyText(text: string): string {
+  return foreignText(redactReply(text), 200);
+}
+
 /** The error in the body of a response with a success status, or null if none is recognized. */
 export function errorInResponse(text: string): string | null {
   const [, why] = /^\s*OK \(([^()]{1,100})\)\s*$/i.exec(text) ?? [];
   if (why === 'not found') return 'the service does not know this URL ("OK (not found)"); copy the URL again';
-  if (why !== undefined) return `the service responded "OK (${plainText(why)})"`;
+  if (why !== undefined) return `the service responded "OK (${replyText(why)})"`;
   if (!/^\s*\{/.test(text)) return null;
   try {
     const body = Refusal.safeParse(JSON.parse(text)).data;
     if (body === undefined) return null;
-    return `the service responded "${plainText(body.msg ?? body.error ?? body.description ?? 'ok: false', 200)}"`;
+    return `the service responded "${replyText(body.msg ?? body.error ?? body.description ?? 'ok: false')}"`;
   } catch {
     return null;
   }

@@ -3,16 +3,20 @@
  * leaves the program (output, logs, state, reports, errors) goes through `redact`.
  */
 
+import { unescape } from 'node:querystring';
+
 const MASK = '***';
 /** Shorter values would mask ordinary words. readSecret accepts them, but they are not searched for. */
 const MIN_SECRET_LENGTH = 4;
 const forms = new Set<string>();
+const urlParts = new Set<string>();
 let ordered: readonly string[] = [];
 
 /** Remembers a secret's value for the rest of the process, with its URL-encoded and base64 forms. */
 export function registerSecret(value: string): void {
   if (value.length < MIN_SECRET_LENGTH) return;
   forms.add(value);
+  for (const part of partsOfUrl(value)) urlParts.add(part);
   forms.add(encodeURIComponent(Buffer.from(value, 'utf8').toString('utf8')));
   forms.add(new URLSearchParams({ v: value }).toString().slice('v='.length));
   forms.add(JSON.stringify(value).slice(1, -1));
@@ -26,6 +30,7 @@ export function registerSecret(value: string): void {
 /** For a process that simulates many others in turn, where each secret would slow down all later ones. */
 export function forgetSecrets(): void {
   forms.clear();
+  urlParts.clear();
   ordered = [];
 }
 
@@ -51,5 +56,26 @@ function base64Forms(bytes: Buffer): string[] {
 export function redact(text: string): string {
   let clean = text;
   for (const form of ordered) clean = clean.replaceAll(form, MASK);
+  return clean;
+}
+
+/** The segments and the words of a URL, without its host. A word stays the same however a server escapes the URL. */
+function partsOfUrl(value: string): string[] {
+  if (!/^\s*https?:/i.test(value) || !URL.canParse(value)) return [];
+  const { username, password, pathname, search } = new URL(value);
+  const written = [username, password, pathname, search].join('/');
+  return [written, unescape(written)]
+    .flatMap((text) => [...text.split(/[/?&=]/), ...text.split(/[^\p{L}\p{N}]/u)])
+    .filter((part) => part.length >= MIN_SECRET_LENGTH);
+}
+
+/**
+ * Also masks each part of a secret URL, which an error page may repeat. That is only for replies, because a part may be
+ * an ordinary word, or the name of a guest.
+ */
+export function redactReply(text: string): string {
+  let clean = redact(text);
+  for (const part of [...urlParts].toSorted((a, b) => b.length - a.length))
+    clean = clean.replaceAll(part, MASK);
   return clean;
 }

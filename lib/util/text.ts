@@ -23,6 +23,11 @@ export function plainText(text: string, max = 120): string {
   return characters.length <= max ? clean : `${characters.slice(0, max - 1).join('')}…`;
 }
 
+/** Plain text that a guest, a server or a backup has supplied. Backticks would make it look like an advised command. */
+export function foreignText(text: string, max?: number): string {
+  return plainText(text, max).replaceAll('`', "'");
+}
+
 /**
  * Characters that can falsify displayed text: control, bidirectional and invisible characters (except the joiners of
  * some scripts and emoji).
@@ -104,5 +109,7 @@ export function failureCount(failures: number, threshold: number): string {
 
 /** The text as one word of a printed command, in quotes only if a shell needs them. */
 export function shellWord(text: string): string {
-  return /^[\w=:,./@+%-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  if (/^[\w=:,./@+%-]+$/.test(text)) return text;
+  // In a message, a backtick would end the command and start another.
+  return `'${text.replaceAll("'", String.raw`'\''`).replaceAll('`', String.raw`'"$(printf '\140')"'`)}'`;
 }

@@ -21,7 +21,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { isServedByNode } from '../../observe/backups/storage-hosts.ts';
 import { FailedError } from '../../util/errors.ts';
-import { listed } from '../../util/text.ts';
+import { listed, shellWord } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
@@ -75,7 +75,7 @@ async function assertNotStuck(
   const task = running.find(({ ours }) => !ours);
   if (task !== undefined)
     throw new FailedError(
-      `${runningBackupText({ node, guest: task.id })}, which may be waiting for ${listed(unreachable)}; if it makes no progress, run \`pvesh delete '/nodes/${node}/tasks/${task.upid}'\` on ${node}`,
+      `${runningBackupText({ node, guest: task.id })}, which may be waiting for ${listed(unreachable)}; if it makes no progress, run \`pvesh delete ${shellWord(`/nodes/${node}/tasks/${task.upid}`)}\` on ${node}`,
     );
 }
 

@@ -1,7 +1,7 @@
 /** Checks and edits the settings of a new copy that only root may change. */
 
 import type { ConfigEdit } from '../../decide/target/config-edit.ts';
-import { rootSettingIssues } from '../../decide/target/root-settings.ts';
+import { rootDigests, rootSettingIssues, unknownRootSettings } from '../../decide/target/root-settings.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
@@ -21,6 +21,25 @@ export function assertRootSettings(
   const [issue] = rootSettingIssues(guest, config, { rootSettings, accepted });
   if (issue !== undefined)
     throw new BlockedError(`${guest.name}: ${issue.what}`, { hint: issue.fix ?? undefined });
+}
+
+/**
+ * Throws BlockedError if Proxmox VE has restored a root-only setting that the backup's config did not show. All earlier
+ * checks rely on that config, but the archive may have been replaced since, or Proxmox VE may parse it differently.
+ */
+export function assertRestoredAsShown(
+  { guest }: OperationContext,
+  copy: GuestDetail,
+  shown: ArchivedConfig,
+): void {
+  const hidden = unknownRootSettings(copy.config, rootDigests(shown));
+  if (hidden !== null)
+    throw new BlockedError(
+      `${guestLabel(copy)} on ${copy.node} must not start, because it has root-only settings that its backup did not show (${hidden})`,
+      {
+        hint: `find out who wrote that backup; then create a new one, or choose one from \`proxwarden backup list ${guest.name}\` for --backup`,
+      },
+    );
 }
 
 /** Throws PveError, also if the config has changed since `copy` was read. */

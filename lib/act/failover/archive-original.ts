@@ -26,6 +26,7 @@ import {
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
+import { shellWord } from '../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { recordKeptArchive, releaseKeptArchive } from '../backup/kept-archives.ts';
 import { createBackup } from '../backup/vzdump.ts';
@@ -99,7 +100,7 @@ export async function archiveOriginal(
       // The original's node may have failed. The step reports its error, and `status` keeps listing the archive.
     }).catch((error: unknown) => rethrowUnlessStepFailed(error, context.signal));
   throw new BlockedError(
-    `${isKept}, because its archive ${volid} is not verified (${test?.note ?? ''}); ${otherwise}, or \`proxwarden failback ${op.container} --accept-loss ${[...plan.acceptedLosses, UNVERIFIED].join(',')}\` to overwrite the original anyway`,
+    `${isKept}, because its archive ${volid} is not verified (${test?.note ?? ''}); ${otherwise}, or \`proxwarden failback ${op.container} --accept-loss ${shellWord([...plan.acceptedLosses, UNVERIFIED].join(','))}\` to overwrite the original anyway`,
   );
 }
 

@@ -11,6 +11,7 @@ import { endOperation } from '../../model/phase.ts';
 import { operationLabel } from '../../model/step-names.ts';
 import { createdArchive } from '../../pve/task.ts';
 import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { shellWord } from '../../util/text.ts';
 import { withCleanupSignal } from './cleanup-signal.ts';
 import type { ActContext } from './context.ts';
 import { createOperation } from './create.ts';
@@ -87,7 +88,7 @@ export function leaveToNextRun(context: OperationContext): never {
   throw new FailedError(
     `${op.id} (${op.container}) was interrupted; the ${taskName(cut.task)} is still running`,
     {
-      hint: `the next \`proxwarden check-and-failover\` waits for the task to finish${upid === null ? '' : `; to stop it, run \`pvesh delete /nodes/${node}/tasks/${upid}\``}`,
+      hint: `the next \`proxwarden check-and-failover\` waits for the task to finish${upid === null ? '' : `; to stop it, run \`pvesh delete ${shellWord(`/nodes/${node}/tasks/${upid}`)}\``}`,
     },
   );
 }

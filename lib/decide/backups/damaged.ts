@@ -7,6 +7,7 @@
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import type { State } from '../../model/state/state.ts';
+import { foreignText } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 
 export interface ArchiveReadError {
@@ -89,7 +90,8 @@ export function withDamageMark(notes: string, why: string): string {
 /** The damage that a ProxWarden host has recorded in the notes; null: none. Earlier versions used a separate line. */
 export function parseDamageMark(notes: string): string | null {
   const line = notes.split(/\r?\n/).find((each) => each.startsWith(DAMAGE_MARK));
-  return line?.slice(DAMAGE_MARK.length).split(MARK_SEPARATOR, 1)[0]?.trim() ?? null;
+  const reason = line?.slice(DAMAGE_MARK.length).split(MARK_SEPARATOR, 1)[0];
+  return reason === undefined ? null : foreignText(reason, 1000);
 }
 
 /** The first line as it was before the mark. */

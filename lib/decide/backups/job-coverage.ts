@@ -8,7 +8,7 @@ import type { Copy } from '../../model/decision.ts';
 import { backupStoragesIn, storageInCluster } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { groupBy } from '../../util/lists.ts';
-import { listed } from '../../util/text.ts';
+import { listed, shellWord } from '../../util/text.ts';
 import { copyVmids } from '../copies/clusters-and-vmids.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
 import { jobIntervalMs } from './job-interval.ts';
@@ -225,9 +225,7 @@ export function extendJob(
 
 /** The command with which root makes that change on a node. */
 export function jobCommand({ id, isNew, params }: JobChange): string {
-  const args = Object.entries(params).map(([name, value]) =>
-    /^[\w,=.-]+$/.test(value) ? `--${name} ${value}` : `--${name} '${value}'`,
-  );
+  const args = Object.entries(params).map(([name, value]) => `--${name} ${shellWord(value)}`);
   return [`pvesh ${isNew ? `create /cluster/backup --id ${id}` : `set /cluster/backup/${id}`}`, ...args].join(
     ' ',
   );

@@ -5,6 +5,7 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
+import { shellWord } from '../../util/text.ts';
 import { formatSpan } from '../../util/units.ts';
 import { mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import type { GuestWithCopy } from './job-coverage.ts';
@@ -46,7 +47,7 @@ export function missingReplication(
   );
   const target = old?.target === copy.node ? old.source : old?.target;
   if (old === undefined || target == null) return null;
-  const schedule = old.schedule === null ? '' : ` --schedule '${old.schedule}'`;
+  const schedule = old.schedule === null ? '' : ` --schedule ${shellWord(old.schedule)}`;
   const first = isOnZfs ? '' : 'move its disks to a ZFS storage, then ';
   return `${guestLabel(copy)}, the current copy of ${guest.name}, is not replicated because job ${old.id} belongs to ${guestLabel({ ...copy, vmid: old.vmid })}; ${first}run \`pvesr create-local-job ${copy.vmid}-0 ${target}${schedule}\` on ${copy.node}`;
 }

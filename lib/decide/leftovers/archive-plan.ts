@@ -9,6 +9,7 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { Copy, OriginalArchive } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { shellWord } from '../../util/text.ts';
 import { guestForTarget } from '../copies/clusters-and-vmids.ts';
 import { freeSpaceReserve, requiredDiskBytes, type RestoreContent } from '../target/disk-space.ts';
 import { droppedSettings } from '../target/dropped-settings.ts';
@@ -135,7 +136,7 @@ export function brokenReplicationAdvice(jobs: readonly ReplicationJob[], { vmid,
   return jobs
     .filter((job) => job.vmid === vmid && !job.isBeingRemoved)
     .map(({ id, target, schedule, enabled }) => {
-      const options = `${schedule === null ? '' : ` --schedule '${schedule}'`}${enabled ? '' : ' --disable 1'}`;
+      const options = `${schedule === null ? '' : ` --schedule ${shellWord(schedule)}`}${enabled ? '' : ' --disable 1'}`;
       return `replication job ${id} loses its base snapshot; to recreate it, run \`pvesr delete ${id}\` on ${node}, wait until \`pvesr list\` no longer shows it, then run \`pvesr create-local-job ${id} ${target}${options}\``;
     });
 }

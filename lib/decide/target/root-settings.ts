@@ -100,10 +100,8 @@ export function rootSettingIssues(
   instead = `then create a new one, or choose one from \`proxwarden backup list ${name}\` for --backup`,
 ): RestoreIssue[] {
   if (failover.restoreVia === 'api') return [];
-  const known = new Set([...(saved ?? []), ...accepted]);
-  const unknown = rootLines(config).filter((line) => !known.has(lineDigest(line)));
-  if (unknown.length === 0) return [];
-  const shown = unknown.map(lineText).join(', ');
+  const shown = unknownRootSettings(config, [...(saved ?? []), ...accepted]);
+  if (shown === null) return [];
   if (saved !== undefined)
     return [
       blockingIssue(
@@ -121,7 +119,14 @@ export function rootSettingIssues(
   ];
 }
 
+/** Lists the root-only settings whose digests are not `known`; null: there are none. */
+export function unknownRootSettings(config: ArchivedConfig, known: readonly string[]): string | null {
+  const digests = new Set(known);
+  const unknown = rootLines(config).filter((line) => !digests.has(lineDigest(line)));
+  return unknown.length === 0 ? null : unknown.map(lineText).join(', ');
+}
+
 function lineText({ key, value }: Line): string {
   const shown = key.startsWith('lxc.environment') ? value.replace(/=.*/, '=…') : value;
-  return printable(`"${key}: ${shown}"`);
+  return printable(`"${key}: ${shown}"`).replaceAll('`', String.raw`\u0060`);
 }

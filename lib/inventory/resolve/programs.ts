@@ -6,7 +6,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, normalize, relative, sep } from 'node:path';
 import { trySyscall } from '../../util/errors.ts';
-import { printable } from '../../util/text.ts';
+import { printable, shellWord } from '../../util/text.ts';
 import { errorCode } from '../read/files.ts';
 import { localPartOf } from '../read/shared-inventory.ts';
 
@@ -113,7 +113,7 @@ export function whyUnsafeToRun(
       const { mode } = statSync(each);
       // In a directory with the sticky bit, users can't replace each other's files.
       if ((mode & 0o002) !== 0 && (each === real || (mode & 0o1000) === 0))
-        return `not run, because ${each === real ? 'it' : `its directory ${printable(each)}`} is world-writable; run \`chmod o-w ${printable(each)}\``;
+        return `not run, because ${each === real ? 'it' : `its directory ${printable(each)}`} is world-writable; run \`chmod o-w ${shellWord(printable(each))}\``;
     }
     return null;
   } catch (error) {

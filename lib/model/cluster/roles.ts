@@ -1,5 +1,7 @@
 /** The privileges that ProxWarden needs in a cluster, and their paths. `init` grants them, and `doctor` checks them. */
 
+import { shellWord } from '../../util/text.ts';
+
 /** The pool of the test copies that `drill` creates. */
 export const DRILL_POOL = 'proxwarden-drill';
 
@@ -142,7 +144,7 @@ export function isGranted(grants: readonly string[], path: string): boolean {
 /** The command that grants a role at a path to a user and its token. A token has only the privileges that both have. */
 export function aclCommand(path: string, role: string, who: string): string {
   const [user = who] = who.split('!');
-  const token = who === user ? '' : ` --tokens '${who}'`;
+  const token = who === user ? '' : ` --tokens ${shellWord(who)}`;
   // Without propagation this role only allows HA entries, and gives nobody a shell.
   const narrow = role === 'ProxWardenGuard' ? ' --propagate 0' : '';
   return `pveum acl modify ${path} --users ${user}${token} --roles ${role}${narrow}`;

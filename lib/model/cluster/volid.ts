@@ -7,7 +7,7 @@ import type { GuestKind } from './guest-kind.ts';
 export function isVolid(text: string): boolean {
   return (
     text.length <= 1024 &&
-    /^[a-zA-Z][\w.-]*:[^\s]+$/.test(text) &&
+    /^[a-zA-Z][\w.-]*:[^\s`]+$/.test(text) &&
     !hasUnprintable(text) &&
     !/[:/]\.{0,2}(?:\/|$)/.test(text)
   );

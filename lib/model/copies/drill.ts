@@ -105,7 +105,9 @@ export interface DrillNotes {
 /** Reads the notes of a test copy; null: they are not those of one. */
 export function readDrillNotes(description: string): DrillNotes | null {
   const [, container, until] =
-    /^ProxWarden: a test copy of (\S+)(?: that stays until (\S+))?, restored from /m.exec(description) ?? [];
+    /^ProxWarden: a test copy of ([a-z0-9][a-z0-9-]*)(?: that stays until (\S+))?, restored from /m.exec(
+      description,
+    ) ?? [];
   const [, operation, year, month, day, hour, minute, second] =
     /^proxwarden-drill: (op-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)-[0-9a-f]{6})\r?$/m.exec(description) ?? [];
   if (container === undefined || operation === undefined) return null;

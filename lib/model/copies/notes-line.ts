@@ -3,7 +3,7 @@
  * URI-encoded, so they contain no spaces.
  */
 
-import { hasUnprintable, isReserved } from '../../util/text.ts';
+import { hasUnprintable, isReserved, shellWord } from '../../util/text.ts';
 
 /** Writes such a line. Values that are undefined are left out. */
 export function formatNotesLine(
@@ -28,11 +28,9 @@ export function parseNotesLine(description: string, prefix: string): Map<string,
   for (const pair of text.trim().slice(prefix.length).trim().split(/\s+/)) {
     const equals = pair.indexOf('=');
     if (equals < 1) return null;
-    const value = decode(pair.slice(equals + 1));
-    // No name, id or volid contains this, so somebody has tampered with the line.
-    if (value === null || hasUnprintable(value) || isReserved(value) || values.has(pair.slice(0, equals)))
-      return null;
-    values.set(pair.slice(0, equals), value);
+    const [name, value] = [pair.slice(0, equals), decode(pair.slice(equals + 1))];
+    if (value === null || !isValid(name, value) || values.has(name)) return null;
+    values.set(name, value);
   }
   return values;
 }
@@ -43,6 +41,15 @@ export function replaceNotesLine(description: string, prefix: string, line: stri
     .split(/\r?\n/)
     .map((text) => (hasPrefix(text, prefix) ? line : text))
     .join('\n');
+}
+
+/** A volid, a task ID and network interfaces. These may contain punctuation, so a command must quote them. */
+const FREE_FORM = /^(source|tested|net\d+)$/;
+
+/** Whoever may edit a guest's notes can forge a line, and its names appear in commands that root is advised to run. */
+function isValid(name: string, value: string): boolean {
+  if (hasUnprintable(value) || isReserved(value) || /^-|`/.test(value)) return false;
+  return FREE_FORM.test(name) || value === '' || shellWord(value) === value;
 }
 
 function decode(text: string): string | null {

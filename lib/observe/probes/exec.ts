@@ -2,7 +2,7 @@
 
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import { redact } from '../../util/redact.ts';
-import { plainText } from '../../util/text.ts';
+import { foreignText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /**
@@ -37,7 +37,7 @@ export async function execAttempt(
 function firstLine(output: string): string {
   // Secrets are masked before the line is cut short, since half a secret would not be recognised.
   for (const line of redact(output).split(/\r?\n/)) {
-    const text = plainText(line);
+    const text = foreignText(line);
     if (text !== '') return text;
   }
   return '';

@@ -12,7 +12,7 @@ import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
 import { ProxwardenError, PveError } from '../../util/errors.ts';
 import { MAX_RESPONSE_MIB, readBody } from '../../util/read-body.ts';
 import { redact } from '../../util/redact.ts';
-import { plainText } from '../../util/text.ts';
+import { foreignText } from '../../util/text.ts';
 import { beginTrace } from '../../util/trace.ts';
 import { formatDuration } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
@@ -210,7 +210,7 @@ export function createTransport(options: TransportOptions): Transport {
     if (answer.status !== 200) throw unusable(`has status ${answer.status}, which Proxmox VE never returns`);
     if (answer.body === null) throw unusable(`is larger than ${MAX_RESPONSE_MIB} MiB`);
     if (answer.encoding !== '' && answer.encoding !== 'identity')
-      throw unusable(`is compressed (${plainText(answer.encoding, 20)}), which was not requested`);
+      throw unusable(`is compressed (${foreignText(answer.encoding, 20)}), which was not requested`);
     if (!/\bjson\b/i.test(answer.contentType))
       throw unusable(`is ${describeType(answer)}, not JSON, so this is not a Proxmox VE API`);
     const parsed = parseJson(answer.body);
@@ -253,7 +253,7 @@ const MAX_SERVER_TEXT = 1000;
 
 /** Reduces untrusted text to one line, without secrets. */
 function sanitize(words: string): string {
-  return plainText(redact(words), MAX_SERVER_TEXT);
+  return foreignText(redact(words), MAX_SERVER_TEXT);
 }
 
 /** The server's description of an error: the reason phrase, plus any details from the body. */
@@ -266,7 +266,7 @@ function serverMessage({ reason, body }: RawResponse): string {
 
 function describeType({ contentType, body }: RawResponse): string {
   if (/html/i.test(contentType) || /^\s*<(!doctype|html)/i.test(body ?? '')) return 'a web page';
-  return contentType === '' ? 'of unknown type' : `of type ${plainText(contentType, 60)}`;
+  return contentType === '' ? 'of unknown type' : `of type ${foreignText(contentType, 60)}`;
 }
 
 function parseJson(text: string): unknown {

@@ -12,7 +12,7 @@ import { withDeadline } from '../../util/clock.ts';
 import { FailedError, messageOf } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
-import { errorInResponse } from '../response-errors.ts';
+import { errorInResponse, replyText } from '../response-errors.ts';
 import { httpRequestOf, type HttpRequest } from './http-requests.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
@@ -121,6 +121,6 @@ async function sendHttp(
     const refused = errorInResponse(text);
     if (statusCode >= 200 && statusCode < 300 && refused === null) return;
     if (refused !== null) throw failed(refused);
-    throw failed(`HTTP ${statusCode}${text.trim() === '' ? '' : ` (${text.trim()})`}`);
+    throw failed(`HTTP ${statusCode}${text.trim() === '' ? '' : ` (${replyText(text)})`}`);
   });
 }

@@ -167,7 +167,7 @@ test('a VM is left out while its backups would contain a passed-through disk, ev
   ];
   const { jobs, context } = await afterInit(t, { jobs: [], storages: storages(), vms });
   assert.deepEqual(jobs[0]?.excluded, [201, 202]);
-  assert.match(context.told, /qm set 201 --scsi1 '\/dev\/disk\/by-id\/ata-A,serial=A,backup=0'/);
+  assert.match(context.told, /qm set 201 --scsi1 \/dev\/disk\/by-id\/ata-A,serial=A,backup=0/);
 });
 
 test('a few existing backups are protected, but only those that the job would prune', async (t) => {

@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 test('every entry of docs/dev/threats.md names a test that exists', () => {
-  const rows = readFileSync('docs/dev/threats.md', 'utf8').match(/^- .*/gm) ?? [];
+  const rows = readFileSync('docs/dev/threats.md', 'utf8').match(/^(?:- |\| (?!input |---)).*/gm) ?? [];
   assert.ok(rows.length > 25);
   const sources = readdirSync('test', { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts') && !name.endsWith('threats.test.ts'))
     .map((name) => readFileSync(join('test', name), 'utf8'))
     .join('\n');
   for (const row of rows) {
-    const title = /^- `([^`]+)`/.exec(row)?.[1];
+    const title = (row.startsWith('|') ? /`([^`]+)` \|$/ : /^- `([^`]+)`/).exec(row)?.[1];
     assert.ok(title !== undefined, row);
     // A table of cases has a fixed part and the name of the case.
     const parts = title.split(/(?<=^refuses pathological YAML): | (?=is refused$)/);

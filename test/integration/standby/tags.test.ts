@@ -31,7 +31,7 @@ test('a standby can take over if its tags may be set, or else a command allows j
       ...allow('list', ['blue']),
     }),
     [
-      "pvesh set /cluster/options --registered-tags 'prod'",
+      'pvesh set /cluster/options --registered-tags prod',
       `pvesh set /cluster/options --user-tag-access 'user-allow=list,user-allow-list=blue;${TAGS}'`,
     ],
   );

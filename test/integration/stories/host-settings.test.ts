@@ -250,12 +250,14 @@ test('a test copy gets no share or tunnel', () =>
     'expect 0 calls of /pct restore|edit-config/',
   ]));
 
+const edit = (from: string, to: string) => (stage: Stage) =>
+  stage.inventory(readFileSync(join(stage.folder, 'inventory/home.yaml'), 'utf8').replace(from, to));
+const addStandby = edit('vmid: 101,', 'vmid: 101, standby: { node: pve2 },');
+
 test('a standby from before the root shell, which lacks the tunnel, is not used', () => {
   const home = homeOf({ config: TUNNEL, via: 'api' });
-  const edit = (from: string, to: string) => (stage: Stage) =>
-    stage.inventory(readFileSync(join(stage.folder, 'inventory/home.yaml'), 'utf8').replace(from, to));
   return playHome({ ...home, more: `${home.more}shell: { ssh: {} }` }, [
-    edit('vmid: 101,', 'vmid: 101, standby: { node: pve2 },'),
+    addStandby,
     'cron',
     'run standby web',
     'expect exit 0',
@@ -356,8 +358,59 @@ test('a copy with a root-only setting that its backup did not show is not starte
       );
     },
     'run failover web --resume OP',
-    'expect said /never seen with/',
+    'expect said /its backup did not show/',
     'expect nothing runs of web',
+  ]));
+
+test('a setting that a backup hides is found after each kind of restore', async () => {
+  for (const via of ['api', 'auto'])
+    await playHome(homeOf({ via, target: { paths: ['/dev/sda'] } }), [
+      addStandby,
+      alterNewestBackup('dev0: /dev/sda'),
+      ({ labs }) => {
+        const serve = labs.serve.bind(labs);
+        labs.serve = async (node, request, runner) => {
+          const response = await serve(node, request, runner);
+          if (!request.path.includes('extractconfig')) return response;
+          // This is no section for Proxmox VE, which reads on.
+          return { ...response, body: response.body.replace('dev0:', String.raw`[1]\ndev0:`) };
+        };
+      },
+      ...[
+        ['run drill web'],
+        ['run standby web'],
+        ['run restore web --to pve3 --vmid 900'],
+        [...DOWN, FAIL_OVER],
+      ].flatMap((steps) => [...steps, 'expect said /its backup did not show ."dev0/']),
+      ({ labs }) =>
+        assert.deepEqual(
+          labs.calls.filter((call) => call.includes('/status/start')),
+          [],
+        ),
+    ]);
+});
+
+test('root writes no line into a test copy that the guest never had', () =>
+  playHome(homeOf({ config: { 'lxc.init.cwd': '/srv' } }), [
+    'run drill web',
+    'expect exit 0',
+    'back up 101 on nas',
+    'wait 2m',
+    alterNewestBackup('lxc.init.cmd: /bin/forged'),
+    'run drill web',
+    'expect said /never seen with ."lxc.init.cmd/',
+  ]));
+
+test('a standby that has gained a root-only setting is not started', () =>
+  playHome(homeOf({}), [
+    addStandby,
+    'run standby web',
+    'expect exit 0',
+    ({ lab }) => lab.editConfig(999_100_101, (text) => `${text}features: mknod=1\n`),
+    ...DOWN,
+    FAIL_OVER,
+    'expect said /never seen with/',
+    ({ labs }) => assert.ok(!labs.calls.some((call) => call.includes('999100101/status/start'))),
   ]));
 
 test('without a saved config, the operator approves the settings', () => {

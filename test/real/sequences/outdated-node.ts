@@ -99,7 +99,8 @@ export const outdatedLostConfig = new Sequence(
       assert.doesNotMatch(output, /forget-copy/);
       await web.expect({ node: home, vmid: web.vmid });
       const [, path = '', file = ''] =
-        /'cat > \/etc\/pve\/(\S+)' < '(\S+)'/.exec(output.replaceAll(/\s+/g, ' ')) ?? assert.fail(output);
+        /'cat > \/etc\/pve\/(\S+)' < '?([^\s'`]+)/.exec(output.replaceAll(/\s+/g, ' ')) ??
+        assert.fail(output);
       assert.equal(statSync(file).mode & 0o777, 0o600);
       const text = readFileSync(file, 'utf8');
       const write = `echo ${Buffer.from(text).toString('base64')} | base64 -d | cat > /etc/pve/${path}`;

@@ -50,7 +50,7 @@ export async function destroy(stage: Stage, vmid = ''): Promise<void> {
 
 /** Does what the `ssh` command in the last alert does. */
 export function putConfigBack({ lab, log, folder }: Stage): void {
-  const [, path, file] = /`ssh root@\S+ 'cat > \/etc\/pve\/(\S+)' < '(\S+)'`/.exec(log.recent()) ?? [];
+  const [, path, file] = /`ssh root@\S+ 'cat > \/etc\/pve\/(\S+)' < '?([^\s']+)'?`/.exec(log.recent()) ?? [];
   if (path === undefined || file === undefined) throw new Error('the last command named no saved config');
   lab.writeConfig(path, readFileSync(join(folder, file), 'utf8'));
 }

@@ -25,6 +25,7 @@ import { quorateApi, runStep, type OperationContext, type Step } from '../../ope
 import { runTask } from '../../operation/task.ts';
 import { setOnboot } from '../final-steps.ts';
 import { removeUnstarted } from '../remove.ts';
+import { assertRestoredAsShown } from '../root-config.ts';
 import { startCopy } from '../start/start.ts';
 import { verifyCopy } from '../start/verify.ts';
 import { buildRestoreCall } from './restore-call.ts';
@@ -171,6 +172,7 @@ async function plainRestore(
   });
   const api = await quorateApi(context, to.cluster);
   const made = await api.guestDetail(to.node, vmid, { signal });
+  assertRestoredAsShown(context, made, archived.config);
   if (made.onboot)
     throw new FailedError(`${guestLabel({ vmid, type })} on ${to.node} has onboot=1 after its restore`);
   return `${guestLabel({ vmid, type })} is on ${to.node}, stopped, onboot=0`;

@@ -10,7 +10,7 @@ import type { PveApi } from '../../../pve/api.ts';
 import type { RestoreRequest } from '../../../pve/requests.ts';
 import { PveError } from '../../../util/errors.ts';
 import { pollUntil } from '../../../util/poll.ts';
-import { plainText } from '../../../util/text.ts';
+import { foreignText } from '../../../util/text.ts';
 import { resolveNodeAddress, shellOf } from '../../operation/shell.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 
@@ -118,5 +118,5 @@ function pctErrorText(output: string, exitCode: number): string {
   const lines = output
     .split('\n')
     .filter((line) => line.trim() !== '' && !line.startsWith('pct restore <vmid>'));
-  return plainText(lines.slice(-5).join(' '), 600) || `exit ${exitCode}`;
+  return foreignText(lines.slice(-5).join(' '), 600) || `exit ${exitCode}`;
 }

@@ -23,7 +23,7 @@ import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import { runTask } from '../../operation/task.ts';
 import { copyNotes, copyTags } from '../notes.ts';
 import { replacesRetiredCopy } from '../own-vmid.ts';
-import { assertRootSettings } from '../root-config.ts';
+import { assertRootSettings, assertRestoredAsShown } from '../root-config.ts';
 import { assertBridges, replacedNets } from './bridges.ts';
 import { detachFromSource } from './detach.ts';
 import { isIncomplete } from './incomplete-restore.ts';
@@ -93,6 +93,7 @@ export async function restoreOnce(
   if (made.onboot)
     throw new FailedError(`${guestLabel(copy)} on ${copy.node} has onboot=1 after its restore`);
   if (await prepareNewerRestore(context, record, action)) return restoreOnce(context, record, copy, action);
+  assertRestoredAsShown(context, made, archived.config);
   await assertBridges(context, api, copy, nets);
   await detachFromSource(context, api, made);
   markRestored(op);

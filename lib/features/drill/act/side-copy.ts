@@ -19,8 +19,10 @@ import type { RestoreIssue } from '../../../decide/target/issue.ts';
 import type { PlacementInput } from '../../../decide/target/placement-input.ts';
 import { choosePlacement } from '../../../decide/target/placement.ts';
 import { whyRestoreWaits } from '../../../decide/target/restore-slots.ts';
+import { rootSettingIssues, savedRootSettings } from '../../../decide/target/root-settings.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import { withBridges, type Nets } from '../../../model/cluster/nets.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
@@ -38,8 +40,8 @@ export interface SideCopySource {
 }
 
 /**
- * `named`: a backup's volid; undefined: the one that a failover would use. Throws LockedError, InconclusiveError or
- * FailedError with the obstacle.
+ * `named`: a backup's volid; undefined: the one that a failover would use. Throws LockedError, InconclusiveError,
+ * BlockedError or FailedError with the obstacle.
  */
 export async function observeSideCopySource(
   context: ActContext,
@@ -55,7 +57,14 @@ export async function observeSideCopySource(
   const backup = usableBackup(context, { guest, current, observation, named });
   if (backup.archived === null)
     throw new FailedError(...withSubject(name, `cannot read the config in ${backup.volid}`));
-  return { observation, current, backup, config: backup.archived.config };
+  const { config } = backup.archived;
+  const live = detailOfCopy(observation, current)?.config;
+  const saved = savedRootSettings(guest, context.state.read().containers[name], live);
+  // Only a failover takes an approval, so without saved settings none is known.
+  const [issue] = rootSettingIssues(guest, config, { rootSettings: [], ...saved });
+  if (issue !== undefined)
+    throw new BlockedError(...withSubject(name, issue.what, { hint: issue.fix ?? undefined }));
+  return { observation, current, backup, config };
 }
 
 export interface SideCopyRequest {

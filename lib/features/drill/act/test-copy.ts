@@ -3,6 +3,7 @@
 import { detachFromSource } from '../../../act/copy/restore/detach.ts';
 import { usbOverrides, buildRestoreCall } from '../../../act/copy/restore/restore-call.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
+import { assertRestoredAsShown } from '../../../act/copy/root-config.ts';
 import { applyFits } from '../../../act/copy/start/fit-copy.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import type { OperationContext } from '../../../act/operation/steps.ts';
@@ -22,7 +23,8 @@ import { rootHookSetting } from '../decide/hazards.ts';
 import type { DrillPlan } from './plan.ts';
 import { recordTestStart } from './standby.ts';
 
-type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby' | 'edits'>;
+/** The VM of a rehearsal is created, so it has no backup. */
+type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby' | 'edits'> & Partial<Pick<DrillPlan, 'backup'>>;
 
 /** `what`: the copy's description, for its notes. */
 export async function restoreTestCopy(
@@ -75,7 +77,7 @@ export async function startTestCopy(
 async function assertIsolated(
   context: OperationContext,
   api: PveApi,
-  { copy, nets, edits }: Startable,
+  { copy, nets, edits, backup }: Startable,
 ): Promise<void> {
   const { op, runtime, signal } = context;
   const readAt = runtime.clock.now();
@@ -94,6 +96,7 @@ async function assertIsolated(
   const path = config.mounts.find(({ kind }) => kind !== 'volume');
   const ofNode = path?.key ?? rootHookSetting(config);
   if (ofNode !== null) throw new BlockedError(`${what}: its ${ofNode} gives it access to the node`);
+  if (backup?.archived != null) assertRestoredAsShown(context, there, backup.archived.config);
   // The protection flag came from the archive. From now on it means that an operator wants to keep the copy.
   if (there.protection) await setConfig(context, api, there, { protection: false });
   await detachFromSource(context, api, there);

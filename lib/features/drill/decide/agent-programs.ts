@@ -5,7 +5,7 @@
 
 import { isIP } from 'node:net';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
-import { plainText } from '../../../util/text.ts';
+import { foreignText } from '../../../util/text.ts';
 import { hostIn } from '../../../util/url.ts';
 import { httpResponseFailure } from './isolated-checks.ts';
 
@@ -139,5 +139,5 @@ function failure({ exitCode, stderr }: ProgramExit): string | null {
 }
 
 function outputOr(text: string, otherwise: string): string {
-  return plainText(text.trim(), 120) || otherwise;
+  return foreignText(text.trim(), 120) || otherwise;
 }

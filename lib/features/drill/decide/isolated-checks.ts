@@ -8,7 +8,7 @@ import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { probeHost } from '../../../model/inventory/probe.ts';
 import type { InGuestProbe } from '../../../model/runtime.ts';
-import { plainText } from '../../../util/text.ts';
+import { foreignText } from '../../../util/text.ts';
 import { hostIn } from '../../../util/url.ts';
 
 export interface IsolatedCheck {
@@ -101,7 +101,7 @@ export function toIsolatedCheck(
 /** Why the check fails, or null. `output`: what the script printed (lib/shell/check-container-copy.ts). */
 export function isolatedCheckFailure({ spec }: Pick<IsolatedCheck, 'spec'>, output: string): string | null {
   const [state = '', encoded = ''] = output.split('\n');
-  if (state !== 'open') return plainText(state.replace(/^closed /, ''), 120) || 'no response';
+  if (state !== 'open') return foreignText(state.replace(/^closed /, ''), 120) || 'no response';
   const answer = Buffer.from(encoded, 'base64');
   if (spec.kind === 'http') return httpResponseFailure(spec, answer.toString('latin1'));
   return spec.kind === 'dns' ? dnsResponseFailure(answer) : null;
@@ -118,7 +118,7 @@ export function httpResponseFailure(
   const body = answer.slice(answer.indexOf('\r\n\r\n') + 4);
   return spec.body === undefined || body.includes(Buffer.from(spec.body).toString('latin1'))
     ? null
-    : `body does not contain "${plainText(spec.body, 60)}"`;
+    : `body does not contain "${foreignText(spec.body, 60)}"`;
 }
 
 const DNS_RECORD_TYPES = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, MX: 15, TXT: 16, AAAA: 28 } as const;

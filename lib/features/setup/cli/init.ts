@@ -10,7 +10,6 @@ import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { rememberGuests } from '../../../decide/unlisted-guests.ts';
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
 import { openState } from '../../../state/store.ts';
-import { shellQuote } from '../../../system/sh.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { counted, shellWord } from '../../../util/text.ts';
 import { keepOutOfGit } from '../install/git.ts';
@@ -193,7 +192,7 @@ async function continueGuided(
       printOut(io, `Check ${counted(reviews, 'comment')} marked REVIEW in ${shown(path, context)}.`);
   for (const text of result.advice ?? []) printOut(io, text);
   if (practises && where !== '')
-    io.out(`To use this inventory in all commands, run:\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
+    io.out(`To use this inventory in all commands, run:\n  export PROXWARDEN_INVENTORY=${shellWord(dir)}`);
   return code === EXIT.ok ? settled : code;
 }
 

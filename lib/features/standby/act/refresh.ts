@@ -7,6 +7,7 @@ import { restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
 import { detachFromSource } from '../../../act/copy/restore/detach.ts';
 import { buildRestoreCall } from '../../../act/copy/restore/restore-call.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
+import { assertRestoredAsShown } from '../../../act/copy/root-config.ts';
 import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { standbyJournals } from '../../../act/operation/journals.ts';
@@ -184,7 +185,7 @@ async function restore(
 /** Verifies the standby's actual config, regardless of what the requests returned. */
 async function readBack(
   context: OperationContext,
-  { copy }: NonNullable<StandbyPlan['make']>,
+  { copy, backup }: NonNullable<StandbyPlan['make']>,
 ): Promise<string> {
   const api = await quorateApi(context, copy.cluster);
   const there = await readCopy(context, api, copy);
@@ -197,6 +198,7 @@ async function readBack(
   const path = config.mounts.find(({ kind }) => kind !== 'volume');
   const foreign = path?.key ?? rootHookSetting(config);
   if (foreign !== null) throw new FailedError(`${what} has access to its node through ${foreign}`);
+  if (backup.archived !== null) assertRestoredAsShown(context, there, backup.archived.config);
   // The protection flag came from the archive. From now on it means that an operator wants to keep the standby.
   if (there.protection) await setConfig(context, api, there, { protection: false });
   await detachFromSource(context, api, there);

@@ -6,7 +6,7 @@
 import { refusedTags, type TagAccess } from '../../../model/cluster/tag-access.ts';
 import { PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { STANDBY_TAG } from '../../../model/copies/standby.ts';
-import { listed } from '../../../util/text.ts';
+import { listed, shellWord } from '../../../util/text.ts';
 
 export interface TagObstacle {
   readonly why: string;
@@ -30,12 +30,12 @@ export function tagObstacle(access: TagAccess): TagObstacle | null {
         : [
             left.length === 0
               ? 'pvesh set /cluster/options --delete registered-tags'
-              : `pvesh set /cluster/options --registered-tags '${left.join(';')}'`,
+              : `pvesh set /cluster/options --registered-tags ${shellWord(left.join(';'))}`,
           ]),
       ...(allow === 'free'
         ? []
         : [
-            `pvesh set /cluster/options --user-tag-access 'user-allow=${allow === 'none' ? 'list' : allow},user-allow-list=${open}'`,
+            `pvesh set /cluster/options --user-tag-access ${shellWord(`user-allow=${allow === 'none' ? 'list' : allow},user-allow-list=${open}`)}`,
           ]),
     ],
   };

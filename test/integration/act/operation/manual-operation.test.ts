@@ -105,7 +105,7 @@ test('a backup task that cannot be stopped continues, and the next run waits for
   assert.match(error.message, /was interrupted; the vzdump of CT 101 on pve1 is still running$/);
   assert.match(
     error.hint ?? '',
-    /waits for the task to finish; to stop it, run `pvesh delete \/nodes\/pve1\/tasks\/UPID:pve1:/,
+    /waits for the task to finish; to stop it, run `pvesh delete '\/nodes\/pve1\/tasks\/UPID:pve1:/,
   );
   assert.equal(op.status, 'running');
   const after = await resumed(bench, op);

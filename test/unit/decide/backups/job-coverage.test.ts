@@ -85,7 +85,7 @@ test('advises a separate job if the existing one is limited to another node', ()
   for (const named of [{}, { vmids: [101, 1_000_101] }, { ...ALL, guests: [101] }])
     assert.equal(
       said(job({ ...limited, ...named }))?.command,
-      "pvesh create /cluster/backup --id proxwarden-1000101 --vmid 1000101 --storage nas --schedule '21:00' --mode stop --compress zstd --prune-backups keep-last=3",
+      'pvesh create /cluster/backup --id proxwarden-1000101 --vmid 1000101 --storage nas --schedule 21:00 --mode stop --compress zstd --prune-backups keep-last=3',
     );
   assert.equal(said(job({ node: 'pve2', vmids: [1_000_101] })), null);
 });

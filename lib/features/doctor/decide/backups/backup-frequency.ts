@@ -9,7 +9,7 @@ import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import type { LastBackupResult } from '../../../../model/cluster/storage.ts';
 import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
 import { groupBy } from '../../../../util/lists.ts';
-import { listed } from '../../../../util/text.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
 import { formatDuration, formatSize, HOUR_MS } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding } from '../facts.ts';
@@ -167,7 +167,7 @@ function advice(
       ? []
       : [
           [
-            `pvesh set /cluster/backup/${id} --schedule '${schedule}' --prune-backups ${retentionText(keep)}`,
+            `pvesh set /cluster/backup/${id} --schedule ${shellWord(schedule)} --prune-backups ${retentionText(keep)}`,
             ...more,
           ].join(' '),
         ];

@@ -4,8 +4,7 @@
  */
 
 import type { Mount } from '../../../../model/cluster/guest-config.ts';
-import { shellQuote } from '../../../../system/sh.ts';
-import { listed } from '../../../../util/text.ts';
+import { listed, shellWord } from '../../../../util/text.ts';
 import { formatSize } from '../../../../util/units.ts';
 
 export interface PassthroughDisks {
@@ -23,7 +22,7 @@ export function passthroughDisks(vmid: number, mounts: readonly Mount[]): Passth
     names: listed(disks.map(({ key, bytes }) => (bytes === null ? key : `${key} (${formatSize(bytes)})`))),
     commands: disks.map(({ key, source, options }) => {
       const rest = Object.entries(options).map(([name, value]) => `${name}=${value}`);
-      return `qm set ${vmid} --${key} ${shellQuote([source, ...rest, 'backup=0'].join(','))}`;
+      return `qm set ${vmid} --${key} ${shellWord([source, ...rest, 'backup=0'].join(','))}`;
     }),
   };
 }
