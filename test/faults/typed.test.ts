@@ -133,7 +133,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
     stage.program = here;
     if (real.includes('`- manual`')) takeWords(stage, real);
     // The operator removes the cause of the slow responses first, as advised.
-    if (/check the load|`proxwarden unpause` and/.test(real)) await carryOut(stage, 'no faults');
+    if (/check the load|and `proxwarden unpause`/.test(real)) await carryOut(stage, 'no faults');
     // The warnings of the daily check refer to doctor for details.
     const isPrediction = commandsIn(real).includes('proxwarden doctor');
     for (const line of commandsIn(real)) {
