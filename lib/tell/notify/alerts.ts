@@ -57,7 +57,7 @@ export function alertsOf(
     ...visibilityAlerts(result, inventory),
     ...poweredOffAlerts(result, inventory, now),
     ...distrustedFenceAlerts(result, inventory),
-    ...watchdogAlerts(result, inventory),
+    ...watchdogAlerts(result, inventory, running),
     ...lowSpaceAlerts(result, inventory),
     ...pauseAlerts(result, inventory, now),
     ...dailyCheckAlerts(result),
@@ -68,7 +68,7 @@ export function alertsOf(
 
 /** Whether `status` lists the alert at its top. The other alerts are visible in its tables and notes. */
 export function isShownInStatus(key: string): boolean {
-  return /^(container|down|sight|split|boot-hold|ahead|again|space|distrusted|disarmed|unarmed|reset|service)( |$)/.test(
+  return /^(container|down|sight|split|boot-hold|ahead|again|space|distrusted|disarmed|unarmed|no-spare-vote|slow-polls|reset|service)( |$)/.test(
     key,
   );
 }

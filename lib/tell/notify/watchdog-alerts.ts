@@ -36,7 +36,7 @@ const UNARMED_MS = 10 * MINUTE_MS;
 export function watchdogAlerts(
   result: RunResult,
   { clusters }: Inventory,
-  running: readonly Operation[] = [],
+  running: readonly Operation[],
 ): Alert[] {
   const { state, observation, decisions } = result;
   const isRecovering =

@@ -35,6 +35,7 @@ test('a sentinel that is stopped and started again between two polls proves noth
   play([
     sentinel('stopped'),
     'cut pve1',
+    'wait 8s',
     'restart the LRM of pve1',
     sentinel('started'),
     service(4),
@@ -74,9 +75,11 @@ test('the alert after a long blackout explains why it needs a confirmation', () 
     'wait 20m',
     'revive pve2',
     'revive pve3',
-    service(4),
+    service(1),
+    'wait 15m',
+    service(2),
     NO_RESTORE,
-    'expect mail /blackout[^]*failover --node pve1/',
+    'expect mail /failover --node pve1[^]*blackout/',
   ]));
 
 test('the missing spare vote is reported after the failover, and so is its return', () =>
