@@ -1,5 +1,6 @@
 /** A node's duties under the marker rule (model/cluster/boot-hold.ts). No pause or maintenance suspends them. */
 
+import { StateError } from '../../util/errors.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { HOLD_SECONDS } from '../../model/cluster/boot-hold.ts';
 import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
@@ -44,8 +45,18 @@ export async function followMarkerRule(context: NodeContext): Promise<void> {
   else if ((await heldSince(state.dir, runtime)) === null) await expireOwnMarker(context, node);
 }
 
+/** The peer may return right after a copy's start. A full disk does not keep the guest down for that. */
+export async function saveBeforeStart(context: NodeContext): Promise<void> {
+  try {
+    await recordLoneQuorum(context);
+  } catch (error) {
+    if (!(error instanceof StateError)) throw error;
+    context.reporter.report({ kind: 'note', level: 'warn', container: null, text: error.message });
+  }
+}
+
 /** Saves the configs and creates the marker, if this node has quorum without its only peer. */
-export async function recordLoneQuorum({ state, runtime }: NodeContext): Promise<void> {
+async function recordLoneQuorum({ state, runtime }: NodeContext): Promise<void> {
   const lonePair = (): readonly [string, string] | null => {
     const { node = '', others: [peer, third] = [], online = [] } = quorateMembers(state.dir) ?? {};
     return peer === undefined || third !== undefined || online.includes(peer) || hasMarker(peer)

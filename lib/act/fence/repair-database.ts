@@ -61,8 +61,8 @@ function recordRepair({ containers }: State, { owed, restored, displaced }: Repa
       configLostAt: stoppedByHand === null ? now : undefined,
     }));
   for (const { copy, by } of displaced) {
-    const reason = `${nameOf(copy)} has lost its config to ${nameOf(by)}, and each has its own data`;
-    change(copy, () => ({ error: { at: now, reason, operation: 'no operation' } }));
+    const reason = `${nameOf(copy)} has lost its config to ${nameOf(by)}, and each has its own data (docs/two-nodes.md)`;
+    change(copy, () => ({ repairedEpoch: copy.epoch, error: { at: now, reason, operation: 'no operation' } }));
   }
 }
 

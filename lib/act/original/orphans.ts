@@ -50,6 +50,10 @@ export function orphanFinding(
 ): ReconcileFinding {
   const { node } = orphan;
   const text = orphanText(orphan, copies);
+  const record = context.state.read().containers[guest.name];
+  // Both nodes have created a copy with this vmid, and only an operator can choose.
+  if (record?.error != null && record.repairedEpoch !== undefined && orphan.vmid === copies.current?.vmid)
+    return { container: guest.name, text: `${text}; it may have the newest data`, act: null };
   const manual = orphanAdvice(orphan, copies);
   const policy = orphanPolicy(context.inventory.clusters[view.cluster], node);
   if (policy === 'tell') return { container: guest.name, text: `${text}; ${manual}`, act: null };

@@ -175,3 +175,22 @@ test('no marker is created while the peer has an earlier release', async (t) => 
   await play('kill pve2', ...alone('pve1'));
   assert.deepEqual([existsSync(fileOn(play, 'pve1', LONE_RECORD)), markers(play)], [true, []]);
 });
+
+const MOMENTS = ['POST .*1000101.status.start', ...(isSoak ? ['SHELL set-onboot', 'POST .nodes.pve2.lxc ', 'POST .nodes.pve2.vzdump'] : [])];
+for (const moment of MOMENTS)
+  test(`one copy runs if the database is replaced in a failover, after ${moment}`, async (t) => {
+    const play = await clusterOf(t, 2);
+    await play(...DIVERGED, `after /${moment}/: revive pve1`, `after /${moment}/: runners on pve2 sleep 12s`);
+    await play('run failover web --confirm-off pve1', 4, 'expect answers web');
+    await play(`expect onboot ${play.stage.lab.running().find(({ hostname }) => hostname === 'web')?.vmid} on`);
+    assertSettled(play);
+  });
+
+test('if both nodes have restored a guest under one vmid, the running copy stays until the operator chooses', async (t) => {
+  const play = await clusterOf(t, 2);
+  await play('kill pve2', ...alone('pve1'), 'crash 101', 'always /POST .nodes.pve1.vzdump/ answers 500 refused');
+  await play('as pve1', 'run failover web --to pve1 --yes', 'expect vmid 1000101 on pve1', 'no faults');
+  await play(...FAILED_OVER.slice(FAILED_OVER.indexOf('wait 5h')), 'revive pve1', 4, 'expect running web on pve2');
+  await play('expect error of web', 'expect 0 mails of /lxc-stop|pct start 1000101/', 'expect 1 mails of /has used its vmid/');
+  assertSettled(play);
+});

@@ -195,14 +195,9 @@ test('a manual `pvecm expected 1` on the outdated node is detected, and a named 
   await play(1, WITHOUT_PVE2, 'expect running db on pve1');
 });
 
-test('a shared state that has gone back in time is reported, with the copy that has lost its config', async (t) => {
+test('a copy gets its lost config back, and the operator chooses between it and an original that has served', async (t) => {
   const play = await clusterOf(t, 2);
   await play(...FORCED, 'unmount nas', 1, 'wait 1h', 'mount nas', 'revive pve2', 'wait 2m', 3);
-  await play('expect 1 mails of /shared state is outdated/', 'expect decision of web is blocked outdated');
-  await play(
-    'as pve1',
-    'run status',
-    'expect said /config of the current copy/',
-    'expect said /`cp .*1000101.conf` on pve2/',
-  );
+  await play('expect 1 mails of /put back the config of CT 1000101/', 'expect running web on pve1');
+  await play('as pve1', 'run status', 'expect said /adopt web/', 'expect onboot 1000101 off');
 });

@@ -17,7 +17,7 @@ import {
   rethrowUnlessStepFailed,
   isResumable,
 } from '../../../util/errors.ts';
-import { recordLoneQuorum } from '../../fence/marker-rule.ts';
+import { saveBeforeStart } from '../../fence/marker-rule.ts';
 import { setConfig } from '../../operation/read-back.ts';
 import { repeatFailedReads } from '../../operation/repeat-reads.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
@@ -84,8 +84,7 @@ async function startNow(
         await fitCopy(context, to, copy, action);
         await gated.prepare(to);
         await markLive(context, to, copy, action);
-        // From now on, a returning peer's database must not erase this copy.
-        await recordLoneQuorum(context);
+        await saveBeforeStart(context);
         // A failed write may mean that a node or the quorum has been lost since the proof.
         if (!(await nameSuccessor(context, copy, action))) await gated.prepare(to);
       },
