@@ -172,8 +172,11 @@ export class Lab implements LabControl {
    * database was replaced.
    */
   missingConfigs(): { readonly node: string; readonly vmid: number }[] {
-    const { databases } = this.#world;
-    return [...databases.unseen(), ...databases.lost];
+    const { databases, cfs } = this.#world;
+    return [
+      ...databases.unseen(),
+      ...databases.lost.filter(({ node, vmid }) => cfs.read(node, vmid) === null),
+    ];
   }
 
   hang(node: string): void {

@@ -8,9 +8,11 @@ import type { ConfigFiles } from '../model/cluster/local-node.ts';
 import { isClusterFsRunning } from '../system/shared-files.ts';
 import { fileExists } from '../util/cluster-files.ts';
 import { createDirectory } from '../util/directory.ts';
+import { StateError } from '../util/errors.ts';
 import { stateLocation } from './directory/location.ts';
 import { hasQuorum, readMembers, readMembership } from './directory/members.ts';
 import { DurableJson, fileFailure, readText, writeDurable } from './durable.ts';
+import type { StateStore } from './store.ts';
 
 const LoneRecord = z.object({
   version: z.literal(1),
@@ -70,6 +72,27 @@ export function hasMarker(node: string): boolean {
 
 export function hasPeerMarker(stateDir: string): boolean {
   return quorateMembers(stateDir)?.others.some(hasMarker) === true;
+}
+
+/** Returns a test for whether the configs have needed a repair since this call. Another process may have made it. */
+export function watchForRepair(store: Pick<StateStore, 'dir' | 'read'>): () => boolean {
+  if (quorateMembers(store.dir) === null) return () => false;
+  const repaired = (): string =>
+    Object.values(store.read().containers)
+      .flatMap(({ repairedEpoch }) => repairedEpoch ?? [])
+      .join();
+  const [wasDue, before] = [isRepairDue(store.dir), repaired()];
+  return () => wasDue || isRepairDue(store.dir) || repaired() !== before;
+}
+
+function isRepairDue(stateDir: string): boolean {
+  try {
+    return hasPeerMarker(stateDir) || readLoneRecord()?.isReplaced === true;
+  } catch (error) {
+    // A damaged record must not end the poll. Each run reports it when it follows the marker rule.
+    if (error instanceof StateError) return false;
+    throw error;
+  }
 }
 
 export function createMarker(node: string, peer: string): void {

@@ -1,5 +1,6 @@
 /** Starts operations and resumes interrupted ones. */
 
+import { copyName } from '../../decide/copies/names.ts';
 import { isFailback } from '../../decide/gate.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import { withPinnedFiles } from '../../inventory/pin-files.ts';
@@ -17,6 +18,7 @@ import {
 } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { isOffline } from '../../state/directory/members.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { hasJobEnded } from '../../state/lock/job.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
@@ -195,18 +197,24 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
 
 /** The refused write has changed nothing, but the operation has. */
 function lostQuorumError(op: Operation, cause: ReadOnlyStateError): ReadOnlyStateError {
-  const downtime = hasLeftGuestStopped(op) ? `; ${op.container} stays stopped until quorum returns` : '';
+  const downtime = hasLeftGuestStopped(op)
+    ? `; ${copyName(actionOf(op).from)} stays stopped until quorum returns`
+    : '';
   return new ReadOnlyStateError(
     `${op.id} (${op.container}) stopped after ${stepLabel(lastCompletedStep(op))}, because this node has lost quorum${downtime}`,
     { hint: 'the next run with quorum resumes it; run `proxwarden status` for the next step', cause },
   );
 }
 
-/** Whether a move has stopped its source, and has never started a copy. */
+/** Whether a move has stopped its source, and no copy has passed its checks. */
 export function hasLeftGuestStopped(op: Operation): boolean {
-  return (
-    op.kind === 'failover' && op.data.weStopped && !hasRequestedStart(op) && op.data.started.length === 0
-  );
+  return op.kind === 'failover' && op.data.weStopped && phaseOf(op) !== 'verified';
+}
+
+/** A node cannot journal that wait, so such a move looks old. Unless its copy may have served since, it is still ended in order. */
+function hasWaitedForQuorum({ op, state }: OperationContext): boolean {
+  if (!isSharedByNodes(state) || !hasLeftGuestStopped(op)) return false;
+  return !hasRequestedStart(op) || isOffline(actionOf(op).target.node);
 }
 
 function lastCompletedStep(op: Operation): string {
@@ -244,9 +252,10 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
     if (dataOf(op, 'start')?.autostart !== undefined)
       return { status: 'cancelled', text: 'the start is too old to resume, and is decided again' };
-    // No node can journal its wait for quorum. The source has all data, and its start is checked like any other.
-    if (isSharedByNodes(context.state) && hasLeftGuestStopped(op)) {
-      beginRollback(op, errorToCause(new FailedError('the move is too old to resume')));
+    if (hasWaitedForQuorum(context)) {
+      // The source has all data, and its start is checked like any other.
+      if (!hasRequestedStart(op))
+        beginRollback(op, errorToCause(new FailedError('the move is too old to resume')));
       return runFailover(context, actionOf(op));
     }
     await abandonCopy(context);

@@ -1,6 +1,5 @@
 /** A node's duties under the marker rule (model/cluster/boot-hold.ts). No pause or maintenance suspends them. */
 
-import { StateError } from '../../util/errors.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { HOLD_SECONDS } from '../../model/cluster/boot-hold.ts';
 import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
@@ -16,6 +15,7 @@ import {
   writeLoneRecord,
   type LoneRecord,
 } from '../../state/lone-record.ts';
+import { StateError } from '../../util/errors.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { repairDatabase, type NodeContext } from './repair-database.ts';
 

@@ -62,7 +62,10 @@ function recordRepair({ containers }: State, { owed, restored, displaced }: Repa
     }));
   for (const { copy, by } of displaced) {
     const reason = `${nameOf(copy)} has lost its config to ${nameOf(by)}, and each has its own data (docs/two-nodes.md)`;
-    change(copy, () => ({ repairedEpoch: copy.epoch, error: { at: now, reason, operation: 'no operation' } }));
+    change(copy, () => ({
+      repairedEpoch: copy.epoch,
+      error: { at: now, reason, operation: 'no operation' },
+    }));
   }
 }
 

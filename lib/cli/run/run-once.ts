@@ -12,6 +12,7 @@ import {
 import { trackOperations, whileResuming } from '../../act/run/operations.ts';
 import { isQueued } from '../../decide/gate.ts';
 import { internalProblem } from '../../decide/view-problems.ts';
+import { watchForRepair } from '../../state/lone-record.ts';
 import { inventoryAlerts } from '../../tell/notify/broken-inventory.ts';
 import {
   hostOf,
@@ -19,6 +20,7 @@ import {
   sendAlerts,
   sendInventoryAlerts,
 } from '../../tell/notify/send-alerts.ts';
+import { settleWithCluster } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { handOver, waitForTakeOver } from './handover.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
@@ -37,7 +39,13 @@ export async function runOnce(
   const { turn } = options;
   const operations = trackOperations(session, options.detach);
   const poll = async ({ count }: { readonly count: boolean }): Promise<DecidedPoll> => {
-    const checked = await checkGuests(session, options, count);
+    const wasReplaced = watchForRepair(session.state);
+    let checked = await checkGuests(session, options, count);
+    // The config database was replaced during that poll, so its findings would be false, and their advice harmful.
+    if (!options.dryRun && wasReplaced()) {
+      await settleWithCluster(session);
+      checked = await checkGuests(session, options, false);
+    }
     const decided = await decideOnGuests(session, options, checked);
     if (!options.dryRun) await actOnDecisions(session, decided, operations.execute);
     return decided;

@@ -139,10 +139,14 @@ function withoutOnboot(text: string, note = ''): string {
 function lostChanges({ node, first, last, present }: Replacement): string[] {
   // Such a guest may have been created before the first poll.
   const isOwnGuestGone = (path: string): boolean => path.startsWith(`nodes/${node}/`) && !(path in present);
-  const withoutBlock = (text?: string): string | undefined =>
-    text?.replace(blockNoteIn(text), '').split('\n').toSorted().join('\n').trim();
-  const differs = (path: string, other: ConfigFiles): boolean =>
-    withoutBlock(last[path]) !== withoutBlock(other[path]);
+  const differs = (path: string, other: ConfigFiles): boolean => {
+    // An autostart block is no change of the operator's.
+    const isBlocked = blockNoteIn(last[path]) !== '';
+    const [own, theirs] = [last[path], other[path]].map((text) =>
+      isBlocked ? text?.replace(blockNoteIn(text), '').replace(/^onboot:.*\n/m, '') : text,
+    );
+    return own !== theirs;
+  };
   return Object.keys({ ...first, ...last }).filter(
     (path) => differs(path, present) && (differs(path, first) || isOwnGuestGone(path)),
   );

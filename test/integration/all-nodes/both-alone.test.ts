@@ -105,7 +105,7 @@ for (const request of ['GET .cluster.status', 'GET .*1000101.config'])
     rmSync(fileOn(play, 'pve1', `${MARKER_PREFIX}pve1`));
     const seconds = 120 - Math.floor((play.stage.clock.now() % 60_000) / 1000);
     await play(`wait ${seconds - 8}s`, 'revive pve1', `2 times /${request}/ waits 2s`, ...only('pve2', 1));
-    await play(2, ...REPAIRED, 'expect onboot 1000101 on');
+    await play(2, ...REPAIRED, 'expect onboot 1000101 on', 'expect 0 mails of /saved config|are lost/');
   });
 
 test('the peer repairs in a pause and a maintenance, which both continue', async (t) => {
@@ -176,21 +176,39 @@ test('no marker is created while the peer has an earlier release', async (t) => 
   assert.deepEqual([existsSync(fileOn(play, 'pve1', LONE_RECORD)), markers(play)], [true, []]);
 });
 
-const MOMENTS = ['POST .*1000101.status.start', ...(isSoak ? ['SHELL set-onboot', 'POST .nodes.pve2.lxc ', 'POST .nodes.pve2.vzdump'] : [])];
+const MOMENTS = [
+  'POST .*1000101.status.start',
+  ...(isSoak ? ['SHELL set-onboot', 'POST .nodes.pve2.lxc ', 'POST .nodes.pve2.vzdump'] : []),
+];
 for (const moment of MOMENTS)
   test(`one copy runs if the database is replaced in a failover, after ${moment}`, async (t) => {
     const play = await clusterOf(t, 2);
     await play(...DIVERGED, `after /${moment}/: revive pve1`, `after /${moment}/: runners on pve2 sleep 12s`);
     await play('run failover web --confirm-off pve1', 4, 'expect answers web');
-    await play(`expect onboot ${play.stage.lab.running().find(({ hostname }) => hostname === 'web')?.vmid} on`);
+    await play(
+      `expect onboot ${play.stage.lab.running().find(({ hostname }) => hostname === 'web')?.vmid} on`,
+    );
     assertSettled(play);
   });
 
 test('if both nodes have restored a guest under one vmid, the running copy stays until the operator chooses', async (t) => {
   const play = await clusterOf(t, 2);
-  await play('kill pve2', ...alone('pve1'), 'crash 101', 'always /POST .nodes.pve1.vzdump/ answers 500 refused');
-  await play('as pve1', 'run failover web --to pve1 --yes', 'expect vmid 1000101 on pve1', 'no faults');
-  await play(...FAILED_OVER.slice(FAILED_OVER.indexOf('wait 5h')), 'revive pve1', 4, 'expect running web on pve2');
-  await play('expect error of web', 'expect 0 mails of /lxc-stop|pct start 1000101/', 'expect 1 mails of /has used its vmid/');
+  await play(...FAILED_OVER);
+  const { lab } = play.stage;
+  const config = lab.localNode('pve2').readConfigs()['nodes/pve2/lxc/1000101.conf'] ?? '';
+  await play('revive pve1', 'wait 12s');
+  lab.writeConfig(
+    'nodes/pve1/lxc/1000101.conf',
+    config.replaceAll('pve2', 'pve1').replaceAll('op-2', 'op-1'),
+  );
+  await play(5, 'expect running web on pve2', 'expect error of web', 'expect 1 mails of /has used its vmid/');
+  await play('expect 0 mails of /lxc-stop|pct start 1000101/');
   assertSettled(play);
+});
+
+test('a poll sends nothing about configs that another process has repaired meanwhile', async (t) => {
+  const play = await clusterOf(t, 2);
+  await play(...FAILED_OVER, 1, 'revive pve1', 'wait 8s', '2 times /GET .cluster.status/ waits 2s');
+  await play('after /GET .*netstat/: run reconcile &', 'run check-and-failover', 'join', 2, ...REPAIRED);
+  await play('expect 0 mails of /saved config|lxc-stop|forget-copy|are lost/');
 });

@@ -18,7 +18,11 @@ const MOMENTS = {
   'the backup': 'POST.*vzdump.*1000101',
   ...(process.env['SOAK'] === undefined
     ? {}
-    : { 'the shutdown': 'POST.*1000101.status.shutdown', 'the restore': 'POST .nodes.pve1.lxc .*vmid=101 ' }),
+    : {
+        'the shutdown': 'POST.*1000101.status.shutdown',
+        'the restore': 'POST .nodes.pve1.lxc .*vmid=101 ',
+        'the start': 'POST .nodes.pve1.lxc.101.status.start',
+      }),
 };
 for (const [moment, request] of Object.entries(MOMENTS))
   for (const [when, steps] of Object.entries({
@@ -27,11 +31,14 @@ for (const [moment, request] of Object.entries(MOMENTS))
   }))
     test(`a failback's target fails during ${moment}, and one confirmation ${when} starts the copy`, async (t) => {
       const play = await clusterOf(t, 2, { to: PHONE });
-      await play(...FAILOVER, 'revive pve1', 2, `after /${request}/: kill pve1`, 'run failback web --yes');
       await play(
-        'expect said /web stays stopped until quorum returns/',
-        'expect not said /nothing was changed/',
+        ...FAILOVER,
+        'revive pve1',
+        2,
+        `after /${request}/: kill pve1`,
+        'run failback web --yes --original-vmid',
       );
+      await play('expect said /has lost quorum/', 'expect not said /nothing was changed/');
       await play(2, ...steps, ...ON_PVE2, 'expect no error of web', 'expect onboot 1000101 on');
       await play('revive pve1', 2, ...ON_PVE2);
     });

@@ -63,6 +63,7 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
   'lib/act/fence/wait-for-ha.ts': poll('three minutes', 'faults/random/watchdog.test.ts'),
+  'lib/act/run/await-starts.ts': poll('three minutes', 'integration/all-nodes/remaining-node.test.ts'),
   'lib/act/run/continue-alone.ts': poll(
     'three minutes for the API, ten seconds for quorum',
     'integration/all-nodes/two-nodes.test.ts',

@@ -15,6 +15,7 @@ import { serviceFiles, SYNC_FILES, type ServiceConfig, type SyncConfig } from '.
 /** The SHA-256 of the boot hold of each release. The hold has no managed header, since operators also paste it. */
 export const RELEASED_HOLDS: readonly string[] = [
   'f8b52f2b98ac0efac34110c6c64ed587a5af5a9a6b876fcd08a96896ceea0194',
+  '1d4f1c506cfce791fb85cf1b98ad9dcb9f898c4c842b6300a1fa7d1c33f023b3',
 ];
 
 export interface Refreshed {

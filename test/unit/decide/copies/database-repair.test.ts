@@ -88,6 +88,14 @@ for (const kind of ['lxc', 'qemu-server']) {
       { present: config('pve1', 2_000_101, 2), running: [] },
       { restored: [1_000_101] },
     ],
+    [
+      'an original that a poll has retired',
+      {
+        last: { ...config('pve1', 101, 0, { head: NOTE }), ...copy },
+        present: { [`nodes/pve1/${kind}/101.conf`]: '#retired\n' },
+      },
+      { restored: [1_000_101] },
+    ],
     ['an outdated node', { ...outdated, running: [] }, {}],
     [
       'an outdated node whose original runs',
