@@ -29,7 +29,10 @@ export const install = defineCommand({
         describe:
           'after `init --all-nodes`: also install this version, the hooks and the service on the other nodes [on if --sync is given]',
       })
-      .option('refresh', { type: 'boolean', hidden: true })
+      .option('refresh', {
+        type: 'boolean',
+        describe: 'after an upgrade: only update the installed units and boot hold, unless they were edited',
+      })
       .option('print', {
         type: 'boolean',
         default: false,
