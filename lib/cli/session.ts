@@ -183,6 +183,8 @@ interface SessionOptions {
   readonly despiteIsolation?: boolean;
   /** Omits the inventory's warnings, which are the same in every run. */
   readonly quiet?: boolean;
+  /** Leaves the delivery to a run in progress, which adds the cause and the buttons. */
+  readonly onlyQueues?: boolean;
   readonly requestedBy?: ActContext['requestedBy'];
 }
 
@@ -348,7 +350,7 @@ export async function openSession(
       delayedNotices.close();
       if (keepsRecord) await updateRecord(session);
       await reporter.end();
-      await notifier.flush(signal);
+      if (options.onlyQueues !== true) await notifier.flush(signal);
       printWarnings(io, notifier.failures());
       await Promise.all([...apis.values()].map((api) => api.close()));
     },

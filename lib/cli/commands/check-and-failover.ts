@@ -147,7 +147,7 @@ async function pollAndReport(
     const deps = { clock: runtime.clock, signal, failed };
     if (!args.detach || !isPlain(args)) return repeatRuns(pace, deps, once);
     const interimPoll = (inner: AbortSignal): Promise<void> =>
-      withSession(args, { ...invocation, signal: inner }, options, (session) =>
+      withSession(args, { ...invocation, signal: inner }, { ...options, onlyQueues: true }, (session) =>
         pollInterim(session, pace.everyMs),
       );
     return repeatWithoutGaps(pace, { ...deps, interimPoll }, once);
