@@ -29,17 +29,17 @@ export const haRoutes: readonly Route[] = [
   { endpoint: 'POST /cluster/ha/status/disarm-ha', demands: WRITE, answer: disarm, since: 9 },
   { endpoint: 'POST /cluster/ha/status/arm-ha', demands: WRITE, answer: arm, since: 9 },
   { endpoint: 'GET /cluster/ha/status/manager_status', demands: READ, answer: managerStatus },
-  { endpoint: 'GET /nodes/{node}/services', demands: ['/nodes/{node}', 'Sys.Audit'], answer: units },
+  {
+    endpoint: 'GET /nodes/{node}/services/{service}/state',
+    demands: ['/nodes/{node}', 'Sys.Audit'],
+    answer: unitState,
+  },
 ];
 
-/** Of a node's systemd units, the lab lists only those of HA. */
-function units(): unknown {
-  return ['pve-ha-crm', 'pve-ha-lrm'].map((service) => ({
-    service,
-    name: service,
-    state: 'running',
-    'unit-state': 'enabled',
-  }));
+/** The lab has no stopped systemd units. */
+function unitState({ params }: Call): unknown {
+  const service = params.must('service');
+  return { service, name: service, state: 'running', 'unit-state': 'enabled' };
 }
 
 /**

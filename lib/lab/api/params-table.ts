@@ -36,7 +36,9 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
     acme:props acmedomain[n]:props ballooning-target:int(0,100) delete:pve-configid-list description:str<65536
     digest:str<40 node!:pve-node startall-onboot-delay:int(0,300) wakeonlan:props`,
   'GET /nodes/{node}/query-url-metadata': 'node!:pve-node url!:str verify-certificates:bool',
-  'GET /nodes/{node}/services': 'node!:pve-node',
+  'GET /nodes/{node}/services/{service}/state': `
+    node!:pve-node
+    service!:enum(chrony|corosync|cron|ksmtuned|lxcfs|postfix|proxmox-firewall|pve-cluster|pve-firewall|pve-ha-crm|pve-ha-lrm|pve-lxc-syscalld|pvedaemon|pvefw-logger|pveproxy|pvescheduler|pvestatd|qmeventd|spiceproxy|sshd|syslog|systemd-journald|systemd-timesyncd)`,
   'GET /nodes/{node}/netstat': 'node!:pve-node',
   'GET /nodes/{node}/network': `
     node!:pve-node

@@ -209,9 +209,7 @@ export const HaManagerReply = z.looseObject({
   ),
 });
 
-export const ServicesReply = listOf(
-  z.looseObject({ service: text, state: lenient(text), 'unit-state': lenient(text) }),
-);
+export const ServiceReply = z.looseObject({ state: text, 'unit-state': lenient(text) });
 
 export const NodeGuestsReply = listOf(z.looseObject({ status: text }));
 

@@ -12,7 +12,7 @@ import {
   HaResourcesReply,
   HaRulesReply,
   HaStatusReply,
-  ServicesReply,
+  ServiceReply,
 } from '../replies/schemas.ts';
 
 type Methods = Pick<
@@ -98,13 +98,17 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
       };
     },
     async haServicesRun(node, options) {
-      const call = getCall(`reading the services of ${node}`, node, path('nodes', node, 'services'));
-      const services = await read(call, ServicesReply, options);
-      return ['pve-ha-lrm', 'pve-ha-crm'].every((name) =>
-        services.some(
-          (unit) => unit.service === name && unit.state === 'running' && unit['unit-state'] !== 'disabled',
-        ),
-      );
+      // The list of all services takes more than ten seconds on a busy node.
+      for (const name of ['pve-ha-lrm', 'pve-ha-crm']) {
+        const call = getCall(
+          `reading the state of ${name} on ${node}`,
+          node,
+          path('nodes', node, 'services', name, 'state'),
+        );
+        const unit = await read(call, ServiceReply, options);
+        if (unit.state !== 'running' || unit['unit-state'] === 'disabled') return false;
+      }
+      return true;
     },
     async haCanDisarm(options) {
       return (await read(ARMED_CALL, HaStatusReply, options)).some(({ type }) => type === 'fencing');

@@ -132,7 +132,10 @@ async function setUp(t: Context): Promise<Guest> {
       t.defer(() => paste(t, node, `journalctl -u proxwarden -n 200 --no-hostname; ${PURGE}`));
     t.defer(() => t.cluster.untilOnline());
     await run(t, home, 'init', { answers: initAnswers(t, await exposeDevices(t)) });
-    await run(t, home, 'init --auto', { answers: [[/guests\? \[/, 'yes'], ...initAnswers(t, '')] });
+    const { output } = await run(t, home, 'init --auto', {
+      answers: [[/guests\? \[/, 'yes'], ...initAnswers(t, '')],
+    });
+    assert.match(output, /are\s+armed/);
     await untilArmed(t);
   });
   return web;
