@@ -378,7 +378,7 @@ test('a setting that a backup hides is found after each kind of restore', async 
       },
       ...[
         ['run drill web'],
-        ['run standby web'],
+        ['run standby refresh web'],
         ['run restore web --to pve3 --vmid 900'],
         [...DOWN, FAIL_OVER],
       ].flatMap((steps) => [...steps, 'expect said /its backup did not show ."dev0/']),
@@ -404,7 +404,7 @@ test('root writes no line into a test copy that the guest never had', () =>
 test('a standby that has gained a root-only setting is not started', () =>
   playHome(homeOf({}), [
     addStandby,
-    'run standby web',
+    'run standby refresh web',
     'expect exit 0',
     ({ lab }) => lab.editConfig(999_100_101, (text) => `${text}features: mknod=1\n`),
     ...DOWN,
