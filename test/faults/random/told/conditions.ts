@@ -1,0 +1,110 @@
+/** What each condition in `items` means in the lab. The rules reject one that is missing here. */
+
+import type { Item } from '../../../../lib/model/items.ts';
+import { has, nameOf, notifications, type Trace, type Truth } from './trace.ts';
+
+type Test = (truth: Truth, subject: string) => boolean;
+
+interface Meaning {
+  /** The condition may be reported. */
+  readonly holds: Test;
+  /** It must not be called resolved or past. */
+  readonly persists?: Test;
+  /** Its alarm needs an all-clear. */
+  readonly isUrgent?: true;
+}
+
+const any =
+  (kinds: string): Test =>
+  (truth) =>
+    has(truth, kinds);
+const own =
+  (kinds: string): Test =>
+  (truth, subject) =>
+    has(truth, kinds, subject);
+const exactly = (test: Test): Meaning => ({ holds: test, persists: test });
+
+const ABSENT = 'off cut link no-quorum';
+const UNREADABLE = `${ABSENT} silent token reads gateway`;
+const NO_RUN = 'disk token state outbox record inventory';
+
+const CONDITIONS: Readonly<Record<string, Meaning>> = {
+  'guest-down': { holds: own('down'), persists: own('down'), isUrgent: true },
+  'action-required': { holds: own('down'), persists: own('down'), isUrgent: true },
+  'node-down': { holds: own(ABSENT), persists: own('off cut') },
+  'monitoring-impaired': {
+    holds: any(`${UNREADABLE} ${NO_RUN}`),
+    persists: any('token quorum-lost'),
+    isUrgent: true,
+  },
+  'run-failed': { holds: own(NO_RUN), persists: own('disk'), isUrgent: true },
+  'not-responding': { holds: (truth, name) => has(truth, 'down', name) || has(truth, ABSENT) },
+  'boot-hold': { holds: any('down'), isUrgent: true },
+  'service-stopped': { holds: own(`timer ${ABSENT} ${NO_RUN}`), persists: own('timer off') },
+  'boot-order': { holds: any('quorum-lost'), isUrgent: true },
+  'node-reset': { holds: own(ABSENT), persists: own('off cut link') },
+  'low-space': exactly(any('full')),
+  'stopped-manually': exactly(own('stopped')),
+  inventory: { ...exactly(any('inventory')), isUrgent: true },
+  paused: { holds: any('paused state'), persists: any('paused') },
+  maintenance: exactly(own('maintenance')),
+  disarmed: exactly(any('disarmed')),
+  unarmed: { holds: own(`sentinel disarmed ${ABSENT} silent`), persists: own('sentinel') },
+  'no-spare-vote': { holds: any(ABSENT) },
+  jobs: { holds: any('job') },
+};
+
+/** The findings of the daily check, by the first word of their subject. */
+const FINDINGS: Readonly<Record<string, Meaning>> = {
+  backup: { holds: any('nas old-backup'), persists: any('nas') },
+  'backup-job-disabled': exactly(any('job')),
+  target: { holds: any(`full nas ${ABSENT} silent`) },
+  'canary-silent': exactly(any('gateway')),
+  quorum: { holds: any(ABSENT) },
+  inconclusive: { holds: any(UNREADABLE) },
+  unverified: { holds: any(`${UNREADABLE} nas listing`) },
+};
+
+/** These report what has happened, and claim nothing about the present. */
+const HISTORY =
+  /^((failover|restart)-(started|done|cancelled|failed|error)|returned|brake|needs-person|flapping)$/;
+
+export function isHistory({ condition }: Item): boolean {
+  return HISTORY.test(condition);
+}
+
+export function meaningOf({ condition, subject }: Item): Meaning | undefined {
+  return condition === 'daily-check' ? FINDINGS[subject?.split(' ')[0] ?? ''] : CONDITIONS[condition];
+}
+
+export function isAlarm({ state }: Item): boolean {
+  return state === 'present' || state === 'unknown';
+}
+
+export function labelOf({ condition, subject }: Item): string {
+  return `${condition} ${nameOf(subject)}`.trim();
+}
+
+/** The alarms that the owner still believes at that time. */
+export function openAlarms(trace: Trace, at = Infinity): Item[] {
+  let open: Item[] = [];
+  for (const item of notifications(trace).flatMap((told) => (told.at <= at ? told.items : [])))
+    open = [...open.filter((alarm) => !replaces(item, alarm)), ...(isAlarm(item) ? [item] : [])];
+  return open;
+}
+
+function replaces(news: Item, alarm: Item): boolean {
+  if (labelOf(news) === labelOf(alarm)) return true;
+  const isDone = /^(failover|restart)-done$/.test(news.condition);
+  const isOfGuest = ({ condition }: Item): boolean =>
+    condition === 'guest-down' || condition === 'action-required';
+  if (!isDone && news.state !== 'resolved' && news.state !== 'past') return false;
+  if (alarm.condition === 'not-responding') return news.condition === 'run-failed';
+  if (isOfGuest(alarm) && news.subject === alarm.subject) return isDone || isOfGuest(news);
+  // A failover proves that ProxWarden sees the cluster again, and then no guest's health is unknown.
+  const isSighted = news.condition === 'failover-done' || news.condition === 'monitoring-impaired';
+  return (
+    isSighted &&
+    (alarm.condition === 'monitoring-impaired' || (isOfGuest(alarm) && alarm.state === 'unknown'))
+  );
+}

@@ -1,0 +1,255 @@
+/** Plays a story in a home with ProxWarden on all nodes, and records its trace. */
+
+import assert from 'node:assert/strict';
+import * as z from 'zod';
+import { Claim } from '../../../../lib/model/items.ts';
+import { Remedy } from '../../../../lib/model/remedy.ts';
+import { outgoingMessages } from '../../../../lib/tell/notify/deliver.ts';
+import { forgetSecrets } from '../../../../lib/util/redact.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
+import { Home, SERVICE } from '../default-setup/home.ts';
+import { NAMES } from '../default-setup/setups.ts';
+import { atTerminal } from '../default-setup/terminal.ts';
+import { setUp } from '../default-setup/watchdog-story.ts';
+import { meaningOf, openAlarms } from './conditions.ts';
+import type { Fault } from './faults.ts';
+import { LiteralOwner } from './owner.ts';
+import { PRELUDES } from './procedures.ts';
+import { topOfPage } from './reading.ts';
+import { Script } from './script.ts';
+import { FAULTS, type Story } from './story.ts';
+import { has, isWell, type Trace, type Truth } from './trace.ts';
+import { Suspensions, troublesOf } from './truth.ts';
+
+const PlainCommand = z.object({ kind: z.literal('run'), command: z.string(), runOn: z.string().optional() });
+const WithItems = z.object({
+  items: z.array(Claim.extend({ remedies: z.array(z.union([Remedy, PlainCommand])) })).default([]),
+});
+const Outgoing = WithItems.extend({
+  title: z.string(),
+  text: z.string(),
+  urgency: z.enum(['info', 'warning', 'urgent']),
+});
+
+/** Polls cost CPU time. The service runs this long after each change, and longer while a message is owed. */
+const POLLING = { leastMs: 3 * MINUTE_MS, mostMs: 9 * MINUTE_MS } as const;
+
+const ONE_POLL = 'check-and-failover --detach';
+
+export async function playStory(story: Story): Promise<{ trace: Trace; log: string }> {
+  const play = new Play(story);
+  const { trace, home } = play;
+  const { stage } = home;
+  const onOutgoing = (message: unknown): void => void play.outgoing.push(Outgoing.parse(message));
+  outgoingMessages.subscribe(onOutgoing);
+  try {
+    await play.setUp();
+    await play.run();
+  } catch (error) {
+    trace.errors.push(String(error));
+  }
+  outgoingMessages.unsubscribe(onOutgoing);
+  const log = stage.finish();
+  for (const runner of stage.machines.alive.values()) runner.die();
+  stage.close();
+  forgetSecrets();
+  return { trace, log };
+}
+
+/** ntfy gets a long text with an ellipsis. */
+function isShownAs(text: string, shown: string): boolean {
+  return shown.endsWith('…') ? text.startsWith(shown.slice(0, -1)) : text === shown;
+}
+
+class Play {
+  readonly home: Home;
+  readonly trace: Trace;
+  readonly outgoing: z.infer<typeof Outgoing>[] = [];
+  readonly #story: Story;
+  readonly #owner: LiteralOwner;
+  readonly #suspensions = new Suspensions();
+  #scripts: Script[] = [];
+  #changedAt = 0;
+
+  constructor(story: Story) {
+    const topology = story.layout === 'two' ? 'on-two' : 'on-three';
+    this.home = new Home({ topology, alerts: 'buttons', job: 'all guests', isLarge: false });
+    this.trace = { nodes: this.home.nodes, truths: [], told: [], deeds: [], errors: [] };
+    this.#story = story;
+    this.#owner = new LiteralOwner(this, story.owner);
+  }
+
+  async setUp(): Promise<void> {
+    const { home, trace } = this;
+    const { layout } = this.#story;
+    if (layout !== 'watchdog') home.service = ONE_POLL;
+    home.stage.rules.harmExpected = true;
+    await (layout === 'watchdog' ? setUp(home) : home.init());
+    home.stage.ntfy.onReceived = ({ title, message, actions }) => {
+      const sent = this.outgoing.findLast(
+        (one) => isShownAs(one.title, title) && isShownAs(one.text || one.title, message),
+      );
+      assert.ok(sent !== undefined);
+      const { at } = this.#sample();
+      const buttons = actions.map(({ label }) => label);
+      trace.told.push({
+        at,
+        via: 'phone',
+        urgency: sent.urgency,
+        items: sent.items,
+        text: `${title}\n${message}`,
+        buttons,
+      });
+    };
+    await home.minutes(1);
+  }
+
+  async run(): Promise<void> {
+    const { prelude, isCheckDue, isFullRate, faults } = this.#story;
+    await this.#perform(PRELUDES[prelude].begin);
+    this.#owner.ignoreInbox();
+    if (isCheckDue) await this.#skipToDailyCheck();
+    if (isFullRate) this.#speedUp();
+    this.#scripts = faults.map(
+      ({ name, ...when }) => new Script(this.home, FAULTS[name] ?? assert.fail(name), when),
+    );
+    for (const end = this.#now + POLLING.leastMs; this.#now < end; await this.#owner.act()) await this.tick();
+    await this.#look();
+    await this.#untilQuiet();
+    for (let skips = 0; this.#nextAt < Infinity; skips += 1) {
+      assert.ok(skips < 30, 'the story does not end');
+      // The first stop is for the alerts that wait out a reboot.
+      const longestMs = this.#now - this.#changedAt < 16 * MINUTE_MS ? 16 * MINUTE_MS : 23 * HOUR_MS;
+      const isLast = this.#nextAt - this.#now <= longestMs + 10 * MINUTE_MS;
+      await this.#skip(isLast ? this.#nextAt - this.#now - this.#warmUpMs - MINUTE_MS : longestMs);
+      if (isLast) await this.#look();
+      await this.#untilQuiet();
+    }
+    await this.#perform(PRELUDES[prelude].end);
+    do await this.#untilQuiet();
+    while (await this.#plugIn());
+    await this.#look();
+    await this.#skip(70 * MINUTE_MS);
+    await this.#untilQuiet();
+  }
+
+  async tick(): Promise<void> {
+    for (const script of this.#scripts)
+      if (script.dueAt <= this.#now) {
+        await script.continue((command) => this.#owner.type(command));
+        this.#changedAt = this.#now;
+      }
+    this.#sample();
+    await this.home.tick();
+  }
+
+  onCommand(command: string): void {
+    this.#changedAt = this.#now;
+    this.#suspensions.notice(command, this.#now);
+    for (const script of this.#scripts) script.notice(command);
+  }
+
+  get #now(): number {
+    return this.home.stage.clock.now();
+  }
+
+  get #nextAt(): number {
+    return Math.min(...this.#scripts.map(({ dueAt }) => dueAt));
+  }
+
+  /** After a gap, the failures of a guest are counted from zero. */
+  get #warmUpMs(): number {
+    return (has(this.#sample(), 'down') ? 4 : 2) * MINUTE_MS;
+  }
+
+  #sample(): Truth {
+    const known = [...this.#scripts.flatMap(({ troubles }) => troubles), ...this.#suspensions.at(this.#now)];
+    const truth = { at: this.#now, troubles: troublesOf(this.home, known) };
+    this.trace.truths.push(truth);
+    return truth;
+  }
+
+  #speedUp(): void {
+    const { home } = this;
+    const { service } = home;
+    home.service = SERVICE;
+    home.stage.later(POLLING.mostMs, async () => void (home.service = service));
+  }
+
+  async #plugIn(): Promise<boolean> {
+    const hasChanged = await this.#owner.plugIn();
+    if (hasChanged) this.#changedAt = this.#now;
+    return hasChanged;
+  }
+
+  async #perform(begin: Fault['begin']): Promise<void> {
+    if (begin.length === 0) return;
+    this.#scripts = [
+      new Script(
+        this.home,
+        { begin, end: [], changes: '' },
+        { node: 'pve1', guest: 'web', from: 0, lasts: 0 },
+      ),
+    ];
+    while (this.#nextAt < Infinity) await this.tick();
+  }
+
+  /** Ends just before the check, without a day's gap in the polls. */
+  async #skipToDailyCheck(): Promise<void> {
+    const dueAt = (this.home.stage.state().ahead?.at ?? this.#now) + DAY_MS;
+    await this.#skip(dueAt - this.#now - this.#warmUpMs);
+  }
+
+  /** Lets time pass without polls, and then polls again. */
+  async #skip(ms: number): Promise<void> {
+    await this.home.stage.clock.advance(ms - ((this.#now + ms) % MINUTE_MS));
+    for (const end = this.#now + this.#warmUpMs; this.#now < end;) await this.tick();
+  }
+
+  async #untilQuiet(): Promise<void> {
+    while (this.#isBusy()) {
+      await this.tick();
+      await this.#owner.act();
+    }
+  }
+
+  #isBusy(): boolean {
+    const { trace, home } = this;
+    const quietMs = this.#now - Math.max(this.#changedAt, trace.deeds.at(-1)?.at ?? 0);
+    if (
+      quietMs < POLLING.leastMs ||
+      this.#owner.unread !== undefined ||
+      this.#nextAt < this.#now + 10 * MINUTE_MS
+    )
+      return true;
+    const truth = this.#sample();
+    if (quietMs >= POLLING.mostMs) return false;
+    const alarms = openAlarms(trace).filter((alarm) => meaningOf(alarm)?.isUrgent === true);
+    const isAdvised = (name: string): boolean =>
+      alarms.some(({ subject }) => subject === name) && alarms.some(({ remedies }) => remedies.length > 0);
+    return (
+      [...home.stage.machines.alive.values()].some(({ command }) => command !== home.service) ||
+      NAMES.some((name) => has(truth, 'down', name) && !isAdvised(name)) ||
+      (isWell(truth) && alarms.length > 0)
+    );
+  }
+
+  /** The owner runs `status` and `doctor`, and opens the page. */
+  async #look(): Promise<void> {
+    const { stage } = this.home;
+    const type = (line: string) => atTerminal(stage, line, [], () => this.tick());
+    const lines = { status: 'status', page: 'report --format html', doctor: 'doctor' };
+    for (const via of ['status', 'page', 'doctor'] as const) {
+      const { at } = this.#sample();
+      const { host } = this.#owner;
+      if (host === undefined) return;
+      stage.who = host;
+      const json =
+        via === 'status' ? /^\{[^]*^\}/m.exec((await type('status --json')).output)?.[0] : undefined;
+      const { items } = WithItems.parse(JSON.parse(json ?? '{}'));
+      const { output, code } = await type(lines[via]);
+      const text = via === 'page' ? topOfPage(output) : output;
+      this.trace.told.push({ at, via, urgency: code === 0 ? 'info' : 'warning', items, text, buttons: [] });
+    }
+  }
+}

@@ -1,0 +1,88 @@
+/** What owners do: ordinary changes, repairs, and the procedures of the manual, also out of order or incomplete. */
+
+import { edit, fault, wipeLocalFiles, type Action, type Fault } from './faults.ts';
+
+const MAINTAIN = '$ maintenance --node NODE --for 2h';
+const END_MAINTENANCE = '$ maintenance end --node NODE';
+const SHUT_DOWN = ['shutdown NODE', 30];
+const BOOT = ['revive NODE', 120];
+const FAIL_OVER = ['kill NODE', 130, '$ failover --node NODE'];
+const FAIL_BACK = '$ failback --node NODE';
+const CLEAN_UP = '$ cleanup GUEST --now';
+const DISARM = ['$ fence disarm home --yes home', 60];
+const BLACKOUT = ['kill ALL', 20];
+const SHUTDOWN = { trouble: 'shutdown NODE' };
+
+const replaceDisk: Action = ({ stage: { lab } }, { node }) => {
+  lab.storages.disks = lab.storages.disks.filter((disk) => disk.node !== node);
+};
+const removeConfigs: Action = ({ stage: { lab, rules } }, { node }) => {
+  for (const guest of lab.status().containers) if (guest.node === node) rules.destroyed(guest);
+  lab.removeConfigs(node);
+};
+const JOIN: Action[] = [60, replaceDisk, wipeLocalFiles, ({ stage }, { node }) => stage.lab.addNode(node)];
+/** Nobody discards the disks of guests that run nowhere else. */
+const ifEvacuated = (...actions: Action[]): Action => ({
+  when: (home, { node }) => home.down.length === 0 && !home.isOn(node),
+  actions,
+});
+const job = (fields: string): Action => `api PUT /cluster/backup/nightly ${fields}`;
+
+/** A story may begin with one of these. In the first, the failed node stays off until the other faults have ended. */
+export const PRELUDES = {
+  none: fault('', [], []),
+  'failed-over': fault('', [...FAIL_OVER, 70], 'revive NODE'),
+  returned: fault('', [...FAIL_OVER, ...BOOT], []),
+};
+
+export const PROCEDURES: Readonly<Record<string, Fault>> = {
+  stop: fault('guest', 'stop of GUEST by hand', 'api POST COPY/status/start', { trouble: 'stopped GUEST' }),
+  migrate: fault('guest', 'migration of GUEST to pve2', []),
+  typo: fault('inventory', edit(/^guests:/m, 'gusets:'), edit('gusets:', 'guests:'), {
+    trouble: 'inventory',
+  }),
+  'job-off': fault('job', job('enabled=0'), job('enabled=1'), { trouble: 'job', endedBy: /--enabled 1/ }),
+
+  reboot: fault('power', ['reboot NODE', 90], [], SHUTDOWN),
+  shutdown: fault('power', SHUT_DOWN, 'revive NODE', SHUTDOWN),
+  'hang-and-reset': fault('api power', 'hang NODE', ['kill NODE', 'unhang NODE', 10, 'revive NODE']),
+  'cable-and-reset': fault('network power', 'cut NODE', ['kill NODE', 10, ...BOOT, 'mend NODE']),
+
+  maintenance: fault('power', [MAINTAIN, ...SHUT_DOWN], [...BOOT, END_MAINTENANCE], SHUTDOWN),
+  'maintenance-late': fault('power', [...SHUT_DOWN, MAINTAIN], [END_MAINTENANCE, ...BOOT], SHUTDOWN),
+  'maintenance-unended': fault('power', ['$ maintenance --node NODE', ...SHUT_DOWN], BOOT, SHUTDOWN),
+  'network-work': fault('network pause', ['$ pause --for 2h', 'cut ALL'], ['mend ALL', 60, '$ unpause']),
+  'pause-unended': fault('pause', '$ pause', []),
+  disarm: fault('network ha', [...DISARM, 'cut ALL'], ['mend ALL', 60, '$ fence arm home'], {
+    only: 'watchdog',
+    weight: 2,
+  }),
+  'disarm-unended': fault('ha', DISARM, [], { only: 'watchdog', weight: 2 }),
+
+  move: fault('guest', '$ failover GUEST --planned', ['$ failback GUEST', CLEAN_UP]),
+  failback: fault('power', FAIL_OVER, [...BOOT, FAIL_BACK, CLEAN_UP]),
+  'failback-reversed': fault('power', FAIL_OVER, [FAIL_BACK, ...BOOT, CLEAN_UP, FAIL_BACK]),
+  'votes-only': fault('power', ['kill NODE', 60, 'pvecm expected 1 on OTHERS'], 'revive NODE', {
+    only: 'two',
+  }),
+  'boot-last': fault('power', FAIL_OVER, [...BLACKOUT, 'revive OTHERS', 150, 'revive NODE']),
+  'boot-first': fault('power', FAIL_OVER, [...BLACKOUT, 'revive NODE', 150, 'revive OTHERS']),
+  'ran-alone': fault(
+    'power',
+    ['kill OTHERS', 60, 'pvecm expected 1 on NODE'],
+    [...BLACKOUT, 'revive OTHERS', 150, 'revive NODE'],
+    { only: 'two' },
+  ),
+
+  'new-disk': fault('power', FAIL_OVER, [ifEvacuated(replaceDisk), ...BOOT, FAIL_BACK]),
+  'new-node': fault('power', FAIL_OVER, [
+    ifEvacuated('pvecm delnode NODE', removeConfigs, ...JOIN),
+    ...BOOT,
+    FAIL_BACK,
+  ]),
+  'new-node-old-configs': fault('power', FAIL_OVER, [
+    ifEvacuated('pvecm delnode NODE', ...JOIN),
+    ...BOOT,
+    FAIL_BACK,
+  ]),
+};

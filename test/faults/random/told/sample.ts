@@ -1,0 +1,63 @@
+/** The stories that CI plays. They are written out, because a new fault changes what each seed draws. */
+
+import type { Layout } from './faults.ts';
+import type { Habit } from './owner.ts';
+import { LONG, type Story } from './story.ts';
+
+type Timed = readonly [name: string, lasts: number, from?: number, node?: string];
+
+function story(layout: Layout, owner: Habit, faults: readonly Timed[], more: Partial<Story> = {}): Story {
+  return {
+    layout,
+    owner,
+    prelude: 'none',
+    isCheckDue: false,
+    isFullRate: layout === 'watchdog',
+    faults: faults.map(([name, lasts, from = 0, node = 'pve1']) => ({
+      name,
+      node,
+      guest: 'web',
+      from,
+      lasts,
+    })),
+    ...more,
+  };
+}
+
+export const SAMPLE: readonly Story[] = [
+  // Alerts that end before they can be delivered.
+  story('two', 'terminal', [
+    ['power', 200],
+    ['channel', 420],
+  ]),
+  story('three', 'away', [['cable', 240]]),
+  // Alerts whose content changes while they last.
+  story('two', 'away', [
+    ['service', 540],
+    ['reads', 0, 180],
+  ]),
+  story('two', 'away', [['cable-and-reset', 200]]),
+  // Predictions.
+  story('two', 'away', [['listing', 200]], { isCheckDue: true }),
+  story('two', 'away', [['nas', 90]], { prelude: 'failed-over', isCheckDue: true }),
+  // Obeyed advice.
+  story('two', 'phone', [['power', 300]], { isFullRate: true }),
+  story('two', 'phone', [['half-dead', 420]]),
+  story('two', 'terminal', [['crash', 0]]),
+  story('two', 'phone', [['early-return', 300]]),
+  story('watchdog', 'away', [['sentinel', 20]]),
+  // ProxWarden's own service and files.
+  story('two', 'terminal', [['timer', LONG]]),
+  story('two', 'away', [
+    ['disk', 600, 0, 'pve2'],
+    ['power', 480, 60],
+  ]),
+  story('two', 'terminal', [['token', 240]]),
+  story('two', 'away', [['bad-state', LONG]]),
+  story('two', 'away', [['rename-gap', 20]]),
+  // Procedures.
+  story('two', 'away', [['ran-alone', 90]]),
+  story('two', 'away', [['maintenance-late', 90]]),
+  story('two', 'terminal', [['typo', 90]]),
+  story('two', 'away', [['new-node', 20]]),
+];

@@ -1,0 +1,103 @@
+/** Carries out the actions of one fault as their times come. */
+
+import { guestPath } from '../../../../lib/pve/calls.ts';
+import type { Home } from '../default-setup/home.ts';
+import type { Action, Fault, Place } from './faults.ts';
+
+/** In seconds. */
+export interface Timing {
+  readonly from: number;
+  readonly lasts: number;
+}
+
+const RETRY_SECONDS = 12 * 3600;
+
+type Terminal = (command: string) => Promise<unknown>;
+
+export class Script {
+  /** When the next action is due; Infinity: none is left, or one is running. */
+  dueAt: number;
+  #isActive = false;
+  #copy = '';
+  readonly #home: Home;
+  readonly #fault: Fault;
+  readonly #place: Place;
+  readonly #actions: Action[];
+
+  constructor(home: Home, fault: Fault, { from, lasts, ...place }: Place & Timing) {
+    this.#home = home;
+    this.#fault = fault;
+    this.#place = place;
+    this.dueAt = home.stage.clock.now() + from * 1000;
+    this.#actions = [...fault.begin, ...(fault.end.length === 0 ? [] : [lasts, ...fault.end])];
+  }
+
+  get troubles(): string[] {
+    return this.#isActive && this.#fault.trouble !== undefined ? [this.#filledIn(this.#fault.trouble)] : [];
+  }
+
+  /** The owner has run this command. */
+  notice(command: string): void {
+    if (this.#isActive && this.#fault.endedBy?.test(command) === true) this.dueAt = 0;
+  }
+
+  /** Continues up to the next wait. */
+  async continue(type: Terminal): Promise<void> {
+    const home = this.#home;
+    const actions = this.#actions;
+    this.dueAt = Infinity;
+    for (let action = actions.shift(); action !== undefined; action = actions.shift()) {
+      // Proxmox VE would refuse the change, so the owner tries again later.
+      const mustWait = typeof action === 'string' && /^(api|stop) /.test(action) && !this.#isManageable();
+      if (mustWait) actions.unshift(action);
+      if (typeof action === 'number' || mustWait) {
+        this.dueAt = home.stage.clock.now() + (typeof action === 'number' ? action : RETRY_SECONDS) * 1000;
+        return;
+      }
+      this.#isActive = true;
+      if (typeof action === 'function') action(home, this.#place);
+      else if (typeof action === 'object')
+        actions.unshift(...(action.when(home, this.#place) ? action.actions : []));
+      else if (action.startsWith('$ ')) await type(`proxwarden ${this.#filledIn(action.slice(2))}`);
+      else await this.#step(action);
+    }
+    this.#isActive = false;
+  }
+
+  #isManageable(): boolean {
+    const nodes = this.#home.stage.lab
+      .nodeStatus()
+      .filter(({ name, power }) => power === 'on' || this.#copy.includes(name));
+    return (
+      nodes.length > 0 &&
+      nodes.every(({ quorate, api, hung, network }) => quorate && api && !hung && network === 'up')
+    );
+  }
+
+  async #step(step: string): Promise<void> {
+    const home = this.#home;
+    const { node, guest } = this.#place;
+    const running = home.stage.lab
+      .status()
+      .containers.find(({ hostname, state }) => hostname === guest && state === 'running');
+    if (step.startsWith('stop ') && running !== undefined) this.#copy = guestPath(running.node, running);
+    if (step.startsWith('stop ') && running === undefined) this.#actions.length = 0;
+    if (step.includes('COPY') && running !== undefined) return;
+    for (const one of home.nodes) {
+      const isMeant = step.includes('ALL') || step.includes('OTHERS') !== (one === node);
+      const isPossible = home.isOn(one)
+        ? !step.startsWith('revive')
+        : !/^(kill|shutdown|reboot|hang)/.test(step);
+      if (isMeant && isPossible) await home.step(this.#filledIn(step.replace(/ALL|OTHERS/, one)));
+    }
+  }
+
+  #filledIn(text: string): string {
+    const { node, guest } = this.#place;
+    return text
+      .replace('NODE', node)
+      .replace('GUEST', guest)
+      .replace('SENTINEL', `99998000${node.slice(-1)}`)
+      .replace('COPY', this.#copy);
+  }
+}

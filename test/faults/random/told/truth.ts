@@ -1,0 +1,56 @@
+/** Reads the troubles from the lab, and from the owner's own commands. It reads nothing that ProxWarden has stored. */
+
+import { HOUR_MS } from '../../../../lib/util/units.ts';
+import type { Home } from '../default-setup/home.ts';
+import { NAMES } from '../default-setup/setups.ts';
+
+/** As in the inventory of `init`. */
+const MAX_AGE_MS = 26 * HOUR_MS;
+
+/** `known`: the troubles that the lab does not show. */
+export function troublesOf(
+  { stage: { lab, clock }, silence, nodes: all }: Home,
+  known: readonly string[],
+): string[] {
+  const troubles = [...known];
+  const add = (subject: string, kinds: Readonly<Record<string, boolean>>): void => {
+    for (const [kind, holds] of Object.entries(kinds)) if (holds) troubles.push(`${kind} ${subject}`);
+  };
+  const nodes = lab.nodeStatus();
+  for (const { name, power, network, api, hung, quorate } of nodes)
+    add(name, { off: power === 'off', cut: network === 'cut', silent: !api || hung, 'no-quorum': !quorate });
+  for (const node of all) add(node, { off: !nodes.some(({ name }) => name === node) });
+  if (!nodes.some(({ quorate }) => quorate)) troubles.push('quorum-lost');
+  for (const name of NAMES) {
+    const copy = silence.serving(name);
+    const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
+    add(name, {
+      down:
+        (copy === undefined || troubles.includes(`cut ${copy.node}`)) && !known.includes(`stopped ${name}`),
+      'old-backup': copy !== undefined && backups.every(({ at }) => clock.now() - at > MAX_AGE_MS),
+    });
+  }
+  return troubles;
+}
+
+const SUSPENSIONS = [
+  { trouble: 'paused', begin: /^proxwarden pause/, end: /^proxwarden unpause/ },
+  { trouble: 'maintenance', begin: /^proxwarden maintenance --/, end: /^proxwarden maintenance end/ },
+  { trouble: 'disarmed', begin: /^proxwarden fence disarm/, end: /^proxwarden fence arm/ },
+];
+
+/** The pauses, maintenance and disarming that the owner has ordered. */
+export class Suspensions {
+  readonly #ends = new Map<string, number>();
+
+  notice(command: string, now: number): void {
+    const hours = Number(/--for (\d+)h/.exec(command)?.[1] ?? Infinity);
+    for (const { trouble, begin, end } of SUSPENSIONS)
+      if (begin.test(command)) this.#ends.set(trouble, now + hours * HOUR_MS);
+      else if (end.test(command)) this.#ends.delete(trouble);
+  }
+
+  at(now: number): string[] {
+    return [...this.#ends].flatMap(([trouble, end]) => (now < end ? [trouble] : []));
+  }
+}
