@@ -18,7 +18,6 @@ import {
 } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { stepLabel } from '../../model/step-names.ts';
-import { isOffline } from '../../state/directory/members.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { hasJobEnded } from '../../state/lock/job.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
@@ -211,12 +210,6 @@ export function hasLeftGuestStopped(op: Operation): boolean {
   return op.kind === 'failover' && op.data.weStopped && phaseOf(op) !== 'verified';
 }
 
-/** A node cannot journal that wait, so such a move looks old. Unless its copy may have served since, it is still ended in order. */
-function hasWaitedForQuorum({ op, state }: OperationContext): boolean {
-  if (!isSharedByNodes(state) || !hasLeftGuestStopped(op)) return false;
-  return !hasRequestedStart(op) || isOffline(actionOf(op).target.node);
-}
-
 function lastCompletedStep(op: Operation): string {
   return op.steps.findLast((s) => s.status === 'done')?.name ?? 'its start';
 }
@@ -252,10 +245,9 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
     if (dataOf(op, 'start')?.autostart !== undefined)
       return { status: 'cancelled', text: 'the start is too old to resume, and is decided again' };
-    if (hasWaitedForQuorum(context)) {
-      // The source has all data, and its start is checked like any other.
-      if (!hasRequestedStart(op))
-        beginRollback(op, errorToCause(new FailedError('the move is too old to resume')));
+    // No node can journal its wait for quorum. The source has all data, and its start is checked like any other.
+    if (isSharedByNodes(context.state) && hasLeftGuestStopped(op) && !hasRequestedStart(op)) {
+      beginRollback(op, errorToCause(new FailedError('the move is too old to resume')));
       return runFailover(context, actionOf(op));
     }
     await abandonCopy(context);

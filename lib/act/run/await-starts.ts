@@ -1,6 +1,7 @@
 /** Follows the guests that have waited for quorum on the remaining node of two. */
 
 import type { TwoNodes } from '../../decide/lone-node.ts';
+import { problemText } from '../../decide/view-problems.ts';
 import type { AutostartGuest } from '../../model/cluster/two-node.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import { readAutostartGuests } from '../../observe/nodes/shell-reads.ts';
@@ -8,9 +9,9 @@ import { orUnknown } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { listed } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
-import { executeOperation, hasLeftGuestStopped } from '../failover/execute.ts';
+import { hasLeftGuestStopped } from '../failover/execute.ts';
 import type { ActContext } from '../operation/context.ts';
-import { tryTakeOver } from './operations.ts';
+import { trackOperations, tryTakeOver } from './operations.ts';
 
 const START_WITHIN_MS = 3 * MINUTE_MS;
 
@@ -24,21 +25,22 @@ export async function autostartGuestsOf(
   return cluster === undefined ? null : readAutostartGuests({ ...context, cluster }, { node, host });
 }
 
-/** Resumes the moves that have left a guest stopped, and waits for the starts of a boot. Returns what has happened. */
-export async function awaitStarts(
-  context: ActContext,
-  nodes: TwoNodes,
-  hasBooted: boolean,
-): Promise<string[]> {
-  const { apis, operations, runtime, signal } = context;
+/** Resumes the moves that have left a guest stopped, unless the service has taken them. No failure stops the others. */
+export async function resumeStoppedMoves(context: ActContext): Promise<void> {
+  const { execute, failures } = trackOperations(context, false);
+  for (const op of context.operations.running().filter(hasLeftGuestStopped))
+    if (await tryTakeOver(context, op)) await execute(op);
+  for (const failure of failures)
+    context.reporter.report({ kind: 'note', level: 'warn', container: null, text: problemText(failure) });
+}
+
+/** Waits for the starts of a boot. Returns what has happened. */
+export async function awaitStarts(context: ActContext, nodes: TwoNodes): Promise<string[]> {
+  const { apis, runtime, signal } = context;
   const { cluster, node } = nodes;
   const lines: string[] = [];
-  for (const op of operations.running().filter(hasLeftGuestStopped))
-    lines.push(
-      `${op.container}: ${(await tryTakeOver(context, op)) ? (await executeOperation(context, op)).text : 'the service is resuming its interrupted move'}`,
-    );
   const api = apis.get(cluster);
-  if (!hasBooted || api === undefined) return lines;
+  if (api === undefined) return lines;
   const guests = (await autostartGuestsOf(context, nodes)) ?? [];
   const started = new Set<AutostartGuest>();
   const waiting = (): AutostartGuest[] => guests.filter((guest) => !started.has(guest));

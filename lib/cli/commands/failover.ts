@@ -3,6 +3,7 @@
 import { takeOverOperation } from '../../act/failover/execute.ts';
 import { hostBootTime } from '../../act/fence/marker-rule.ts';
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
+import { resumeStoppedMoves } from '../../act/run/await-starts.ts';
 import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
@@ -82,7 +83,10 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
           args,
           invocation,
           { ...options, despiteIsolation: false, quiet: true },
-          (shared) => several(shared, names, { ...confirming, confirmOff: place, yes: args.yes || isAgreed }),
+          async (shared) => {
+            await resumeStoppedMoves(shared);
+            return several(shared, names, { ...confirming, confirmOff: place, yes: args.yes || isAgreed });
+          },
         );
         for (const line of await startsAfterLowering(session, hasBooted))
           (args.json ? printErr : printOut)(invocation.io, line);

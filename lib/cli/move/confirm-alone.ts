@@ -108,9 +108,9 @@ export async function confirmAlone(
 export async function startsAfterLowering(isolated: Session, hasBooted: boolean): Promise<string[]> {
   const { args, invocation } = isolated;
   const nodes = loneNodeOf(isolated);
-  if (nodes === null) return [];
+  if (nodes === null || !hasBooted) return [];
   return withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) =>
-    awaitStarts(shared, nodes, hasBooted),
+    awaitStarts(shared, nodes),
   );
 }
 

@@ -39,7 +39,11 @@ for (const [moment, request] of Object.entries(MOMENTS))
         'run failback web --yes --original-vmid',
       );
       await play('expect said /has lost quorum/', 'expect not said /nothing was changed/');
-      await play(2, ...steps, ...ON_PVE2, 'expect no error of web', 'expect onboot 1000101 on');
+      await play(2, ...steps, ...ON_PVE2, 'expect no error of web');
+      // A copy that may have served for hours is replaced by the failback's backup.
+      await play(
+        `expect onboot ${moment === 'the start' && when === 'hours later' ? 3_000_101 : 1_000_101} on`,
+      );
       await play('revive pve1', 2, ...ON_PVE2);
     });
 

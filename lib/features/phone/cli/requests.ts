@@ -3,6 +3,7 @@
 import { hostBootTime } from '../../../act/fence/marker-rule.ts';
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
 import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
+import { resumeStoppedMoves } from '../../../act/run/await-starts.ts';
 import { continueAlone } from '../../../act/run/continue-alone.ts';
 import { loneNodeOf } from '../../../act/run/newer-copies.ts';
 import { startsAfterLowering } from '../../../cli/move/confirm-alone.ts';
@@ -128,10 +129,11 @@ async function failOverAlone(session: Session, request: PhoneRequest): Promise<v
   if (nodes === null || needsAttestation(state.read(), bootedAt))
     throw new BlockedError('this node has no quorum, and needs a confirmation at a terminal');
   await continueAlone(session, nodes, `a reader of ${request.target}`);
-  if (request.choice.kind === 'failover' && request.choice.moves.length > 0)
-    await withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, (shared) =>
-      carryOut(shared, request),
-    );
+  await withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, async (shared) => {
+    await resumeStoppedMoves(shared);
+    if (request.choice.kind === 'failover' && request.choice.moves.length > 0)
+      await carryOut(shared, request);
+  });
   const starts = await startsAfterLowering(session, hasBooted);
   if (starts.length > 0)
     announce(session, request, {
