@@ -135,7 +135,8 @@ export function replacedAddressGate({ guest, observation, copies: { current } }:
   const change = changedAddress(guest, observation.probes[guest.name] ?? [], detail?.reportedIps ?? []);
   if (detail === undefined || change?.cause !== 'address' || detail.ips.includes(change.checked)) return null;
   const address = change.actual.find((actual) => detail.ips.includes(actual));
-  return address === undefined
+  // A host that responds at the checked address may forward it to the guest, whose service has then really failed.
+  return address === undefined || change.probe.answered
     ? null
     : fail(
         'answers',
