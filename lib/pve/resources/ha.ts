@@ -36,6 +36,8 @@ type Methods = Pick<
   | 'deleteHaRule'
 >;
 
+/** Proxmox VE runs systemctl for each request. */
+const SYSTEMD_TIMEOUT_MS = 30_000;
 const ARMED_CALL = getCall('reading whether HA is armed', null, '/cluster/ha/status/current');
 
 export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'write'>): Methods {
@@ -105,7 +107,7 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
           node,
           path('nodes', node, 'services', name, 'state'),
         );
-        const unit = await read(call, ServiceReply, options);
+        const unit = await read(call, ServiceReply, { timeoutMs: SYSTEMD_TIMEOUT_MS, ...options });
         if (unit.state !== 'running' || unit['unit-state'] === 'disabled') return false;
       }
       return true;

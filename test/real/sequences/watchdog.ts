@@ -21,10 +21,9 @@ const DROP_IN = '/etc/systemd/system/corosync.service.d/suite.conf';
 const BLOCK = `/usr/sbin/nft "add table inet suite; add chain inet suite input { type filter hook input priority 0; }; add rule inet suite input udp dport 5405-5412 drop"`;
 const UNBLOCK = `rm -f ${DROP_IN}; systemctl daemon-reload; nft add table inet suite; nft delete table inet suite`;
 
-export const powerCut = new Sequence('watchdog-power', OPTIONS, async (t) => {
+export const reboot = new Sequence('watchdog-reboot', OPTIONS, async (t) => {
   const [home] = t.nodes;
   const web = await setUp(t);
-
   await t.step('a reboot moves nothing', async () => {
     const received = inbox(t);
     await paste(t, home, 'systemd-run --on-active=1 systemctl reboot');
@@ -33,6 +32,11 @@ export const powerCut = new Sequence('watchdog-power', OPTIONS, async (t) => {
     await untilArmed(t);
     assert.doesNotMatch(received(), /failover started|was reset/);
   });
+});
+
+export const powerCut = new Sequence('watchdog-power', OPTIONS, async (t) => {
+  const [home] = t.nodes;
+  const web = await setUp(t);
 
   await compareWithHa(t, web, 'power cut', () => t.cluster.crash(home));
   await rejoin(t, web, () => t.cluster.powerOn(home));
