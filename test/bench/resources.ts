@@ -62,9 +62,8 @@ export const standbys: Bench = ({ quick }) => {
       peak.tasks = Math.max(peak.tasks, sumOf(pids, 'Threads'));
     }, SAMPLE_MS);
     try {
-      await cluster.runService();
-      // At worst, the next minute's run starts at once.
-      if (!quick) await cluster.runService();
+      if (quick) await cluster.run('check-and-failover --detach', { codes: [0, 3] });
+      else await cluster.runService();
       const failovers = await cluster.endedFailovers();
       assert.deepEqual(
         failovers.map(
