@@ -45,6 +45,7 @@ export interface InstallArgs extends CommonArgs {
   readonly every: string | undefined;
   readonly sync?: boolean | undefined;
   readonly allNodes?: boolean | undefined;
+  readonly refresh?: boolean | undefined;
   readonly print: boolean;
 }
 

@@ -39,8 +39,10 @@ import { installWrapper } from '../install/wrapper.ts';
 import { localHostName } from './init/connect/local-node.ts';
 import { planInstall, type InstallArgs, type InstallPlan } from './install-plan.ts';
 import { installOnOtherNodes } from './other-nodes.ts';
+import { runRefresh } from './refresh.ts';
 
 export async function runInstall(args: InstallArgs, invocation: Invocation): Promise<ExitCode> {
+  if (args.refresh === true) return runRefresh(args, invocation);
   const { io } = invocation;
   const plan = await planInstall(args, invocation);
   const { kind, dir, own, job, sync, files } = plan;
