@@ -127,7 +127,7 @@ for (const pve of [8, 9] as const)
   test(`a second init offers nothing if no privilege is missing (${pve}.x)`, async (t) => {
     const { sit, passwordFile } = await rootStage(t, (world) => ({ ...world, pve }));
     await init(sit('first', { passwordFile }));
-    const again = sit('first', { endpoint: [], fingerprint: undefined }, person(''));
+    const again = sit('first', { endpoint: [], fingerprint: undefined }, person('', 'none'));
     await assert.rejects(init(again), /found no new guest to add in home/);
     assert.doesNotMatch(again.told, /lacks privileges/);
   });
@@ -136,13 +136,14 @@ test('a second init offers the privileges that a newer version needs', async (t)
   const { root, sit, passwordFile } = await rootStage(t);
   await init(sit('first', { passwordFile }));
   await root.accounts.revoke({ path: '/vms', role: 'ProxWarden', who: 'proxwarden@pve', propagate: true });
-  const asker = person('', '', ROOT, '');
+  const asker = person('', '', ROOT, '', 'none');
   const again = sit('first', { endpoint: [], fingerprint: undefined }, asker);
   await assert.rejects(init(again), /found no new guest to add in home/);
   assert.deepEqual(asker.questions.slice(1), [
     "Grant them now, with root's password?",
     'Password of root@pam (not shown):',
     'Apply these changes?',
+    'Where should alerts go?',
   ]);
   assert.match(again.told, /granted the privileges to proxwarden@pve!cli/);
 });

@@ -274,10 +274,13 @@ test('adds the new guests of a known cluster in a separate file', async (t) => {
   const without = whole.replace(/\n {2}# db on [^]*?(?=\n\n {2}#)/, '');
   assert.notEqual(without, whole);
   writeFileSync(first.result.file, without);
-  const { result } = await run(dir, { token: undefined }, person(''));
+  const { result } = await run(dir, { token: undefined }, person('', 'none'));
   assert.equal(result.file, join(dir, 'home-2.yaml'));
   assert.equal(readFileSync(first.result.file, 'utf8'), without);
   const { guests } = loadInventory(dir, { env: {} });
   assert.deepEqual([guests['db']?.vmid, guests['db']?.backup.storage], [102, 'nas']);
-  await assert.rejects(run(dir, { token: undefined }, person('')), /found no new guest to add in home/);
+  await assert.rejects(
+    run(dir, { token: undefined }, person('', 'none')),
+    /found no new guest to add in home/,
+  );
 });
