@@ -80,33 +80,39 @@ export function openCheckedState(stateDir: string, deps: Deps, onLoss: (lostMs: 
   const shared = openState(stateDir, deps);
   if (!isSharedByNodes(shared)) return shared;
   const store = once(() => openRecord(stateDir, deps));
-  const restore = (state: State): number => {
-    try {
-      const record = store().read();
-      const lostMs = lostTimeMs(state, record);
-      if (lostMs === 0) return 0;
-      restoreLost(state, structuredClone(record), store());
-      const lone = readLoneRecord();
-      if (lone === null) return lostMs;
-      writeLoneRecord({ ...lone, isReplaced: true });
-    } catch (error) {
-      // A damaged record must not end the protection. Each run reports it when it saves the record.
-      if (!(error instanceof StateError)) throw error;
-    }
-    return 0;
-  };
   return {
     ...shared,
     async update(mutate, options) {
       let lostMs = 0;
       const written = await shared.update((state) => {
-        lostMs = restore(state);
-        mutate(state);
+        const record = unlessDamaged(() => store().read());
+        lostMs = record === null ? 0 : lostTimeMs(state, record);
+        if (record === null || lostMs === 0) mutate(state);
+        else restoreLost(state, structuredClone(record), store());
       }, options);
-      if (lostMs > 0) onLoss(lostMs);
-      return written;
+      if (lostMs === 0) return written;
+      if (unlessDamaged(requestRepair) !== true) onLoss(lostMs);
+      // In a write of its own, because a caller reports what differs from the stored state.
+      return shared.update(mutate, options);
     },
   };
+}
+
+/** False: this node has not run alone, so it has saved no configs. */
+function requestRepair(): boolean {
+  const record = readLoneRecord();
+  if (record !== null) writeLoneRecord({ ...record, isReplaced: true });
+  return record !== null;
+}
+
+/** A damaged record must not end the protection. Each run reports it when it saves the record. */
+function unlessDamaged<T>(work: () => T): T | null {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof StateError) return null;
+    throw error;
+  }
 }
 
 /** Brings into `shared`, a checked state, what only the record has. It is safe to repeat. */

@@ -101,11 +101,17 @@ test('a repaired copy can be failed back, and other lost changes are named', asy
 for (const request of ['GET .cluster.status', 'GET .*1000101.config'])
   test(`a replacement during a poll's ${request} is noticed without a marker`, async (t) => {
     const play = await clusterOf(t, 2);
-    await play(...FAILED_OVER, 1);
+    await play(...DIVERGED, 3, ...failOver('web', 'pve2'));
+    play.stage.mails.length = 0;
     rmSync(fileOn(play, 'pve1', `${MARKER_PREFIX}pve1`));
     const seconds = 120 - Math.floor((play.stage.clock.now() % 60_000) / 1000);
     await play(`wait ${seconds - 8}s`, 'revive pve1', `2 times /${request}/ waits 2s`, ...only('pve2', 1));
-    await play(2, ...REPAIRED, 'expect onboot 1000101 on', 'expect 0 mails of /saved config|are lost/');
+    await play(
+      2,
+      ...REPAIRED,
+      'expect onboot 1000101 on',
+      'expect 0 mails of /saved config|are lost|web is down/',
+    );
   });
 
 test('the peer repairs in a pause and a maintenance, which both continue', async (t) => {
