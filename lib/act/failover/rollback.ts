@@ -44,9 +44,8 @@ import { HiddenClusterError, MissingEvidenceError } from '../copy/start/start-ga
 import { fenceNode } from '../fence/fence.ts';
 import { errorToCause, ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
 import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { removeGuard } from '../original/ha-guard.ts';
 import { moveConfigBack } from '../original/move-config.ts';
-import { restoreOnbootByShell, startUnguarded } from '../original/restore-onboot.ts';
+import { unblockOriginal } from '../original/restore-onboot.ts';
 import { restartSource, stopSource } from '../original/source.ts';
 import { unreachableCopies } from '../original/unreachable-copies.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
@@ -282,14 +281,5 @@ async function rollBackGuard(
     return `the autostart block is kept for ${guestLabel(copy)} on ${there.node}, a copy created by another ProxWarden host`;
   if (plannedSource(action).hasRivals && (await hasCompetingCopy(context, action)))
     return 'the autostart block is kept because another ProxWarden host is creating a copy';
-  const api = await quorateApi(context, action.from.cluster);
-  const isRemoved = await removeGuard(context, api, action.from, context.op.id);
-  const message = await restoreOnbootByShell(context, record, api, action.from);
-  if (message !== null) return message;
-  // Start the source even if no autostart block was left to remove: the process that removed it may have been killed
-  // before the start.
-  const started = action.sourceAlive ? null : await startUnguarded(context, record, api, action.from);
-  const note = isRemoved ? 'autostart block removed' : 'no autostart block to remove';
-  if (started !== null) return `${note}; ${started}`;
-  return isRemoved ? note : { note, result: 'skipped' };
+  return unblockOriginal(context, record, action);
 }

@@ -2,16 +2,36 @@
 
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
-import type { Copy } from '../../model/decision.ts';
+import type { Copy, FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import type { StepNote } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { readQuorateView } from '../../pve/quorate.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { BLOCKED_BY_SHELL, readOnbootConfig, writeOnbootConfig } from '../copy/onboot-by-shell.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { hasRejoined } from '../operation/rejoined.ts';
-import type { OperationContext } from '../operation/steps.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { removeGuard } from './ha-guard.ts';
 import { startCurrentCopy } from './source.ts';
+
+/** Removes this operation's autostart block, and starts an original that has missed its start for it. Idempotent. */
+export async function unblockOriginal(
+  context: OperationContext,
+  record: StepRecord,
+  { from, sourceAlive }: FailoverAction,
+): Promise<StepNote> {
+  const api = await quorateApi(context, from.cluster);
+  const isRemoved = await removeGuard(context, api, from, context.op.id);
+  const message = await restoreOnbootByShell(context, record, api, from);
+  if (message !== null) return message;
+  // Start the source even if no autostart block was left to remove: the process that removed it may have been killed
+  // before the start.
+  const started = sourceAlive ? null : await startUnguarded(context, record, api, from);
+  const note = isRemoved ? 'autostart block removed' : 'no autostart block to remove';
+  if (started !== null) return `${note}; ${started}`;
+  return isRemoved ? note : { note, result: 'skipped' };
+}
 
 /**
  * Removes this operation from the onboot note of an original that it kept stopped. If no other operation relies on the
@@ -85,7 +105,7 @@ export async function restoreOnbootByApi(
 /**
  * Starts an original that its guard has kept stopped since its node booted; null if there is none to start. Idempotent.
  */
-export async function startUnguarded(
+async function startUnguarded(
   context: OperationContext,
   record: StepRecord,
   api: PveApi,

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KINDS, playHome, type Home, type StoryStep } from './one-guest.ts';
+import { playHome, type Home, type StoryStep } from './one-guest.ts';
 
 const INIT = 'run init --watchdog --accept-resets --has-boot-hold';
 const PACE = '--for 55s --every 10s --detach';
@@ -122,12 +122,27 @@ test('disarming works while a node is in maintenance', () =>
 const RESTORING = ['cut pve1', service(4), 'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/'];
 const SLOW = { throughputMiB: 0.3 };
 
-for (const kind of KINDS)
-  test(`a restore is stopped when the original returns (${kind})`, () =>
-    play([...RESTORING, 'mend pve1', 'wait 90s', 'expect running web on pve1', 'expect copies web 1'], {
-      kind,
-      world: SLOW,
-    }));
+for (const [what, home, stops] of [
+  ['a VM', { kind: 'qemu' }, 1],
+  ['a container with a root shell', { more: 'shell: { ssh: { user: root } }' }, 1],
+  ['a container with a token', {}, 0],
+] as const)
+  test(`an original that returns does not wait for the restore, which leaves nothing: ${what}`, () =>
+    play(
+      [
+        ...RESTORING,
+        'mend pve1',
+        'wait 90s',
+        'expect running web on pve1',
+        'join',
+        'wait 3m',
+        'cron 5',
+        'expect running web on pve1',
+        'expect no vmid 1000101',
+        `expect ${stops} calls of /DELETE .*tasks|stop-task/`,
+      ],
+      { ...home, world: SLOW },
+    ));
 
 test('a guest is failed over again if its original returns and does not start', () =>
   play(

@@ -1,4 +1,4 @@
-/** Stops a restore when the failed node rejoins. The original then takes precedence, so the copy would never start. */
+/** When the failed node rejoins, the original takes precedence, and must not wait for the end of the restore. */
 
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import type { Copy, FailoverAction } from '../../../model/decision.ts';
@@ -6,8 +6,9 @@ import type { StepRecord } from '../../../model/operation.ts';
 import { hasRequestedStart } from '../../../model/phase.ts';
 import { orUnknown } from '../../../util/errors.ts';
 import { hasRejoined } from '../../operation/rejoined.ts';
-import type { OperationContext } from '../../operation/steps.ts';
+import { runStep, type OperationContext } from '../../operation/steps.ts';
 import { yieldingToFailover } from '../../operation/yield-to-failover.ts';
+import { unblockOriginal } from '../../original/restore-onboot.ts';
 
 const POLL_MS = 10_000;
 
@@ -22,11 +23,16 @@ export function unlessOriginalReturns<T>(
   // A stopped restore to the guest's own vmid would take that vmid's permissions with it.
   if (sourceAlive || retire === 'config-moved' || ownVmid !== undefined || hasRequestedStart(context.op))
     return restore();
+  // A stopped restore can leave a locked container, which only root can delete. Without a shell it runs to its end, where
+  // the start gate refuses the copy.
+  const mayStop = copy.type === 'qemu' || context.inventory.clusters[copy.cluster]?.shell != null;
   const reasonToStop = async (signal: AbortSignal): Promise<string | null> => {
     await context.runtime.clock.sleep(POLL_MS, signal);
-    return (await orUnknown(canRunAgain(context, from, signal), signal)) === true
-      ? `${from.node} is back online, with newer data than the backup`
-      : null;
+    if ((await orUnknown(canRunAgain(context, from, signal), signal)) !== true) return null;
+    if (mayStop) return `${from.node} is back online, with newer data than the backup`;
+    if (context.op.data.guard !== null && record.task?.ran === true)
+      await runStep(context, { name: 'unblock original', run: (c, r) => unblockOriginal(c, r, action) });
+    return null;
   };
   return yieldingToFailover(context, record, copy.cluster, reasonToStop, restore);
 }
