@@ -144,13 +144,14 @@ for (const [what, home, stops] of [
       { ...home, world: SLOW },
     ));
 
-test('a guest is failed over again if its original returns and does not start', () =>
+test('a guest is failed over again if its original returns and cannot run', () =>
   play(
     [
       ...RESTORING,
       'always /POST .*pve1.*status.start/ answers 500 broken',
       'mend pve1',
       'wait 90s',
+      'crash of web',
       'cron 25',
       'expect running web on pve2',
     ],
