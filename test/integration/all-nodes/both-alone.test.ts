@@ -5,8 +5,11 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
 import { LONE_RECORD, MARKER_PREFIX } from '../../../lib/model/cluster/boot-hold.ts';
 import { StateFile } from '../../../lib/state/legacy.ts';
+import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
+import { runners } from '../../scenarios/harness/runner.ts';
 import { clusterOf, type Play } from './cluster.ts';
 
 const isSoak = process.env['SOAK'] !== undefined;
@@ -218,3 +221,16 @@ test('a poll sends nothing about configs that another process has repaired meanw
   await play('after /GET .*netstat/: run reconcile &', 'run check-and-failover', 'join', 2, ...REPAIRED);
   await play('expect 0 mails of /saved config|lxc-stop|forget-copy|are lost/');
 });
+
+for (const [name, steps] of Object.entries({ with: [], without: ['kill pve1', 'revive pve1', 'wait 2m'] }))
+  test(`an uninstall ${name} quorum leaves no marker that holds the next boot`, async (t) => {
+    const play = await clusterOf(t, 2);
+    await play('kill pve2', 'boot hold of pve2 removed', ...alone('pve1'), ...steps);
+    assert.deepEqual(markers(play), ['pve1']);
+    // Only this part of the command, since the rest would remove the service of this machine.
+    play.stage.program = (start) =>
+      runners.run(start.runner, () => leaveNodes(ON_CLUSTER, start)).then(() => 0);
+    await play('as pve1', 'run uninstall', 'kill pve1');
+    await play('revive pve1', 'revive pve2', 'wait 45s', 'expect running web on pve1');
+    assertSettled(play);
+  });
