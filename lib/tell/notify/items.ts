@@ -1,5 +1,6 @@
 /** Describes alerts and notices as `items`, so that programs need not read sentences. Pure. */
 
+import { isDangerousCommand } from '../../decide/remedies/dangerous-command.ts';
 import type { Claim, Item, PlainCommand } from '../../model/items.ts';
 import type { Remedy } from '../../model/remedy.ts';
 import { getOwn } from '../../util/lists.ts';
@@ -49,7 +50,7 @@ interface Advised {
 /** The advice belongs to the first claim. */
 export function itemsOf(claims: readonly Claim[], { text, next = '', remedies = [] }: Advised): Item[] {
   const plain = commandsIn(`${text} ${next}`).filter(
-    ({ command }) => !remedies.some((remedy) => remedy.command === command),
+    ({ command }) => !isDangerousCommand(command) && !remedies.some((remedy) => remedy.command === command),
   );
   return claims.map((claim, index) => ({ ...claim, remedies: index === 0 ? [...remedies, ...plain] : [] }));
 }

@@ -60,6 +60,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   'backup-job-disabled': exactly(any('job')),
   target: { holds: any(`full nas ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
+  proof: { holds: any(`disarmed sentinel ${ABSENT}`) },
   quorum: { holds: any(ABSENT) },
   inconclusive: { holds: any(UNREADABLE) },
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
