@@ -119,7 +119,13 @@ test('a lost QDevice leaves no spare vote', () =>
 test('disarming works while a node is in maintenance', () =>
   play(['maintain pve3', 'wait 30s', 'run fence disarm', 'expect exit 0']));
 
-const RESTORING = ['cut pve1', service(4), 'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/'];
+// Without the hold, the node's own autostart is over before its block is removed.
+const RESTORING = [
+  'cut pve1',
+  'boot hold of pve1 removed',
+  service(4),
+  'expect 1 calls of /POST .nodes.pve2.(lxc|qemu) .*1000101/',
+];
 const SLOW = { throughputMiB: 0.3 };
 
 for (const [what, home, stops] of [
@@ -139,6 +145,7 @@ for (const [what, home, stops] of [
         'cron 5',
         'expect running web on pve1',
         'expect no vmid 1000101',
+        'expect 1 calls of /POST .*101.status.start/',
         `expect ${stops} calls of /DELETE .*tasks|stop-task/`,
       ],
       { ...home, world: SLOW },
@@ -151,7 +158,6 @@ test('a guest is failed over again if its original returns and cannot run', () =
       'always /POST .*pve1.*status.start/ answers 500 broken',
       'mend pve1',
       'wait 90s',
-      'crash of web',
       'cron 25',
       'expect running web on pve2',
     ],

@@ -4,11 +4,13 @@ import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import type { Copy, FailoverAction } from '../../../model/decision.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { hasRequestedStart } from '../../../model/phase.ts';
+import type { StepNote } from '../../../model/step-note.ts';
 import { orUnknown } from '../../../util/errors.ts';
 import { hasRejoined } from '../../operation/rejoined.ts';
 import { runStep, type OperationContext } from '../../operation/steps.ts';
 import { yieldingToFailover } from '../../operation/yield-to-failover.ts';
 import { unblockOriginal } from '../../original/restore-onboot.ts';
+import { asAttempt, forgetAttemptAt, recordAttempt } from '../abandoned.ts';
 
 const POLL_MS = 10_000;
 
@@ -31,10 +33,24 @@ export function unlessOriginalReturns<T>(
     if ((await orUnknown(canRunAgain(context, from, signal), signal)) !== true) return null;
     if (mayStop) return `${from.node} is back online, with newer data than the backup`;
     if (context.op.data.guard !== null && record.task?.ran === true)
-      await runStep(context, { name: 'unblock original', run: (c, r) => unblockOriginal(c, r, action) });
+      await runStep(context, { name: 'unblock original', run: (c, r) => startBeside(c, r, copy, action) });
     return null;
   };
   return yieldingToFailover(context, record, copy.cluster, reasonToStop, restore);
+}
+
+/** Unless it is recorded as never started, the start gate takes the partial copy for another host's. */
+async function startBeside(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<StepNote> {
+  const attempt = asAttempt(context, copy, action);
+  if (attempt !== null) await recordAttempt(context, attempt);
+  const note = await unblockOriginal(context, record, action);
+  await forgetAttemptAt(context, copy);
+  return note;
 }
 
 async function canRunAgain(context: OperationContext, original: Copy, signal: AbortSignal): Promise<boolean> {
