@@ -160,3 +160,4 @@
 'reconcile: release pve*/*@*': adopt-mistyped-vmid
 'reconcile: stop copy': current-copy-boots-beside-its-rival
 'HA: ProxWarden sentinel of pve*: the owner accepts watchdog resets, and the node has the boot hold': watchdog-qdevice
+'failover: unblock original': kept-copy-makes-room
