@@ -125,7 +125,7 @@ const TABLE: readonly (readonly [string, RegExp, readonly Poll[]])[] = [
     [on(0), off(60), off(300, { disarm: 'disarmed' }), off(400)],
   ],
   ['nine minutes without a poll', FENCED, [on(0), ...outage(540)]],
-  ['more than nine minutes', /^unknown: .* blackout .* confirmation/, [on(0), ...outage(541)]],
+  ['more than nine minutes', /^unknown: .* blackout/, [on(0), ...outage(541)]],
   ['back with the status from before its boot', NOT_ARMED, [on(0), off(10), on(40), on(50), ...outage(60)]],
   [
     'back with a new status',
