@@ -28,7 +28,7 @@ import type { GuestState } from '../../model/state/state.ts';
 import { addTo } from '../../util/lists.ts';
 import { DAY_MS, WEEK_MS } from '../../util/units.ts';
 import { withDowntime } from './downtime-alerts.ts';
-import { nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
+import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
 import type { Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
@@ -115,7 +115,9 @@ function guestAlerts(
       title: `${container} requires action`,
       ...all[0],
       // The failure of its node is news, even if the guest already has an alert.
-      parts: all.flatMap(({ action, parts = [] }) => action?.place ?? parts),
+      parts: all.flatMap(({ action, parts = [] }) =>
+        action === undefined ? parts : [action.place, ...parts],
+      ),
       joins: 'outage' as const,
       ...(state.containers[container]?.verdict?.kind === 'healthy' && !off.has(container)
         ? { isAboutCopies: true as const }
@@ -159,7 +161,7 @@ function nodeDownReasons(
       down.requested.map((decision): [string, AlertReason] => [
         decision.container,
         decision.action === null
-          ? { ...whyBlocked(decision), ...oldBackupButton(down, decision) }
+          ? { ...whyBlocked(decision), ...oldBackupButton(down, decision), ...leftBehind(state, down) }
           : nodeDownAlert(situation, down, decision.action),
       ]),
     ),

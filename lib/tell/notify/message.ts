@@ -51,6 +51,11 @@ export function testMessage(at: number): Message {
 
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
+/** A past alert must not push its all-clear out of the title. */
+function rankOf({ urgency, claims }: Notice): number {
+  return claims?.[0]?.state === 'past' ? -1 : RANK[urgency];
+}
+
 /**
  * Combines notices into one message, so that one node failure does not cause twenty mails. Requires at least one
  * notice. `now`: when it is sent.
@@ -58,7 +63,7 @@ const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 export function composeMessage(notices: readonly Notice[], now: number): Message {
   const all = notices.toSorted((a, b) => timeOf(a) - timeOf(b));
   const inOrder = withCommonTitles(withoutRepeats(all));
-  const [first] = inOrder.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
+  const [first] = inOrder.toSorted((a, b) => rankOf(b) - rankOf(a));
   if (first === undefined) throw new Error('bug: a message without notices');
   const groups = groupMessages(inOrder);
   const lines = (group: MessageGroup<Notice>): string[] => [

@@ -71,6 +71,20 @@ export function silentPeerAlert(decision: Decision): Pick<Alert, 'title' | 'repl
   };
 }
 
+/** It is news that a confirmed failover has ended without this guest, and its next step has changed. */
+export function leftBehind(
+  { fenceConfirmed, containers, recoveries = [] }: Situation['state'],
+  down: NodeDown,
+): Pick<Alert, 'parts'> {
+  const confirmedAt = fenceConfirmed[nodeKey(down)]?.at ?? Infinity;
+  const haveOthersMoved = Object.values(containers).some(
+    ({ lastFailoverAt }) => (lastFailoverAt ?? 0) > confirmedAt,
+  );
+  return haveOthersMoved && !recoveries.some(({ place }) => place === nodeKey(down))
+    ? { parts: ['left behind'] }
+    : {};
+}
+
 /** The data loss of an old backup can be accepted from the phone. */
 export function oldBackupButton({ cluster, node }: NodeDown, decision: Decision): Pick<Alert, 'action'> {
   return tooOldBackup(decision) === undefined

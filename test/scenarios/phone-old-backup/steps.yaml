@@ -16,6 +16,7 @@
 - join
 - expect nothing runs of web
 - cron 4
+- expect mail /proxwarden failover web --backup/
 - press /Review/
 - cron
 - join

@@ -68,7 +68,7 @@ for (const [name, state, expected] of [
 test('of a condition that has returned, only the newest alert is delivered', () => {
   const queued = play(RAISED, {}, RAISED);
   assert.equal(queued.length, 3);
-  assert.deepEqual(deliver(queued, stored()), queued.slice(-1));
+  assert.deepEqual(deliver(queued, stored()), [{ ...queued.at(-1), remedies: undefined }]);
 });
 
 test('events and all-clears are delivered unchanged', () => {
