@@ -40,6 +40,12 @@ test('a warning outlasts a failed read, and ends soon after its repair or with `
   assert.deepEqual(warnings(stage), []);
 });
 
+test('doctor advises no installation for a node that is only offline', async (t) => {
+  const play = await clusterOf(t, 2);
+  await play('kill pve2', 'wait 5m', 'pvecm expected 1 on pve1', 'as pve1', 'cron');
+  await play('expect finding node-offline', 'expect no finding runner-alone');
+});
+
 test('cleanup does not take a failed listing for a lack of backups', async (t) => {
   const play = await clusterOf(t, 2);
   await play('as pve2', 'run failover web --planned --yes', HUNG, 'run cleanup web --now');

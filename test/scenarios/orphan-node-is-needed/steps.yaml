@@ -12,6 +12,7 @@
 - 'after /POST .nodes.pve1.lxc vmid/: run check-and-failover &'
 - run failover db --planned --to pve1
 - join
+- expect said /is locked \(create\)/
 - expect running db on pve1
 - cron
 - expect exit 4

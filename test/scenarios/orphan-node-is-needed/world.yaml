@@ -6,3 +6,5 @@ backups:
   - { vmid: 101, age: 4h }
   - { vmid: 102, age: 4h }
 rights: [Sys.Audit, Sys.Console, Sys.PowerMgmt]
+# The restore must outlast a poll.
+throughputMiB: 10

@@ -11,7 +11,8 @@
 - wait 2m
 - revive pve3
 - wait 60s
-- cron 2
+# The poll after this one would start the next refresh itself.
+- cron
 - expect no vmid 999000201
 - expect no disks of 999000201 on pve3
 - inventory no-shell.yaml

@@ -17,7 +17,8 @@ export async function announceNewGuests(
     const { cluster } = view;
     // In a mutual pair, each instance announces the guests of its own node.
     if (!view.quorate || cluster !== (ownNode(inventory)?.cluster ?? cluster)) continue;
-    const known = Object.values(before.knownVmids?.[cluster] ?? {}).flat();
+    const record = before.knownVmids?.[cluster];
+    const known = [...(record?.listed ?? []), ...(record?.announced ?? [])];
     const guests = unlistedGuests(inventory, before, view).filter(
       ({ vmid, status }) => status === 'running' && !known.includes(vmid),
     );

@@ -10,6 +10,7 @@ import { pauseText } from '../../../../decide/suspensions.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { ProbeSpec } from '../../../../model/inventory/probe.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
+import { lastPollOn } from '../../../../state/installed-nodes.ts';
 import { isPublic } from '../../../../util/address.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatAgo } from '../../../../util/units.ts';
@@ -201,6 +202,11 @@ function checkSingleHost({ facts, inventory }: DoctorContext, about: Subject): D
   const live = Object.entries(facts.state.runners)
     .filter(([, at]) => facts.at - at <= SILENT_INTERVALS * interval)
     .map(([host]) => host);
+  // A node that is offline has its own finding, and needs no installation.
+  const isOtherOffline = Object.values(facts.observation.clusters).some(({ nodes }) =>
+    nodes.some(({ name, online }) => !online && lastPollOn(facts.state, name) != null),
+  );
+  if (live.length === 1 && isOtherOffline) return [];
   // Before the first poll, the service is still to be installed.
   return live.length > 1 || Object.keys(facts.state.runners).length === 0
     ? []
