@@ -215,7 +215,11 @@ function nodeBlocker(
   const node = view.nodes.find((n) => n.name === target.node);
   if (node === undefined) return blocker(`there is no node ${target.node} in cluster ${target.cluster}`);
   if (!node.online) return blocker('the node is offline', 'offline');
-  if (node.apiAnswers !== true) return blocker('its API does not respond');
+  if (node.apiAnswers !== true)
+    return {
+      what: 'its API does not respond',
+      fix: `run \`systemctl restart pveproxy pvedaemon\` on ${target.node}`,
+    };
   const resting = nodeInMaintenance({ state, observation, now: observation.at }, target);
   return resting === null ? null : { what: resting.why, fix: resting.flip };
 }

@@ -61,7 +61,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   target: { holds: any(`full nas ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
   proof: { holds: any(`disarmed sentinel ${ABSENT}`) },
-  quorum: { holds: any(ABSENT) },
+  quorum: { holds: any(`${ABSENT} silent`) },
   inconclusive: { holds: any(UNREADABLE) },
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
 };

@@ -30,13 +30,16 @@ export const SAMPLE: readonly Story[] = [
     ['power', 200],
     ['channel', 420],
   ]),
-  story('three', 'away', [['cable', 240]]),
+  story('three', 'away', [
+    ['cable', 240],
+    ['channel', 420],
+  ]),
   // Alerts whose content changes while they last.
   story('two', 'away', [
-    ['service', 540],
+    ['crash', 0],
     ['reads', 0, 180],
   ]),
-  story('two', 'away', [['cable-and-reset', 200]]),
+  story('two', 'away', [['power', 240]]),
   // Predictions.
   story('two', 'away', [['listing', 200]], { isCheckDue: true }),
   story('two', 'away', [['nas', 90]], { prelude: 'failed-over', isCheckDue: true }),

@@ -315,3 +315,12 @@ test('a test restore or a standby needs space for the size of its disks, or for 
     'a compressed archive does not show the size',
   );
 });
+
+test('a target whose API does not respond is rejected with the command that restarts it', () => {
+  const w = dead();
+  w.node('pve2').apiAnswers = false;
+  assert.deepEqual(
+    placed(w).rejected.flatMap(({ fix }) => fix ?? []),
+    ['run `systemctl restart pveproxy pvedaemon` on pve2'],
+  );
+});
