@@ -39,6 +39,7 @@ import { repeating } from '../operation/repeat-reads.ts';
 import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { movedConfigText } from '../original/move-config.ts';
+import { unlessOriginalReturns } from './original-returns.ts';
 import { preflight, recheckTarget } from './preflight.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './rollback.ts';
@@ -55,9 +56,13 @@ export function attemptSteps(
       { name: `restore${suffix}`, run: (c, r) => restoreCopy(c, r, copy, action) },
       { name: `take over${suffix}`, run: (c, r) => takeOverStopped(c, r, copy, action) },
     ];
+  const create: Step['run'] = (c, r) => {
+    const work = (): Promise<string> => driverOf(source).create(c, r, copy, action);
+    return source.restores ? unlessOriginalReturns(c, r, { copy, action }, work) : work();
+  };
   return [
     // All sources share one step name, so that an earlier version resuming this journal sees that the copy exists.
-    repeating({ name: `restore${suffix}`, run: (c, r) => driverOf(source).create(c, r, copy, action) }, copy),
+    repeating({ name: `restore${suffix}`, run: create }, copy),
     { name: `start${suffix}`, run: (c, r) => startCopy(c, r, copy, action) },
     { name: `verify${suffix}`, run: (c, r) => verifyCopy(c, r, copy) },
   ];

@@ -62,10 +62,7 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
-  'lib/act/copy/restore/original-returns.ts': poll(
-    'the restore',
-    'integration/stories/watchdog-outages.test.ts',
-  ),
+  'lib/act/failover/original-returns.ts': poll('the restore', 'integration/stories/watchdog-outages.test.ts'),
   'lib/act/fence/wait-for-ha.ts': poll('three minutes', 'faults/random/watchdog.test.ts'),
   'lib/act/run/await-starts.ts': poll('three minutes', 'integration/all-nodes/remaining-node.test.ts'),
   'lib/act/run/continue-alone.ts': poll(

@@ -9,7 +9,6 @@ import { quorateApi, runStep, type OperationContext } from '../../operation/step
 import { keepPartialAsPlaceholder } from '../placeholder.ts';
 import { hasOwnVmid, removePartialVm } from '../remove.ts';
 import { isInterruptedRestore } from './interrupted-restore.ts';
-import { unlessOriginalReturns } from './original-returns.ts';
 import { readCopy, restoreOnce } from './restore-once.ts';
 
 /**
@@ -25,9 +24,7 @@ export async function restoreCopy(
 ): Promise<string> {
   for (;;)
     try {
-      return await unlessOriginalReturns(context, record, { copy, action }, () =>
-        restoreOnce(context, record, copy, action),
-      );
+      return await restoreOnce(context, record, copy, action);
     } catch (error) {
       if (error instanceof PveError) await clearPartialVm(context, copy);
       if (!(await prepareRestoreRetry(context, record, action, error))) throw error;

@@ -360,6 +360,8 @@ test('a restart in place stops, starts and verifies the guest', async (t) => {
 
 test('does not start the copy if the original responds again after the restore', async (t) => {
   const bench = new ActBench(t, P1, undefined, SLOWLY);
+  // With a root shell, the restore would be stopped before its end.
+  Object.assign(bench.context.inventory.clusters['home'] ?? {}, { shell: null });
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();

@@ -1,16 +1,16 @@
 /** When the failed node rejoins, the original takes precedence, and must not wait for the end of the restore. */
 
-import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import type { Copy, FailoverAction } from '../../../model/decision.ts';
-import type { StepRecord } from '../../../model/operation.ts';
-import { hasRequestedStart } from '../../../model/phase.ts';
-import type { StepNote } from '../../../model/step-note.ts';
-import { orUnknown } from '../../../util/errors.ts';
-import { hasRejoined } from '../../operation/rejoined.ts';
-import { runStep, type OperationContext } from '../../operation/steps.ts';
-import { yieldingToFailover } from '../../operation/yield-to-failover.ts';
-import { unblockOriginal } from '../../original/restore-onboot.ts';
-import { asAttempt, forgetAttemptAt, recordAttempt } from '../abandoned.ts';
+import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import type { Copy, FailoverAction } from '../../model/decision.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { hasRequestedStart } from '../../model/phase.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { orUnknown } from '../../util/errors.ts';
+import { asAttempt, forgetAttemptAt, recordAttempt } from '../copy/abandoned.ts';
+import { hasRejoined } from '../operation/rejoined.ts';
+import { runStep, type OperationContext } from '../operation/steps.ts';
+import { yieldingToFailover } from '../operation/yield-to-failover.ts';
+import { unblockOriginal } from '../original/restore-onboot.ts';
 
 const POLL_MS = 10_000;
 
