@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
-import { CLUSTER_FS, settleReplacements } from '../util/cluster-files.ts';
+import { CLUSTER_FS, settleReplacements, NO_QUORUM_HINT } from '../util/cluster-files.ts';
 import { syncDirectory } from '../util/directory.ts';
 import { errnoOf, ReadOnlyStateError, StateError } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
@@ -16,7 +16,6 @@ import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { replaceFile } from '../util/write-file.ts';
 import { giveToOwner } from './directory/owner.ts';
-import { NO_QUORUM_HINT } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 
 /** A readable reason and the next step for each file system error. */

@@ -7,10 +7,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Operation } from '../model/operation.ts';
 import type { Clock } from '../util/clock.ts';
+import { isOnClusterFs } from '../util/cluster-files.ts';
 import { BlockedError, errnoOf, FailedError, InputError, LockedError, StateError } from '../util/errors.ts';
 import { type JOURNAL_FOLDERS, stateLocation } from './directory/location.ts';
 import { isOffline } from './directory/members.ts';
-import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { fileFailure } from './durable.ts';
 import {
   readJournal,

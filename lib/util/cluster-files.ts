@@ -11,6 +11,8 @@ import { trySyscall } from './errors.ts';
 /** The mount point of pmxcfs, the file system that all nodes of a Proxmox VE cluster share. */
 export const CLUSTER_FS = '/etc/pve';
 
+export const NO_QUORUM_HINT = 'use a node that has quorum, or run `proxwarden status` for the next step';
+
 /** `path`: absolute, without symbolic links. */
 export function isOnClusterFs(path: string): boolean {
   return path === CLUSTER_FS || path.startsWith(`${CLUSTER_FS}/`);

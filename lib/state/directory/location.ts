@@ -6,11 +6,11 @@
  */
 
 import { resolve } from 'node:path';
+import { CLUSTER_FS, isOnClusterFs } from '../../util/cluster-files.ts';
 import { realPath } from '../../util/directory.ts';
 import { FailedError, InputError } from '../../util/errors.ts';
 import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';
 import { mountOf, readMounts } from './mounts.ts';
-import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
 
 export const JOURNAL_FOLDERS = ['operations', 'drills', 'standbys', 'rehearsals'] as const;
 

@@ -3,9 +3,9 @@
 import { lstatSync } from 'node:fs';
 import * as z from 'zod';
 import { nodeOfHost } from '../../model/cluster/node-key.ts';
+import { NO_QUORUM_HINT, CLUSTER_FS } from '../../util/cluster-files.ts';
 import { FailedError, ReadOnlyStateError } from '../../util/errors.ts';
 import { readText } from '../durable.ts';
-import { NO_QUORUM_HINT, CLUSTER_FS } from './pmxcfs.ts';
 
 const FILE = `${CLUSTER_FS}/.members`;
 

@@ -15,8 +15,8 @@
 import { lstatSync, mkdirSync, rmdirSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Clock } from '../../util/clock.ts';
+import { CLUSTER_FS } from '../../util/cluster-files.ts';
 import { errnoOf, LockedError } from '../../util/errors.ts';
-import { CLUSTER_FS } from '../directory/pmxcfs.ts';
 import { fileFailure } from '../durable.ts';
 import type { BusyLock, HeldLock, Lock } from './types.ts';
 

@@ -5,9 +5,9 @@
  */
 
 import type { Clock } from '../../util/clock.ts';
+import { isOnClusterFs } from '../../util/cluster-files.ts';
 import { messageOf, StateError } from '../../util/errors.ts';
 import { beginWait, refreshWaitLine } from '../../util/waits.ts';
-import { isOnClusterFs } from '../directory/pmxcfs.ts';
 import { clusterLock } from './cluster-lock.ts';
 import { ticketLock } from './ticket-lock.ts';
 import type { Lock, HeldLock } from './types.ts';

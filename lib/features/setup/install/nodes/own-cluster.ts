@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
-import { CLUSTER_FS } from '../../../../state/directory/pmxcfs.ts';
+import { CLUSTER_FS } from '../../../../util/cluster-files.ts';
 import { InputError, trySyscall } from '../../../../util/errors.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
 import { apiUrlAt, hostIn } from '../../../../util/url.ts';

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { Runtime } from '../../../../../model/runtime.ts';
-import { CLUSTER_FS } from '../../../../../state/directory/pmxcfs.ts';
+import { CLUSTER_FS } from '../../../../../util/cluster-files.ts';
 import { errnoOf } from '../../../../../util/errors.ts';
 
 const NODE_DIRECTORY = `${CLUSTER_FS}/local`;
