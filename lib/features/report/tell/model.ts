@@ -181,7 +181,9 @@ export function buildReport(input: ReportInput): Report {
   const unprotected = guests.flatMap((c) =>
     c.maintenance === null && isUnprotected(c) ? [c.container] : [],
   );
-  const actions = [...stored, ...ownActions(input, unprotected, stored)];
+  // A prediction must not distract from a real outage.
+  const hasOutage = guests.some((c) => c.maintenance === null && c.verdict === 'unhealthy');
+  const actions = hasOutage ? stored : [...stored, ...ownActions(input, unprotected, stored)];
   const splitBrains = guests.flatMap(({ container }) => twice?.get(container) ?? []);
   const [first, last] = [
     [...splitBrains, ...pauseLines(state, now), ...syncWarnings(inventory, now)],
