@@ -70,8 +70,11 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
   const { parts = [], ...content } = describeIsolation(result, own);
   const isBooting = observation.at - own.bootedAt < STARTUP_MS;
   const isExpected = isBooting || views.some((view) => isOutageExpected({ state }, view));
+  // The network returns seconds before the quorum, and queued alerts go out at that moment.
+  const isReconnecting =
+    (state.needs['sight']?.parts?.length ?? 0) > 0 && parts.length + failing.length === 0;
   return {
-    ...content,
+    ...(isReconnecting ? withoutLastResort(content) : content),
     key: 'sight',
     container: null,
     text: [
@@ -88,6 +91,18 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
           : QUORUM_ALERT_DELAY_MS,
     ...(isPlanned(result, own, failing) ? { delayMs: Infinity } : {}),
   };
+}
+
+type Description = Pick<Alert, 'title' | 'text' | 'next' | 'remedies' | 'action' | 'parts'>;
+
+function withoutLastResort(description: Description): Description {
+  const { remedies = [], ...rest } = description;
+  return remedies.some((remedy) => remedy.ifFailed === true)
+    ? {
+        ...rest,
+        next: 'the network has just returned; if the quorum does not follow, run `proxwarden status`',
+      }
+    : description;
 }
 
 function bootHoldAlert({ state }: RunResult): Alert {
@@ -124,7 +139,7 @@ function isPlanned(
 function describeIsolation(
   { state, observation }: RunResult,
   { inventory, isolation, bootedAt, busy }: IsolatedNode,
-): Pick<Alert, 'title' | 'text' | 'next' | 'remedies' | 'action' | 'parts'> {
+): Description {
   const node = state.ownNode?.name ?? 'this node';
   const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
   if (isolation === 'no-cluster-fs')

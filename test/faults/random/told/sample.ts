@@ -35,6 +35,7 @@ export const SAMPLE: readonly Story[] = [
     ['channel', 420],
   ]),
   // Alerts whose content changes while they last.
+  story('two', 'away', [['cable', 180]]),
   story('two', 'away', [
     ['crash', 0],
     ['reads', 0, 180],
@@ -61,6 +62,5 @@ export const SAMPLE: readonly Story[] = [
   // Procedures.
   story('two', 'away', [['ran-alone', 90]]),
   story('two', 'away', [['maintenance-late', 90]]),
-  story('two', 'terminal', [['typo', 90]]),
   story('two', 'away', [['new-node', 20]]),
 ];
