@@ -39,7 +39,7 @@ function kindOf(text: string): string {
   return text
     .replaceAll(/backup-of-\d+\([^)]*\)|vzdump-lxc-\S+?\.tar\.zst/g, 'BACKUP')
     .replaceAll(/op#\d+|op-\d{8}T\d{6}-[0-9a-f]{6}/g, 'OP')
-    .replaceAll(/< '[^']+'/g, '< FILE')
+    .replaceAll(/< [^`]+/g, '< FILE')
     .replaceAll(/plan#\d+|\b[0-9a-f]{12}\b/g, 'PLAN')
     .replaceAll(
       /`proxwarden (maintenance end|backup (?:list|prune)|[a-z-]+) [a-z][\w-]*/g,
@@ -150,6 +150,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
       const isReport = REPORTING.test(line) || (stage.exit === 4 && BLOCKED_DRY_RUN.test(line));
       if (isRefused && !isReport && !NEEDLESS.test(stage.log.recent())) return stage.log.recent();
       if (line.startsWith('proxwarden fence on ')) await carryOut(stage, 'wait 60s');
+      if (real.includes(`${line}\`, wait 30 s`)) await carryOut(stage, 'wait 30s');
     }
     return '';
   } finally {

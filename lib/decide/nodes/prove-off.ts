@@ -75,7 +75,8 @@ export function hungNodeAdvice(known: Known, target: Target): Advice | null {
   const runOn = third === undefined ? installedNodes(state).find((name) => name === other?.name) : undefined;
   const off = switchOff(known, target);
   const allow = off === null ? allowConfirmation(inventory, [target]) : '';
-  return advice`${allow}${off ?? ensureOff(known, target)}, then ${failOver(known, target, { runOn })}`;
+  // The failover is refused until the cluster has noticed the loss.
+  return advice`${allow}${off ?? ensureOff(known, target)}, wait 30 s, then ${failOver(known, target, { runOn })}`;
 }
 
 /**
