@@ -29,7 +29,8 @@ test(
     const root = join(folder, 'root');
     run('dpkg-deb', '--raw-extract', deb, root);
     const version = run(join(root, 'usr/bin/proxwarden'), '--version');
-    assert.equal(run('dpkg-deb', '--field', deb, 'Version'), version);
+    const time = run('env', 'TZ=UTC', 'git', 'log', '-1', '--format=%cd', '--date=format-local:%Y%m%d%H%M%S');
+    assert.equal(run('dpkg-deb', '--field', deb, 'Version'), `${version}+${time}`);
     assert.match(run('dpkg-deb', '--field', deb, 'Depends'), /^nodejs \(>= 20\.19\)/);
     assert.match(readFileSync('package.json', 'utf8'), /"node": ">=20\.19"/);
     const files = run('find', root, '-type', 'f', '-printf', '%P\n').split('\n');

@@ -37,16 +37,6 @@ describe('on Debian 13', { concurrency: 3 }, () => {
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  test("the package's version ends in the time of its commit", () => {
-    const options = { encoding: 'utf8', env: { PATH: process.env['PATH'], TZ: 'UTC' } } as const;
-    const time = execFileSync(
-      'git',
-      ['log', '-1', '--format=%cd', '--date=format-local:%Y%m%d%H%M%S'],
-      options,
-    );
-    assert.equal(execFileSync('dpkg-deb', ['-f', deb, 'Version'], options).split('+')[1], time);
-  });
-
   async function withPackage(t: TestContext, labFlags = ''): Promise<Shell> {
     const sh = await machineWithLab(t, { 'proxwarden.deb': deb }, labFlags);
     t.diagnostic(await sh("dpkg-query -W -f 'nodejs ${Version}' nodejs"));
