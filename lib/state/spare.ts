@@ -27,7 +27,10 @@ export function spareDir(local: string, purpose: 'run' | 'outbox'): string {
 export function createSpareDir(local: string, purpose: 'run' | 'outbox'): string {
   try {
     createDirectory(spareDir(local, purpose), 0o700);
-    return spareDir(local, purpose);
+    // If that directory turns out to have another owner, its substitute is needed.
+    const dir = spareDir(local, purpose);
+    createDirectory(dir, 0o700);
+    return dir;
   } catch (error) {
     throw fileFailure(SPARE_PREFIX, `create ${spareDir(local, purpose)}`, error);
   }
