@@ -1,6 +1,7 @@
 /** Builds `status` from the stored state, once or repeatedly. It makes no API calls and runs no checks. */
 
 import { busyGuests } from '../act/operation/running.ts';
+import { whyNobodyIsAlerted } from '../decide/alert-targets.ts';
 import { displacedGuests } from '../decide/copies/home.ts';
 import { runningTwice } from '../decide/copies/old-copies.ts';
 import { assess } from '../decide/decide.ts';
@@ -87,6 +88,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const assessments = observation === null ? [] : assess(inventory, observation, state);
   const needs = requiredActions(state, busy, only);
   const twice = observation === null ? [] : runningTwice({ inventory, observation, state }, ended);
+  const warnings = [...syncWarnings(inventory, now), ...versionWarnings(state)];
   return {
     at: now,
     lastRunAt: state.lastRunAt,
@@ -146,6 +148,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     limits: { ...inventory.limits, withinHour: failoversWithinHour(state, now) },
     fenceConfirmed: state.fenceConfirmed,
     problems: [...[...twice].flatMap(([name, text]) => (isSelected(name) ? [text] : [])), ...problems],
+    warnings: [whyNobodyIsAlerted(inventory, state) ?? [], warnings].flat(),
     ...revisionOf(inventory),
     [INTERNAL]: {
       hasConflict: assessments.some(
@@ -158,7 +161,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
           ({ guest, copies }) =>
             isSelected(guest.name) && observation?.clusters[(copies.current ?? guest).cluster]?.via === null,
         ),
-      warnings: [...syncWarnings(inventory, now), ...versionWarnings(state)],
+      warnings,
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),
       unprotected: only === undefined ? unprotectedLines(inventory, state, observation) : [],

@@ -123,7 +123,10 @@ export function createHeartbeat({
       const isStuck = hasStuckAlert?.() === true;
       const what = isStuck || FAILED.has(code) ? 'fail' : 'done';
       if (!maySend(what)) return;
-      const lines = [...log, ...(isStuck ? ['an urgent alert is undelivered; run `proxwarden status`'] : [])];
+      const lines = [
+        ...log,
+        ...(isStuck ? ['an urgent alert is undelivered; run `proxwarden notify status`'] : []),
+      ];
       // Pings are sent in sequence, because the monitor uses the last one it receives.
       last = last.then(() => send(what, lines));
     },

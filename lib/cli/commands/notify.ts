@@ -1,6 +1,6 @@
 /** `proxwarden notify`: sends a test message, or lists the queued messages. */
 
-import type { NotifyTarget } from '../../model/inventory/notify.ts';
+import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
@@ -51,7 +51,10 @@ export async function runNotify(
       for (const { target, failure, more } of results)
         printOut(io, failure ?? `${target}: test notification sent${more === null ? '' : `, and ${more}`}`);
     const isUnconfirmed = targets.some(
-      ({ via }, index) => via.kind === 'proxmox' && results[index]?.failure === null,
+      (target, index) =>
+        target.via.kind === 'proxmox' &&
+        mainTargets(inventory.notify.to).includes(target) &&
+        results[index]?.failure === null,
     );
     if (isUnconfirmed && !args.json) await confirmArrival(args, invocation);
     return results.every(({ failure }) => failure === null) ? EXIT.ok : EXIT.failed;

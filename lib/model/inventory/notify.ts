@@ -61,6 +61,12 @@ export interface NotifyTarget {
   readonly statusPage?: string;
 }
 
+/** Proxmox VE's mail often does not leave a home network, so that target counts only if there is no other. */
+export function mainTargets(targets: readonly NotifyTarget[]): readonly NotifyTarget[] {
+  const direct = targets.filter(({ via }) => via.kind !== 'proxmox');
+  return direct.length > 0 ? direct : targets;
+}
+
 export interface NotifyConfig {
   readonly to: readonly NotifyTarget[];
   /** An alert is repeated at this interval while action is required; null: at increasing intervals. */

@@ -1,6 +1,6 @@
 /** Queues notices in the outbox and delivers them. */
 
-import type { NotifyTarget } from '../../model/inventory/notify.ts';
+import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
@@ -49,7 +49,12 @@ export interface NotifierDeps {
 
 export function createNotifier({ targets, outbox, host, progress, runtime }: NotifierDeps): Notifier {
   const failures: string[] = [];
-  let last: Promise<void> = Promise.resolve();
+  const main = mainTargets(targets);
+  // Proxmox VE takes seconds for each message, which must not delay the response to a button.
+  const lanes = [main, targets.filter((target) => !main.includes(target))].map((members) => ({
+    members,
+    last: Promise.resolve(),
+  }));
 
   let buttonsFor: ButtonSource = () => [];
 
@@ -91,11 +96,11 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
     };
   }
 
-  async function flushNow(signal: AbortSignal | undefined): Promise<void> {
-    if (targets.length === 0) return;
-    const due = outbox.take(targets, openEvents());
+  async function flushNow(members: readonly NotifyTarget[], signal: AbortSignal | undefined): Promise<void> {
+    if (members.length === 0) return;
+    const due = outbox.take(targets, openEvents(), members);
     await Promise.all(
-      targets.map(async (target) => {
+      members.map(async (target) => {
         const own = due.filter((entry) => entry.target === target.name);
         for (const entries of groupBy(own, ({ mailedAt }) => mailedAt?.[ownHost()]).values())
           await send(target, entries, signal);
@@ -141,17 +146,17 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
     add: (notices, only) => put(notices, () => (only === undefined ? targets : [only])),
     useButtons: (source) => void (buttonsFor = source),
     recover: (notices) => put(notices, () => (outbox.exists() ? targets : [])),
-    flush(signal) {
-      // Flushes run in sequence. Notices added in the meantime go out with the next one.
-      last = last
-        .then(() => (signal?.aborted === true ? undefined : flushNow(signal)))
-        .catch((error: unknown) => void failures.push(messageOf(error)));
-      return last;
+    async flush(signal) {
+      // A lane's flushes run in sequence. Notices added in the meantime go out with the next one.
+      for (const lane of lanes)
+        lane.last = lane.last
+          .then(() => (signal?.aborted === true ? undefined : flushNow(lane.members, signal)))
+          .catch((error: unknown) => void failures.push(messageOf(error)));
+      await Promise.all(lanes.map(({ last }) => last));
     },
     undelivered: () => failedEntries().map(({ notice }) => notice),
     hasStuckAlert() {
-      const counted = targets.filter(({ via }) => via.kind !== 'proxmox' || targets.length === 1);
-      const stuck = failedEntries().filter(({ target }) => counted.some(({ name }) => name === target));
+      const stuck = failedEntries().filter(({ target }) => main.some(({ name }) => name === target));
       return stuck.length > 0 && asOfNow(stuck).some(({ urgency }) => urgency === 'urgent');
     },
     failures: () => [...new Set(failures.splice(0))],

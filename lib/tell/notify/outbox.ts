@@ -56,9 +56,13 @@ export interface OutboxStore {
   add(notices: readonly Notice[], targets: readonly NotifyTarget[]): void;
   /**
    * Claims the due messages for a minute, so that no other run sends them. Drops messages for removed targets.
-   * `isOpen`: whether a notice waits for the rest of its event.
+   * `isOpen`: whether a notice waits for the rest of its event. `only`: the targets whose messages are claimed.
    */
-  take(targets: readonly NotifyTarget[], isOpen?: (notice: Notice) => boolean): readonly OutboxEntry[];
+  take(
+    targets: readonly NotifyTarget[],
+    isOpen?: (notice: Notice) => boolean,
+    only?: readonly NotifyTarget[],
+  ): readonly OutboxEntry[];
   /** Records the result of claimed messages: null if sent, otherwise the error. Returns the abandoned messages. */
   settle(
     taken: readonly OutboxEntry[],
@@ -110,7 +114,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         for (const { name } of targets) outbox.waiting = withoutTooMany(outbox.waiting, name);
       });
     },
-    take(targets, isOpen = () => false) {
+    take(targets, isOpen = () => false, only = targets) {
       const now = clock.now();
       const names = new Set(targets.map((target) => target.name));
       // Most runs have nothing to send, and need neither the lock nor a write.
@@ -121,7 +125,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         const due = outbox.waiting.filter(
           ({ notBefore }) => notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0),
         );
-        return targets.flatMap((target) => {
+        return only.flatMap((target) => {
           const { send, drop } = bundle(
             target,
             due.filter((entry) => entry.target === target.name),

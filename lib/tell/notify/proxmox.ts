@@ -3,6 +3,7 @@
 import type { ExecResult, Runtime } from '../../model/runtime.ts';
 import { withDeadline } from '../../util/clock.ts';
 import { FailedError } from '../../util/errors.ts';
+import { foreignText } from '../../util/text.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
 
@@ -14,10 +15,17 @@ const LOCAL_MS = 5_000;
 const QUEUE_WAITS_MS = [500, 1500, 3000];
 const SEVERITY = { info: 'info', warning: 'warning', urgent: 'error' } as const;
 
+/** In the service's sandbox, sendmail would wait forever to write there. */
+const MAILDROP = '/var/spool/postfix/maildrop';
+const FAILED = /(could not notify via|skipping disabled) target .*/;
+const NO_TEMPLATE =
+  /`: (failed to render notification|could not render notification|could not load) template/;
+
 /** Prints the names of the targets that only pass mail to Postfix. Proxmox logs each target's result to stderr. */
 const NOTIFY = String.raw`
-use JSON::PP; use PVE::Cluster; use PVE::INotify; use PVE::Notify;
+use filetest 'access'; use JSON::PP; use PVE::Cluster; use PVE::INotify; use PVE::Notify;
 my $given = decode_json(do { local $/; <STDIN> });
+die "cannot use sendmail\n" if -d $ARGV[0] && !-w $ARGV[0];
 PVE::Cluster::cfs_update();
 my $config = PVE::Notify::read_config();
 $| = 1;
@@ -60,7 +68,7 @@ export async function sendThroughProxmox(
   const severity = SEVERITY[message.topic === 'test' ? 'urgent' : message.urgency];
   const stdin = JSON.stringify({ severity, data: { title: mail.subject, text: mail.text } });
   const { exitCode, stdout, stderr, failure, notFound } = await perl(
-    [NOTIFY],
+    [NOTIFY, MAILDROP],
     { stdin, timeoutMs: CALL_MS, signal },
     runtime,
   );
@@ -68,11 +76,12 @@ export async function sendThroughProxmox(
   if (notified.some((name) => !stdout.split('\n').includes(name))) return;
   if (notified.length === 0) {
     // The call needs root, the package's templates, a running pmxcfs, and an interface that is internal.
-    const isBroken = notFound === true || (exitCode ?? 0) !== 0 || /could not notify.*template/.test(stderr);
-    const why = /could not notify.*/.exec(stderr)?.[0] ?? failure;
+    const isBroken = notFound === true || (exitCode ?? 0) !== 0 || NO_TEMPLATE.test(stderr);
+    // The URL of a webhook may be a secret.
+    const why = FAILED.exec(stderr)?.[0].replaceAll(/\w+:\/\/\S+/g, 'URL') ?? failure;
     if (isBroken)
       await withDeadline(runtime.clock, LOCAL_MS, signal, (inner) => runtime.mail(mail, LOCAL_MS, inner));
-    else if (why !== undefined) throw new Error(why);
+    else if (why !== undefined) throw new Error(foreignText(why));
   }
   for (const waitMs of QUEUE_WAITS_MS) {
     await runtime.clock.sleep(waitMs, signal);

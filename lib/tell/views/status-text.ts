@@ -59,6 +59,8 @@ export interface Status {
   readonly limits: Inventory['limits'] & { readonly withinHour: number };
   readonly fenceConfirmed: State['fenceConfirmed'];
   readonly problems: readonly string[];
+  /** About the alert targets, `sync` and the nodes' versions. They do not affect the exit code. */
+  readonly warnings: readonly string[];
   /** Set if `sync` follows the inventory. */
   readonly revision?: Revision;
   readonly [INTERNAL]?: {

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
@@ -25,10 +26,16 @@ const MAILED = 'INFO: notified via target `mail-to-root`\n';
 const PUSHED = 'INFO: notified via target `gotify`\n';
 const REFUSED = 'ERROR: could not notify via target `hook`: connection refused\n';
 const UNRENDERED = 'ERROR: could not notify via target `hook`: failed to render notification template\n';
+const UNRENDERED_8_2 = "ERROR: could not notify via target `hook`: could not load template 'proxwarden'\n";
+const UNKNOWN = "ERROR: could not notify via target 'hook', it does not exist\n";
+const WITH_URL =
+  'ERROR: could not notify via target `hook`: https://ntfy.example/template-x7: status code 403\n';
+/** Not even root can write there. */
+const READ_ONLY = '/proc/self';
 const TITLE = 'wéb {{is}} `down` $0';
 
 /** A node whose notification system logs `log`, and whose mail queue has a mail that arrived at `queuedAt`. */
-function node(t: TestContext, log: string, queuedAt: number) {
+function node(t: TestContext, log: string, queuedAt: number, maildrop?: string) {
   const dir = folder(t, {
     'a.yaml': 'notify: { to: [ proxmox: true ] }',
     'PVE/Notify.pm': NOTIFY,
@@ -55,7 +62,12 @@ function node(t: TestContext, log: string, queuedAt: number) {
     runtime: {
       ...system,
       clock,
-      exec: (request) => system.exec({ ...request, env: { PATH: dir, PERL5LIB: dir, LOG: log } }),
+      exec: (request) =>
+        system.exec({
+          ...request,
+          args: request.args.map((arg) => arg.replace('/var/spool/postfix/maildrop', maildrop ?? dir)),
+          env: { PATH: dir, PERL5LIB: dir, LOG: log },
+        }),
       mail: ({ to }) => Promise.resolve(void mails.push(...to)),
     },
   });
@@ -70,6 +82,9 @@ for (const [name, log, queuedAt, isStuck, mails] of [
   ['only an older mail is queued', MAILED, NOW - 60_000, false, []],
   ['no matcher applies', '', 0, false, []],
   ['the templates are missing', UNRENDERED, 0, false, ['root@localhost']],
+  ['version 8.2 lacks the templates', UNRENDERED_8_2, 0, false, ['root@localhost']],
+  ['a matcher names an unknown target', UNKNOWN, 0, true, []],
+  ['the only target is disabled', "INFO: skipping disabled target 'hook'\n", 0, true, []],
   ['the call breaks', 'die', 0, false, ['root@localhost']],
 ] as const)
   test(`an alert through Proxmox VE, when ${name}`, async (t) => {
@@ -77,6 +92,41 @@ for (const [name, log, queuedAt, isStuck, mails] of [
     await pve.flush();
     assert.deepEqual([pve.notifier.hasStuckAlert(), pve.mails], [isStuck, mails]);
   });
+
+test('a sandboxed service, in which sendmail would hang, mails root by SMTP', async (t) => {
+  const pve = node(t, MAILED, 0, READ_ONLY);
+  await pve.flush();
+  assert.deepEqual([pve.calls(), pve.mails], ['', ['root@localhost']]);
+});
+
+test('an error of Proxmox VE reveals no URL of its targets', async (t) => {
+  const pve = node(t, WITH_URL, 0);
+  await pve.flush();
+  assert.match(pve.notifier.failures().join(), /'hook': URL status code 403$/);
+});
+
+test('a slow Proxmox VE does not delay the next message to another target', async (t) => {
+  const to =
+    "[ proxmox: true, email: { server: 'smtp://mail.example', from: a@example.org, to: b@example.org } ]";
+  const clock = { now: () => NOW, sleep: () => new Promise<void>(() => undefined) };
+  const subjects: string[] = [];
+  const notifier = createNotifier({
+    targets: loadInventory(folder(t, { 'a.yaml': `notify: { to: ${to} }` })).notify.to,
+    outbox: openOutbox(tempFolder(t), { clock }),
+    runtime: {
+      ...systemRuntime({}),
+      clock,
+      exec: () => new Promise(() => undefined),
+      mail: ({ subject }) => Promise.resolve(void subjects.push(subject)),
+    },
+  });
+  for (const title of ['first', 'second']) {
+    notifier.add([about(title, { urgency: 'urgent' })]);
+    void notifier.flush();
+    await setImmediate();
+  }
+  assert.deepEqual(subjects, ['[ProxWarden] first', '[ProxWarden] second']);
+});
 
 test('a queued mail is undelivered until it leaves the queue, and is not sent again', async (t) => {
   const pve = node(t, MAILED, NOW);

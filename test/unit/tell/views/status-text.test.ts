@@ -41,6 +41,7 @@ const status: Status = {
   leftInventory: [],
   notCovered: [],
   homeIsBack: [],
+  warnings: [],
   keptArchives: [],
   drilled: [],
   standbys: [],

@@ -2,7 +2,7 @@
 
 import type { FenceConfig } from '../../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import type { NotifyChannel } from '../../../../model/inventory/notify.ts';
+import { mainTargets, type NotifyChannel } from '../../../../model/inventory/notify.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { getOwn } from '../../../../util/lists.ts';
 import { hostIn } from '../../../../util/url.ts';
@@ -53,7 +53,7 @@ export function dependenciesOf(
   return [
     { kind: 'host', cluster: null, name: '', host: '' },
     ...ofClusters,
-    ...inventory.notify.to.map(({ name, via }): Dependency => ({
+    ...mainTargets(inventory.notify.to).map(({ name, via }): Dependency => ({
       kind: 'notification',
       cluster: null,
       name,

@@ -3,6 +3,7 @@
 import { restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
+import { mainTargets } from '../../../../model/inventory/notify.ts';
 import { finding, groupByNode, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import type { NotVerified } from '../not-verified.ts';
@@ -18,7 +19,7 @@ export function checkDependencies({ inventory, facts, clusters }: DoctorContext)
       const about: Subject = { cluster, kind: 'node', name: node };
       const lost = lossesWithNode(inventory, facts, { cluster, node });
       const alerts = lost.filter(({ kind }) => kind === 'notification');
-      const [alert] = alerts.length === inventory.notify.to.length ? alerts : [];
+      const [alert] = alerts.length === mainTargets(inventory.notify.to).length ? alerts : [];
       const needed = lost.filter(
         (loss) => guests.some((guest) => needs(guest, loss, lost)) && !hasOwnFinding(loss, guests),
       );
@@ -71,7 +72,7 @@ export function unverifiedDependencies({ inventory, facts, clusters }: DoctorCon
       // One target that is known to work is enough.
       const alertsInDoubt =
         [...withNode, ...unlocated].filter(({ kind }) => kind === 'notification').length ===
-        inventory.notify.to.length;
+        mainTargets(inventory.notify.to).length;
       return guests.flatMap((context) =>
         doubts
           .filter((doubt) =>
