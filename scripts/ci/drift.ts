@@ -46,7 +46,7 @@ export async function drift(job: Job): Promise<ExitCode> {
 
   const root = job.checkedOut ? job.cwd : await checkOut(job, join(job.scratch, 'drift'));
   const inventory = loadInventory(resolve(root, job.inventory), { env: job.env });
-  const written = moved.map((guest) => writeHomeNode(inventory, guest));
+  const written = moved.map((guest) => writeHomeNode(inventory, guest, (line) => report(job, line)));
   if ((await git(job, root, 'diff', '--name-only')) !== '') {
     await pushChanges(job, root);
     await postPullRequest(job, { ...post, text: `${found}\n\n${ADVICE}` });

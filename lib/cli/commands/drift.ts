@@ -1,10 +1,8 @@
 /** `proxwarden drift`: lists guests that are away from their home nodes, and records their new homes. */
 
-import { readFileSync } from 'node:fs';
 import { busyGuests } from '../../act/operation/running.ts';
 import { displacedGuests, whyOriginalIsNotCurrent, type DisplacedGuest } from '../../decide/copies/home.ts';
 import { assess } from '../../decide/decide.ts';
-import { withHomeNode } from '../../inventory/edit-home.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { freshObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
@@ -14,9 +12,9 @@ import { toJson } from '../../tell/formats/json.ts';
 import { EXIT, InconclusiveError, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
+import { editInventory, whyNotEditable } from '../edit-inventory.ts';
 import { selectGuests, openInventory } from '../session.ts';
-import { writeOutputFile } from '../terminal/output-file.ts';
-import { printOut } from '../terminal/print.ts';
+import { printOut, printErr } from '../terminal/print.ts';
 
 interface DriftArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -66,7 +64,10 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
   );
   const moved = displacedGuests(assessments, observation)
     .filter(({ container }) => !busy.has(container))
-    .map((guest) => ({ ...guest, written: args.write && writeHomeNode(inventory, guest) }));
+    .map((guest) => ({
+      ...guest,
+      written: args.write && writeHomeNode(inventory, guest, (line) => printErr(io, line)),
+    }));
   if (args.json) io.out(toJson(moved));
   else {
     for (const move of moved) {
@@ -91,13 +92,15 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
 export function writeHomeNode(
   inventory: Inventory,
   { container, at }: Pick<DisplacedGuest, 'container' | 'at'>,
+  warn: (line: string) => void,
 ): boolean {
   const entry = inventory.guests[container];
   if (entry === undefined || entry.cluster !== at.cluster) return false;
-  const text = withHomeNode(readFileSync(entry.file, 'utf8'), container, at.node);
-  if (text === null) return false;
-  writeOutputFile(entry.file, text, 'the file is unchanged; run the command as the owner of the inventory');
-  return true;
+  const edits = [{ file: entry.file, path: ['guests', container, 'home'], set: at.node }];
+  const refusal = whyNotEditable(edits);
+  if (refusal === null) editInventory(edits);
+  else warn(refusal);
+  return refusal === null;
 }
 
 function sentence(

@@ -4,10 +4,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import { ownCluster, withMembers } from '../../../lib/features/setup/install/nodes/own-cluster.ts';
 import { sharedConfigOf } from '../../../lib/features/setup/install/nodes/shared-config.ts';
-import { withClusterNodes } from '../../../lib/features/setup/inventory/edit-all-nodes.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { secretLocations } from '../../../lib/inventory/secret-locations.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
@@ -56,19 +54,4 @@ notify: { to: [webhook: file:secret, ntfy: env:TOPIC] }
   const text = config.get('/etc/pve/priv/proxwarden/inventory/home.yaml') ?? '';
   assert.match(text, /# a comment/);
   assert.equal(withMembers(text, home, LOCAL), text);
-});
-
-test('a fingerprint joins a single one or a list, but no alias', () => {
-  const edit = (text: string): string | null =>
-    withClusterNodes(text, 'home', { endpoints: [], nodes: [], fingerprints: ['B'] });
-  for (const old of ['A', '[A]', '\n      - A # pve1'])
-    assert.deepEqual(parse(edit(`api:\n  tls:\n    fingerprint: ${old}\n`) ?? ''), {
-      api: { tls: { fingerprint: ['A', 'B'] } },
-      shell: 'local',
-    });
-  assert.equal(
-    edit('shell:   local\napi: {tls: {names: [a.example]}}\n'),
-    "shell:   local\napi: {tls: {names: [a.example], fingerprint: 'B'}}\n",
-  );
-  assert.equal(edit('x-pins: &pins [A]\napi: { tls: { fingerprint: *pins } }'), null);
 });

@@ -8,7 +8,6 @@ import { setUpFrequentBackups } from '../../../lib/features/setup/cli/init/backu
 import { writeStorageLists } from '../../../lib/features/setup/cli/init/backups/list-storages.ts';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
-import { withValue } from '../../../lib/features/setup/inventory/edit-values.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import type { StorageSpec } from '../../../lib/lab/spec.ts';
 import { BlockedError } from '../../../lib/util/errors.ts';
@@ -66,7 +65,7 @@ test('waits for the storage, then creates the job once, and uninstall names what
   assert.deepEqual(await root.accounts.roles(), roles);
   assert.equal(
     readFileSync(file, 'utf8'),
-    before.replace(/\bstorage: pbs\b/, 'storage: [pbs, pbs-frequent]'),
+    before.replace(/\bstorage: pbs\b/, 'storage: [ pbs, pbs-frequent ]'),
   );
 
   const inventory = loadInventory(context.dir, { env: {} });
@@ -94,21 +93,6 @@ test('edits the entries of the guests if one has its own storage', async (t) => 
       102: undefined,
     },
   );
-});
-
-test('an edit keeps the rest of the file, and refuses to drop a comment or to follow an alias', () => {
-  const edited = (text: string): string | null => withValue(text, ['a', 'b', 'c'], '[x, y]');
-  assert.equal(
-    edited('a:\n  b:\n    c:\n    - x\n    d: 1 # kept\n'),
-    'a:\n  b:\n    c: [x, y]\n    d: 1 # kept\n',
-  );
-  assert.equal(
-    edited('a:\r\n  id: 1 # kept\r\n  e: 2\r\n'),
-    'a:\r\n  id: 1 # kept\r\n  b: { c: [x, y] }\r\n  e: 2\r\n',
-  );
-  assert.equal(edited('a: { b: { d: 1 } }\n'), 'a: { b: { d: 1, c: [x, y] } }\n');
-  assert.equal(edited('a:\n  b:\n    c:\n      - x # why\n      - z\n'), null);
-  assert.equal(edited('z: &z { c: x }\na: { b: *z }\n'), null);
 });
 
 test("the guided setup of two nodes creates a job on each, to the other node's server", async (t) => {

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { reportTrialWeek } from '../../../lib/features/doctor/cli/trial-week.ts';
 import { enableAutoFailover } from '../../../lib/features/setup/cli/init/enable-auto.ts';
-import { withAutoEnabled } from '../../../lib/inventory/edit-auto.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { DrillResult } from '../../../lib/model/copies/drill.ts';
@@ -54,17 +53,6 @@ containers:
       auto: false
     checks: [{ tcp: "10.0.0.103:80" }]
 `;
-
-test('adds auto: true to an entry, and changes nothing else in the file', () => {
-  const web = withAutoEnabled(YAML, 'web') ?? '';
-  assert.equal(web.replace('    failover: { auto: true }\n', ''), YAML);
-  const db = withAutoEnabled(YAML, 'db') ?? '';
-  assert.equal(db.replace('auto: true, ', ''), YAML);
-  const windows = YAML.replace('containers:', 'guests:').replaceAll('\n', '\r\n');
-  assert.equal(withAutoEnabled(windows, 'web')?.replace('    failover: { auto: true }\r\n', ''), windows);
-  assert.equal(withAutoEnabled(YAML, 'own'), null);
-  assert.equal(withAutoEnabled(YAML, 'nobody'), null);
-});
 
 test('notifies once after a week, and init --auto enables only guests that passed a test restore', async (t) => {
   const folder = tempFolder(t);
@@ -114,5 +102,22 @@ test('notifies once after a week, and init --auto enables only guests that passe
     await enableAutoFailover(inventory, context),
     /^enabled automatic failover for web\nautomatic failover is still off for db and own;[^]*\n\+ {4}failover: \{ auto: true \}\n/,
   );
-  assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), withAutoEnabled(YAML, 'web'));
+  assert.equal(
+    readFileSync(join(dir, 'home.yaml'), 'utf8'),
+    YAML.replace(/vmid: 101.*\n/, '$&    failover: { auto: true }\n'),
+  );
+});
+
+test('init --auto names the anchor that a tested guest shares with an untested one', async (t) => {
+  const dir = join(tempFolder(t), 'inventory');
+  mkdirSync(dir);
+  const text = YAML.replace('{ cooldown', '&usual { cooldown').replace('\n      auto: false', ' *usual');
+  writeFileSync(join(dir, 'home.yaml'), text);
+  const context = setting(dir, {});
+  const clock = new VirtualClock(1_800_000_000_000);
+  recordDrillResult(openState(context.stateDir, { clock }).dir, clock, 'db', PASSED);
+  await assert.rejects(enableAutoFailover(loadInventory(dir, { env: {} }), context), {
+    hint: /&usual.*set `auto: true` in containers\.db\.failover/,
+  });
+  assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), text);
 });

@@ -2,7 +2,7 @@
 
 import { recordedEvents } from '../../../cli/event-log.ts';
 import type { Session } from '../../../cli/session.ts';
-import { withAutoEnabled } from '../../../inventory/edit-auto.ts';
+import { valueIn } from '../../../inventory/edit.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import { ownNode } from '../../../model/inventory/mutual.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -30,7 +30,10 @@ export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: str
   const passed = guests.filter(({ name }) => drilled[name]?.passed != null);
   return new Set(
     passed
-      .filter(({ file, name }) => withAutoEnabled(readRegularText(file), name) !== null)
+      .filter(
+        ({ file, name }) =>
+          valueIn(readRegularText(file), ['guests', name, 'failover', 'auto']) === undefined,
+      )
       .map(({ name }) => name),
   );
 }

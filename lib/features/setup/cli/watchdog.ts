@@ -1,11 +1,10 @@
 /** What `init --watchdog` and `uninstall` share, and the removal of watchdog fencing. */
 
-import { parseDocument } from 'yaml';
 import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster } from '../../../cli/connect.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
+import { editInventory, whyNotEditable, type FileEdit } from '../../../cli/edit-inventory.ts';
 import { openInventory } from '../../../cli/session.ts';
-import { writeOutputFile } from '../../../cli/terminal/output-file.ts';
 import { printErr } from '../../../cli/terminal/print.ts';
 import { watchdogNodes } from '../../../decide/nodes/watchdog.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
@@ -13,11 +12,9 @@ import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import { clusterView } from '../../../observe/cluster/view.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { BlockedError, messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
-import { readRegularText } from '../../../util/read-file.ts';
 import { listed } from '../../../util/text.ts';
 import { formatMoment, MINUTE_MS } from '../../../util/units.ts';
 import { removeSentinels } from '../install/sentinels.ts';
-import { withoutWatchdog } from '../inventory/edit-watchdog.ts';
 
 /** Without resources, an LRM closes its watchdog after 60 rounds of ten seconds, and the manager after 90. */
 const IDLE_AFTER_MS = 16 * MINUTE_MS;
@@ -41,19 +38,17 @@ export async function withQuorateView<T>(
   }
 }
 
-/** Edits the fences of these nodes. Returns false if that is left to the owner, as in a clone that `sync` follows. */
+/** Returns false if the edits are left to the owner, as in a clone that `sync` follows. */
 export function editFences(
   { checkout }: Inventory,
-  { file }: Cluster,
-  nodes: readonly string[],
-  edit: (text: string, node: string) => string | null,
+  edits: readonly FileEdit[],
+  log: (line: string) => void,
 ): boolean {
-  const before = readRegularText(file);
-  const after = nodes.reduce<string | null>((text, node) => text && edit(text, node), before);
-  if (after === before) return true;
-  if (after === null || checkout !== undefined || parseDocument(after).errors.length > 0) return false;
-  writeOutputFile(file, after, 'run the command as the owner of the inventory');
-  return true;
+  if (checkout !== undefined) return edits.length === 0;
+  const refusal = whyNotEditable(edits);
+  if (refusal === null) editInventory(edits);
+  else log(`ProxWarden ${refusal}.`);
+  return refusal === null;
 }
 
 /** Removes the cluster's sentinels, which withdraws the proof. Returns what was removed. */
@@ -83,7 +78,12 @@ export function uninstallWatchdog(
     const removed = await uninstallSentinels(api, view, invocation);
     const nodes = watchdogNodes(cluster);
     if (nodes.length === 0) return removed;
-    if (editFences(inventory, cluster, nodes, withoutWatchdog))
+    const edits = nodes.flatMap((node): FileEdit[] => {
+      const fences = { file: cluster.file, path: ['nodes', node, 'fence'] };
+      const substitute = cluster.nodes[node]?.fence.length === 1 ? [{ ...fences, append: 'manual' }] : [];
+      return [...substitute, { ...fences, remove: 'ha-watchdog' }];
+    });
+    if (editFences(inventory, edits, (line) => printErr(invocation.io, line)))
       return [...removed, `ha-watchdog in ${cluster.file}`];
     printErr(
       invocation.io,

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withHomeNode } from '../../../../lib/inventory/edit-home.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { container, folder, HEAD, linesOf } from '../folder.ts';
 
@@ -29,11 +28,4 @@ test('a name under both keys is reported with both locations, and problems use t
   assert.deepEqual(linesOf(t, `${HEAD}guests:\n${container('web', 102, '    needs: [db]\n')}`), [
     '13:13  guests.web.needs[0]  the inventory has no guest named db  use the name of a guest in the inventory',
   ]);
-});
-
-test('a home node is also written into an entry under guests', () => {
-  assert.equal(
-    withHomeNode('guests: { ha: { vmid: 201 } }', 'ha', 'pve2'),
-    'guests: { ha: { vmid: 201, home: pve2 } }',
-  );
 });

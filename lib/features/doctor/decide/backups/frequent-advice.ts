@@ -65,12 +65,15 @@ export function frequentStorageCommands(base: StorageDefinition): string[] {
 }
 
 /** The value of a guest's `backup` key that lists the new storages, by its keys. */
-export function storageListValues({ guest, byCluster }: StorageLists): (readonly [string[], string])[] {
-  const text = (cluster: string): string => `[${(byCluster.get(cluster) ?? []).join(', ')}]`;
+export function storageListValues({
+  guest,
+  byCluster,
+}: StorageLists): { path: string[]; storages: readonly string[] }[] {
+  const home = byCluster.get(guest.cluster) ?? [];
   return [
-    [['backup', 'storage'], text(guest.cluster)],
-    ...[...byCluster.keys()]
-      .filter((cluster) => text(cluster) !== text(guest.cluster))
-      .map((cluster): [string[], string] => [['backup', 'storageIn', cluster], text(cluster)]),
+    { path: ['backup', 'storage'], storages: home },
+    ...[...byCluster]
+      .filter(([, storages]) => storages.join() !== home.join())
+      .map(([cluster, storages]) => ({ path: ['backup', 'storageIn', cluster], storages })),
   ];
 }

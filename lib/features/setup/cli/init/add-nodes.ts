@@ -1,7 +1,8 @@
 /** Adds the nodes that have joined a cluster to its inventory. */
 
-import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
+import { editInventory, possibleEdits, type FileEdit } from '../../../../cli/edit-inventory.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { valueIn } from '../../../../inventory/edit.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import type { State } from '../../../../model/state/state.ts';
 import type { PveApi } from '../../../../pve/api.ts';
@@ -10,7 +11,6 @@ import { readRegularText } from '../../../../util/read-file.ts';
 import { listed } from '../../../../util/text.ts';
 import { isUnlistedNode } from '../../../doctor/decide/cluster/unlisted-nodes.ts';
 import { isValidName } from '../../inventory/draft/names.ts';
-import { withListItem, withValue } from '../../inventory/edit-values.ts';
 import { endpointAt } from './connect/endpoints.ts';
 import type { InitContext } from './types.ts';
 
@@ -20,14 +20,6 @@ interface KnownCluster {
   readonly api: PveApi;
   readonly names: ClusterNames;
   readonly state: State | null;
-}
-
-interface Edit {
-  readonly file: string;
-  /** Completes "add …". */
-  readonly what: string;
-  /** Null: the operator has to make the edit. */
-  readonly apply: (text: string) => string | null;
 }
 
 /** Returns whether the inventory has changed. */
@@ -50,8 +42,8 @@ export async function offerJoinedNodes(known: KnownCluster, context: InitContext
   }
   const fences = nodes.map((node) => ({
     file: cluster.file,
-    what: `\`${node}: { fence: [manual] }\` to nodes`,
-    apply: (text: string) => withValue(text, ['nodes', node], '{ fence: [ manual ] }', cluster.name),
+    path: ['nodes', node],
+    set: { fence: ['manual'] },
   }));
   const access = await accessEdits(known, joined, context);
   const files = applyEdits([...access, ...fences, ...targetEdits(known, names.nodes)], context);
@@ -63,40 +55,32 @@ export async function offerJoinedNodes(known: KnownCluster, context: InitContext
 }
 
 /** Returns the files that it has written. */
-export function applyEdits(edits: readonly Edit[], { log }: InitContext): string[] {
-  const texts = new Map<string, string>();
-  for (const { file, what, apply } of edits) {
-    const text = apply(texts.get(file) ?? readRegularText(file));
-    if (text === null) log(`In ${file}, add ${what} manually.`);
-    else texts.set(file, text);
-  }
-  for (const [file, text] of texts) writeOutputFile(file, text, 'the file is unchanged');
-  return [...texts.keys()];
+export function applyEdits(edits: readonly FileEdit[], { log }: InitContext): string[] {
+  const { possible, refusals } = possibleEdits(edits);
+  for (const refusal of refusals) log(`Action required: ${refusal}.`);
+  return editInventory(possible);
 }
 
 /** The trusted nodes vouch for the certificate of a new one. */
 async function accessEdits(
-  { cluster: { name: cluster, file, endpoints, tls }, api }: KnownCluster,
+  { cluster: { file, endpoints, tls }, api }: KnownCluster,
   joined: ClusterNames['nodes'],
-  { invocation: { signal } }: InitContext,
-): Promise<Edit[]> {
+  { invocation: { signal }, log }: InitContext,
+): Promise<FileEdit[]> {
   const views = await Promise.all(endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
   const certificates = await api.survey.certificates({ signal });
-  const append = (path: readonly string[], item: string): Edit => ({
-    file,
-    what: `${item} to ${path.join('.')}`,
-    apply: (text) => withListItem(text, path, item, cluster),
-  });
-  return joined.flatMap(({ name, ip }): Edit[] => {
+  return joined.flatMap(({ name, ip }): FileEdit[] => {
     if (views.some(({ node }) => node === name)) return [];
     const [url, pin] = [endpointAt(ip), certificates.get(name)];
     const isPinned = tls.kind === 'fingerprint';
     // A publicly trusted certificate needs a name, and the cluster knows only the address.
-    if (url === undefined || tls.kind === 'system' || (isPinned && pin === undefined))
-      return [{ file, what: `${name} to api.endpoints`, apply: () => null }];
+    if (url === undefined || tls.kind === 'system' || (isPinned && pin === undefined)) {
+      log(`In ${file}, add ${name} to api.endpoints manually.`);
+      return [];
+    }
     return [
-      append(['api', 'endpoints'], url),
-      ...(isPinned && pin !== undefined ? [append(['api', 'tls', 'fingerprint'], pin)] : []),
+      { file, path: ['api', 'endpoints'], append: url },
+      ...(isPinned ? [{ file, path: ['api', 'tls', 'fingerprint'], append: pin }] : []),
     ];
   });
 }
@@ -105,18 +89,19 @@ async function accessEdits(
 export function targetEdits(
   { cluster: { name: cluster }, inventory, state }: Pick<KnownCluster, 'cluster' | 'inventory' | 'state'>,
   members: readonly { readonly name: string }[],
-): Edit[] {
+): FileEdit[] {
   const all = members.map(({ name }) => name).filter((name) => isValidName('node', name));
   const joined = all.filter((node) => isUnlistedNode(inventory, cluster, node));
+  if (joined.length === 0) return [];
   return Object.values(inventory.guests).flatMap(({ name, file, nodes, cluster: home }) => {
     const used = [...joined, ...nodes.map(({ node }) => node), state?.containers[name]?.current?.node];
     if (home !== cluster || nodes.length === 0 || !all.every((node) => used.includes(node))) return [];
-    return joined.map((node) => ({
-      file,
-      what: `${node} to the nodes of ${name}`,
-      apply: (text: string) =>
-        withListItem(text, ['guests', name, 'nodes'], node, cluster) ??
-        withListItem(text, ['containers', name, 'nodes'], node, cluster),
-    }));
+    const path = ['guests', name, 'nodes'];
+    // An entry's list replaces that of the defaults.
+    const inherited = valueIn(readRegularText(file), path) === undefined ? nodes : [];
+    const kept = inherited.map((target) =>
+      target.cluster === cluster ? target.node : `${target.cluster}/${target.node}`,
+    );
+    return [...kept, ...joined].map((node) => ({ file, path, append: node }));
   });
 }

@@ -1,6 +1,7 @@
 /** Offers to protect a cluster from all of its nodes: in a first `init`, for an existing installation, or a new node. */
 
 import { basename, join } from 'node:path';
+import { editInventory } from '../../../../cli/edit-inventory.ts';
 import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
 import { printWarnings } from '../../../../cli/terminal/print.ts';
 import { hasSharedInventory, isSharedInventory } from '../../../../inventory/read/shared-inventory.ts';
@@ -27,7 +28,6 @@ import { applyEdits, targetEdits } from './add-nodes.ts';
 import { askOrDecline } from './ask.ts';
 import { existingInventory, writeSchemaFile } from './inventory-file.ts';
 import { shellUseValues } from './obstacles/root-shell.ts';
-import { setInventoryValues } from './set-values.ts';
 import type { InitArgs, InitContext, InitResult } from './types.ts';
 
 /** A node that has not polled for this long may have been installed again. */
@@ -123,7 +123,7 @@ function sharedFile(file: string): string {
 
 /** Lets the guests that need the root shell use it. */
 function useShell({ cluster, inventory }: Offer): void {
-  setInventoryValues(
+  editInventory(
     shellUseValues(cluster, inventory).map((value) => ({ ...value, file: sharedFile(value.file) })),
   );
 }

@@ -1,10 +1,8 @@
 /** `init --auto` for an existing inventory: enables automatic failover for guests that passed a test restore. */
 
-import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
-import { withAutoEnabled } from '../../../../inventory/edit-auto.ts';
+import { editInventory, possibleEdits } from '../../../../cli/edit-inventory.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { InputError } from '../../../../util/errors.ts';
-import { readRegularText } from '../../../../util/read-file.ts';
 import { listed } from '../../../../util/text.ts';
 import { eligibleForAuto, manualFailoverGuests } from '../../../doctor/cli/trial-week.ts';
 import type { InitContext } from './types.ts';
@@ -19,15 +17,18 @@ export async function enableAutoFailover(
 ): Promise<string> {
   const manualGuests = manualFailoverGuests(inventory);
   const eligible = eligibleForAuto(manualGuests, stateDir);
-  const texts = new Map<string, string>();
-  const enabled: string[] = [];
-  for (const { name, file } of manualGuests.filter((guest) => eligible.has(guest.name))) {
-    const changed = withAutoEnabled(texts.get(file) ?? readRegularText(file), name);
-    if (changed === null) continue;
-    texts.set(file, changed);
-    enabled.push(name);
-  }
-  const remaining = manualGuests.filter(({ name }) => !enabled.includes(name)).map(({ name }) => name);
+  const { possible, refusals } = possibleEdits(
+    manualGuests
+      .filter(({ name }) => eligible.has(name))
+      .map(({ name, file }) => ({ name, file, path: ['guests', name, 'failover', 'auto'], set: true })),
+  );
+  const enabled = possible.map(({ name }) => name);
+  const remaining = manualGuests.map(({ name }) => name).filter((name) => !eligible.has(name));
+  if (enabled.length === 0 && refusals.length > 0)
+    throw new InputError(
+      `automatic failover is still off for ${listed([...eligible])}; nothing was written`,
+      { hint: refusals[0] },
+    );
   if (enabled.length === 0)
     throw new InputError(
       remaining.length === 0
@@ -35,10 +36,7 @@ export async function enableAutoFailover(
         : `${listed(remaining)} ${remaining.length === 1 ? 'has' : 'have'} not passed a test restore, or ${remaining.length === 1 ? 'sets' : 'set'} \`auto: false\`; nothing was written`,
       { hint: remaining.length === 0 ? undefined : `run \`proxwarden drill ${remaining[0] ?? ''}\`` },
     );
-  if (!flags.dryRun)
-    for (const [file, text] of texts)
-      writeOutputFile(file, text, 'the file is unchanged; run the command as the owner of the inventory');
-  const patch = flags.dryRun ? '' : await gitDiff([...texts.keys()], inventory.dir, invocation);
+  const patch = flags.dryRun ? '' : await gitDiff(editInventory(possible), inventory.dir, invocation);
   return [
     `${flags.dryRun ? 'would enable' : 'enabled'} automatic failover for ${listed(enabled, 20)}`,
     ...(remaining.length === 0
@@ -46,6 +44,7 @@ export async function enableAutoFailover(
       : [
           `automatic failover is still off for ${listed(remaining, 20)}; run \`proxwarden drill NAME\` to test a restore`,
         ]),
+    ...refusals,
     ...(patch === '' ? [] : ['', patch]),
   ].join('\n');
 }

@@ -4,6 +4,7 @@
  */
 
 import { INTERRUPTED } from '../../../../cli/terminal/prompt.ts';
+import { withEdits } from '../../../../inventory/edit.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../pve/api.ts';
@@ -13,7 +14,7 @@ import { buildDraft, clusterNameOf } from '../../inventory/draft/build.ts';
 import { isValidName } from '../../inventory/draft/names.ts';
 import { storagesOfChoice } from '../../inventory/draft/storages.ts';
 import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
-import { withRemoteStorages } from '../../inventory/edit-nodes.ts';
+import { remoteStorageEdits } from '../../inventory/edits.ts';
 import { planTokens } from './access/privileges.ts';
 import { selectCluster } from './access/update-privileges.ts';
 import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
@@ -135,8 +136,9 @@ async function initCluster(
       { cluster, inventory: existing, guests, storage: own.storage, asRoot, asksPassword: false },
       context,
     );
-    const text = withRemoteStorages(draftText(draft), restoreStoragesOf(others, existing));
     const file = inventoryFileFor(cluster, dir, existing);
+    const drafted = draftText(draft);
+    const text = withEdits(drafted, remoteStorageEdits(drafted, restoreStoragesOf(others, existing)), file);
     const result = { draft, text, reviews: countReviewMarks(text), file, isNew: true };
     if (flags.dryRun) return { ...result, tokenFile: null };
     writeNewFiles([{ file, text, token }], context);

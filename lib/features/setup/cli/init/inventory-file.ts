@@ -7,8 +7,7 @@ import { inventoryJsonSchema } from '../../../../inventory/schema/file.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { createDirectory } from '../../../../util/directory.ts';
 import { errnoOf, FailedError, InputError, messageOf } from '../../../../util/errors.ts';
-import { readRegularText } from '../../../../util/read-file.ts';
-import { createFile, rewriteFile } from '../../../../util/write-file.ts';
+import { createFile } from '../../../../util/write-file.ts';
 import { writeTokenFile } from './access/token-file.ts';
 import type { ObtainedToken } from './access/token.ts';
 import type { InitContext } from './types.ts';
@@ -110,9 +109,4 @@ export function writeSchemaFile({ dir, log }: Pick<InitContext, 'dir' | 'log'>):
     if (code === undefined) throw error;
     if (code !== 'EEXIST') log(`Cannot write ${file} (${code}). \`proxwarden validate --schema\` prints it.`);
   }
-}
-
-/** Changes the file that this `init` has written. */
-export function editInventoryFile(file: string, edit: (text: string) => string): void {
-  rewriteFile(file, edit(readRegularText(file)));
 }

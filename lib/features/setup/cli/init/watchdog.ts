@@ -24,7 +24,6 @@ import { readQdeviceByNode, summarizeQdevice } from '../../../doctor/observe/qde
 import { checkRootShells } from '../../../doctor/observe/shells.ts';
 import { planSentinels, watchdogObstacles, type WatchdogFacts } from '../../decide/watchdog-setup.ts';
 import { ensureSentinel, findSentinelVms } from '../../install/sentinels.ts';
-import { withDrivers } from '../../inventory/edit-watchdog.ts';
 import { changeBootHold, manualStepLines } from '../boot-hold.ts';
 import { editFences, withQuorateView } from '../watchdog.ts';
 import { withRootClient } from './access/update-privileges.ts';
@@ -155,8 +154,14 @@ async function install(setup: Setup, context: InitContext): Promise<string> {
     ['ha-watchdog', 'manual'].filter(
       (name) => cluster.nodes[node]?.fence.some(({ driver }) => driver === name) !== true,
     );
-  const isListed = editFences(inventory, cluster, nodes, (text, node) =>
-    withDrivers(text, node, lacking(node)),
+  const isListed = editFences(
+    inventory,
+    nodes.flatMap((node) =>
+      lacking(node)
+        .toReversed()
+        .map((prepend) => ({ file: cluster.file, path: ['nodes', node, 'fence'], prepend })),
+    ),
+    log,
   );
   for (const sentinel of sentinels) {
     await ensureSentinel(invocation, api, sentinel, { view, vms });

@@ -1,12 +1,13 @@
 /** Relates the inventory to the cluster of which this host is a node. */
 
 import { X509Certificate } from 'node:crypto';
+import { withEdits } from '../../../../inventory/edit.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { CLUSTER_FS } from '../../../../util/cluster-files.ts';
-import { InputError, trySyscall } from '../../../../util/errors.ts';
+import { trySyscall } from '../../../../util/errors.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
 import { apiUrlAt, hostIn } from '../../../../util/url.ts';
-import { withClusterNodes } from '../../inventory/edit-all-nodes.ts';
+import { localShellEdits } from '../../inventory/edits.ts';
 import type { LocalCluster } from './local-cluster.ts';
 
 /** Names such as pve1 are common, so addresses and certificates come first. */
@@ -22,7 +23,7 @@ export function ownCluster(
   );
 }
 
-/** The text of the cluster's file with `shell: local`, and with the nodes that have joined. Throws InputError. */
+/** The text of the cluster's file with `shell: local`, and with the nodes that have joined. Throws EditRefusedError. */
 export function withMembers(text: string, cluster: Cluster, { members }: LocalCluster): string {
   const { tls, endpoints, nodes, file } = cluster;
   const joined = members.filter(({ name }) => !Object.hasOwn(nodes, name));
@@ -31,15 +32,16 @@ export function withMembers(text: string, cluster: Cluster, { members }: LocalCl
     endpoints.length < members.length ? joined.filter(({ ip }) => !hasEndpoint(cluster, ip)) : [];
   const pinned = tls.kind === 'fingerprint' ? (tls.names === undefined ? members : unlisted) : [];
   const isManual = Object.values(nodes).some(({ fence }) => fence.some(({ driver }) => driver === 'manual'));
-  const edited = withClusterNodes(text, cluster.name, {
-    endpoints: unlisted.flatMap(({ ip }) => (ip === null ? [] : apiUrlAt(ip))),
-    fingerprints: pinned.flatMap(({ name }) => (isPinned(cluster, name) ? [] : (fingerprintOf(name) ?? []))),
-    nodes: joined.flatMap(({ name, ip }) => (isManual && ip !== null ? name : [])),
-  });
-  if (edited !== null) return edited;
-  throw new InputError(`cannot add the new nodes to ${file}`, {
-    hint: 'add them to api.endpoints, api.tls and nodes, and run `proxwarden init --all-nodes`',
-  });
+  const urls = unlisted.flatMap(({ ip }) => (ip === null ? [] : apiUrlAt(ip)));
+  const pins = pinned.flatMap(({ name }) => (isPinned(cluster, name) ? [] : (fingerprintOf(name) ?? [])));
+  const fenced = joined.filter(({ ip }) => isManual && ip !== null);
+  const edits = [
+    ...localShellEdits(text),
+    ...urls.map((append) => ({ path: ['api', 'endpoints'], append })),
+    ...pins.map((append) => ({ path: ['api', 'tls', 'fingerprint'], append })),
+    ...fenced.map(({ name }) => ({ path: ['nodes', name], set: { fence: ['manual'] } })),
+  ];
+  return withEdits(text, edits, file);
 }
 
 function hasEndpoint({ endpoints }: Cluster, ip: string | null): boolean {

@@ -1,6 +1,7 @@
 /** Derives the files in `SHARED_CONFIG` from an inventory on one host. */
 
 import { basename, join, resolve } from 'node:path';
+import { replacements, withEdits } from '../../../../inventory/edit.ts';
 import { readInventoryDirectory } from '../../../../inventory/read/files.ts';
 import { secretLocations } from '../../../../inventory/secret-locations.ts';
 import { readSecret } from '../../../../inventory/secrets.ts';
@@ -9,7 +10,6 @@ import type { Runtime } from '../../../../model/runtime.ts';
 import { ALL_NODES_DIRS, SHARED_CONFIG } from '../../../../system/shared-files.ts';
 import { isOnClusterFs } from '../../../../util/cluster-files.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
-import { withReplacedValues } from '../../inventory/edit-all-nodes.ts';
 import { assertFilesExist } from '../access.ts';
 
 /**
@@ -41,10 +41,12 @@ export function sharedConfigOf(
       return undefined;
     return prefix + store(basename(path), readRegularText(path));
   };
-  for (const { file, text } of readInventoryDirectory(inventory.dir).sources)
+  for (const { file, text } of readInventoryDirectory(inventory.dir).sources) {
+    const edited = edit(basename(file), text);
     texts.set(
       join(ALL_NODES_DIRS.inventory, basename(file)),
-      withReplacedValues(edit(basename(file), text), relocate),
+      withEdits(edited, replacements(edited, relocate), file),
     );
+  }
   return texts;
 }

@@ -300,7 +300,7 @@ class Decorator {
 }
 
 /** Writes a top-level key with its comments. */
-function section(about: readonly string[], value: object, decorate?: (at: Decorator) => void): string {
+export function section(about: readonly string[], value: object, decorate?: (at: Decorator) => void): string {
   const doc = new Document(value);
   decorate?.(new Decorator(doc));
   const text = doc.toString({ lineWidth: 0, singleQuote: true }).trimEnd();

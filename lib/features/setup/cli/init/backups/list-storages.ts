@@ -1,7 +1,7 @@
 /** Adds the storages of the five-minute job to `backup.storage` in the inventory's files. */
 
-import { parseDocument } from 'yaml';
 import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
+import { valueIn, withEdits } from '../../../../../inventory/edit.ts';
 import { InventoryError, loadInventory } from '../../../../../inventory/load.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import type { Inventory, ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
@@ -11,7 +11,6 @@ import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
 import { storageListValues } from '../../../../doctor/decide/backups/frequent-advice.ts';
 import type { StorageLists } from '../../../../doctor/decide/backups/frequent-plan.ts';
-import { withValue } from '../../../inventory/edit-values.ts';
 import type { InitContext } from '../types.ts';
 
 /** The same edits as instructions: `for db and web, set backup.storage to [pbs, pbs-frequent]`. */
@@ -26,7 +25,9 @@ export function storageListInstructions(lists: readonly StorageLists[]): string[
 }
 
 function settingsText(lists: StorageLists): string {
-  return listed(storageListValues(lists).map(([path, value]) => `${path.join('.')} to ${value}`));
+  return listed(
+    storageListValues(lists).map(({ path, storages }) => `${path.join('.')} to [${storages.join(', ')}]`),
+  );
 }
 
 /** Returns the changed files. Throws FailedError with the instructions if the inventory would not have those lists. */
@@ -38,12 +39,7 @@ export function writeStorageLists(
   const hint = `edit it manually: ${storageListInstructions(lists).join('; ')}`;
   const edits = [...groupBy(lists, ({ guest }) => guest.file)].map(([file, inFile]) => {
     const before = readRegularText(file);
-    const after = withStorageLists(before, inFile, inventory);
-    if (after === null)
-      throw new FailedError(`cannot edit backup.storage in ${file} without losing a comment or an alias`, {
-        hint,
-      });
-    return { file, before, after };
+    return { file, before, after: withStorageLists(before, inFile, inventory) };
   });
   const written: typeof edits = [];
   try {
@@ -71,29 +67,24 @@ export function writeStorageLists(
 }
 
 /** Edits the defaults if that suits all guests that inherit them, else the guests' entries. */
-function withStorageLists(
-  text: string,
-  lists: readonly StorageLists[],
-  { guests }: Inventory,
-): string | null {
+function withStorageLists(text: string, lists: readonly StorageLists[], { guests }: Inventory): string {
   const [first] = lists;
   if (first === undefined) return text;
-  const document = parseDocument(text);
-  const entryOf = ({ name }: ProtectedGuest): string[] => [
-    document.hasIn(['guests', name]) ? 'guests' : 'containers',
-    name,
-  ];
   const inherits = (guest: ProtectedGuest): boolean =>
     guest.file === first.guest.file &&
-    ['storage', 'storageIn'].every((key) => !document.hasIn([...entryOf(guest), 'backup', key])) &&
+    ['storage', 'storageIn'].every(
+      (key) => valueIn(text, ['guests', guest.name, 'backup', key]) === undefined,
+    ) &&
     Object.keys(guest.elsewhere).every((cluster) => first.byCluster.has(cluster));
   const isShared =
     groupBy(lists, settingsText).size === 1 &&
-    document.hasIn(['defaults', 'backup', 'storage']) &&
+    valueIn(text, ['defaults', 'backup', 'storage']) !== undefined &&
     Object.values(guests).every((guest) => guest.cluster !== first.guest.cluster || inherits(guest));
-  let changed: string | null = text;
-  for (const each of isShared ? [first] : lists)
-    for (const [path, value] of storageListValues(each))
-      changed &&= withValue(changed, [...(isShared ? ['defaults'] : entryOf(each.guest)), ...path], value);
-  return changed;
+  const edits = (isShared ? [first] : lists).flatMap((each) =>
+    storageListValues(each).map(({ path, storages }) => ({
+      path: [...(isShared ? ['defaults'] : ['guests', each.guest.name]), ...path],
+      set: storages,
+    })),
+  );
+  return withEdits(text, edits, first.guest.file);
 }

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import type { Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { notify } from '../../../../../inventory/schema/notify.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
@@ -10,12 +11,14 @@ import { deliver } from '../../../../../tell/notify/deliver.ts';
 import { testMessage } from '../../../../../tell/notify/message.ts';
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { getOwn } from '../../../../../util/lists.ts';
-import { withNotify } from '../../../inventory/edit-setup.ts';
-import { editInventoryFile, nextInventoryFile, writeInventoryFile } from '../inventory-file.ts';
+import { section } from '../../../inventory/draft/text.ts';
+import { nextInventoryFile, writeInventoryFile } from '../inventory-file.ts';
 import { mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { offerButtons, offerOfflineAccepted } from './buttons.ts';
 import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
+
+const COMMENT = 'Where alerts go. `proxwarden notify test` sends a test.';
 
 type AskTarget = (asker: Prompter) => Promise<DeviceEntry>;
 
@@ -102,7 +105,7 @@ async function addTarget(
   const withButtons = kind === 'ntfy' ? await offerButtons(entry.secret, context.asker, context) : null;
   const target = storeSecret(withButtons ?? entry, kind, result, context);
   if (!result.isNew) return addInNewFile(target, result, context);
-  editInventoryFile(result.file, (text) => withNotify(text, { to: [target] }));
+  editInventory([{ file: result.file, path: ['notify', 'to'], append: target, comment: COMMENT }]);
   if (withButtons !== null) await offerOfflineAccepted(result.file, context.asker, context);
 }
 
@@ -112,7 +115,7 @@ function addInNewFile(target: object, { draft }: Destination, { dir, log }: Init
   const file = existsSync(join(dir, `${name}.yaml`))
     ? nextInventoryFile(name, dir)
     : join(dir, `${name}.yaml`);
-  writeInventoryFile(file, dir, withNotify('', { to: [target] }).trimStart());
+  writeInventoryFile(file, dir, `${section([COMMENT], { notify: { to: [target] } })}\n`);
   log(`wrote the notification target to ${file}`);
 }
 

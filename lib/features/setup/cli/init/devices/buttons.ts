@@ -1,6 +1,6 @@
 /** Offers to confirm failovers with buttons in ntfy, and enables them once one has been pressed. */
 
-import { isMap, parseDocument } from 'yaml';
+import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { loadInventory } from '../../../../../inventory/load.ts';
 import { notify } from '../../../../../inventory/schema/notify.ts';
@@ -9,7 +9,6 @@ import { listed } from '../../../../../util/text.ts';
 import { formatDuration } from '../../../../../util/units.ts';
 import { isGeneratedName, phoneTargets, RANDOM_BYTES, siblingUrl } from '../../../../phone/model/channel.ts';
 import { PRESS_WITHIN_MS, testButton, testReplyPath } from '../../../../phone/tell/round-trip.ts';
-import { editInventoryFile } from '../inventory-file.ts';
 import type { InitContext } from '../types.ts';
 import { trialOf, type DeviceEntry } from './device-entry.ts';
 
@@ -73,21 +72,15 @@ export async function offerOfflineAccepted(
       .split(/[\s,]+/)
       .filter((word) => word !== '');
     if (chosen.every((name) => names.includes(name))) {
-      if (chosen.length > 0) editInventoryFile(file, (text) => withOfflineAccepted(text, chosen));
+      editInventory(
+        chosen.map((name) => ({
+          file: guests[name]?.file ?? file,
+          path: ['guests', name, 'failover', 'proof'],
+          set: 'offline-accepted',
+        })),
+      );
       return;
     }
     log(`Enter some of ${listed(names, 20)}, or nothing.`);
   }
-}
-
-function withOfflineAccepted(text: string, names: readonly string[]): string {
-  const document = parseDocument(text);
-  for (const name of names) {
-    if (!isMap(document.getIn(['guests', name], true)))
-      throw new FailedError(
-        `the entry of ${name} was edited during the setup; set its failover.proof manually`,
-      );
-    document.setIn(['guests', name, 'failover', 'proof'], 'offline-accepted');
-  }
-  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }

@@ -1,13 +1,12 @@
 /** Asks for a heartbeat if a node's failure would cut off all alerts, because the router or their server is a guest. */
 
+import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import { ping } from '../../../../../tell/heartbeat.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
 import { lossText } from '../../../../doctor/decide/dependencies/dependency-text.ts';
 import type { Loss } from '../../../../doctor/decide/dependencies/locate.ts';
 import { lossesWithNode } from '../../../../doctor/decide/predictions/node-failure.ts';
-import { withHeartbeat } from '../../../inventory/edit-setup.ts';
 import type { GuidedSetup, SetupDiagnosis } from '../guided/setup.ts';
-import { editInventoryFile } from '../inventory-file.ts';
 import { storeSecret } from './device-entry.ts';
 
 /** Returns the lines for the summary, which name the nodes whose failure would still be silent. */
@@ -49,7 +48,14 @@ async function askForUrl({ context, result }: GuidedSetup, reasons: readonly str
     const failure = await ping({ kind: 'url', url: secret }, { what: 'done', body: '' }, invocation);
     if (failure === null) {
       const entry = storeSecret({ secret, withReference: (url) => ({ url }) }, 'heartbeat', result, context);
-      editInventoryFile(result.file, (text) => withHeartbeat(text, entry));
+      editInventory([
+        {
+          file: result.file,
+          path: ['heartbeat'],
+          set: entry,
+          comment: 'This monitor alerts when ProxWarden cannot.',
+        },
+      ]);
       return true;
     }
     log(`The heartbeat was not added: ${failure}`);

@@ -1,12 +1,11 @@
 /** Offers to add each node's smart plug as its fence. It only reads the plugs, and never switches one. */
 
+import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { fenceDrivers, readAllPower } from '../../../../../fence/driver.ts';
 import { shelly, tasmota } from '../../../../../inventory/schema/fence-plugs.ts';
 import { InputError } from '../../../../../util/errors.ts';
-import { withFence } from '../../../inventory/edit-setup.ts';
 import { localHostName } from '../connect/local-node.ts';
-import { editInventoryFile } from '../inventory-file.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
 
@@ -55,7 +54,8 @@ export async function offerPlugs(
         const secret = await asker.secret('Password of the plug (not shown; Enter for none):');
         const plug = await identifyPlug(address, secret, context);
         const entry = storeSecret(plug, `${node}-plug`, result, context);
-        editInventoryFile(result.file, (text) => withFence(text, node, entry));
+        // `manual` remains for when the plug does not respond.
+        editInventory([{ file: result.file, path: ['nodes', node, 'fence'], prepend: entry }]);
         owners.set(outlet, node);
         log(
           `The plug of ${node} reports power on. \`proxwarden doctor\` shows how to verify that it powers off ${node}.`,

@@ -1,5 +1,6 @@
 /** The order of the steps that lead from a new inventory to monitored guests. Each asks at most one kind of question. */
 
+import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import { whyNobodyIsAlerted } from '../../../../../decide/alert-targets.ts';
 import { loadInventory } from '../../../../../inventory/load.ts';
 import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
@@ -9,7 +10,6 @@ import { offerBootHold } from '../boot-hold.ts';
 import { offerAlertTarget } from '../devices/alerts.ts';
 import { offerHeartbeat } from '../devices/heartbeat.ts';
 import { offerPlugs } from '../devices/plugs.ts';
-import { editInventoryFile } from '../inventory-file.ts';
 import { offerPairSetup } from '../pair/pair.ts';
 import { offerWatchdog } from '../watchdog.ts';
 import { fixAndTest } from './fix-and-test.ts';
@@ -53,7 +53,7 @@ async function offerDevices({ context, result }: GuidedSetup): Promise<void> {
 function applyAutoFlag({ context, result }: GuidedSetup, diagnosed: SetupDiagnosis): void {
   if (context.flags.auto)
     for (const { file } of [result, result.peer ?? []].flat())
-      editInventoryFile(file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
+      editInventory([{ file, path: ['defaults', 'failover', 'auto'], set: true, comment: '' }]);
   else if (diagnosed.inventory.mutual === undefined)
     context.log(
       '\nProxWarden alerts you when a node fails, and you confirm each failover. To enable automatic failover later, run `proxwarden init --auto`.',

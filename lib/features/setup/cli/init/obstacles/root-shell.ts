@@ -1,6 +1,7 @@
 /** Offers the root shell for the guests that need it, and sets it up. */
 
 import { dirname, join } from 'node:path';
+import { editInventory, type FileEdit } from '../../../../../cli/edit-inventory.ts';
 import type { Cluster, Inventory, ShellConfig } from '../../../../../model/inventory/inventory.ts';
 import type { NodeAddress } from '../../../../../observe/nodes/shell-reads.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
@@ -16,7 +17,6 @@ import { defaultTokenPath } from '../access/token-file.ts';
 import { withRootClient } from '../access/update-privileges.ts';
 import { askOrDecline } from '../ask.ts';
 import { localHostName } from '../connect/local-node.ts';
-import { setInventoryValues, type InventoryValue } from '../set-values.ts';
 import type { InitContext } from '../types.ts';
 
 const COMMAND = '`proxwarden init --root-shell`';
@@ -49,21 +49,20 @@ export async function setUpRootShell(
   apis: readonly PveApi[],
   context: InitContext,
 ): Promise<void> {
-  const values: InventoryValue[] = [];
+  const values: FileEdit[] = [];
   for (const cluster of Object.values(inventory.clusters)) {
     const api = apis.find((each) => each.cluster === cluster.name);
     if (api === undefined) continue;
     const value = await openShell(cluster, api, context);
-    if (cluster.shell === null)
-      values.push({ file: cluster.file, cluster: cluster.name, path: ['shell'], value });
+    if (cluster.shell === null) values.push({ file: cluster.file, path: ['shell'], set: value });
     values.push(...shellUseValues(cluster, inventory));
   }
-  setInventoryValues(values);
+  editInventory(values);
   context.log('The root shell works. Failovers use it for the guests that need it.');
 }
 
 /** Sets the default, unless that could replace the owner's `restoreVia: shell`. */
-export function shellUseValues({ name: cluster, file }: Cluster, inventory: Inventory): InventoryValue[] {
+export function shellUseValues({ name: cluster, file }: Cluster, inventory: Inventory): FileEdit[] {
   const guests = Object.values(inventory.guests).filter((guest) => guest.cluster === cluster);
   const byToken = guests.filter(({ failover }) => failover.restoreVia === 'api');
   const entries =
@@ -72,9 +71,8 @@ export function shellUseValues({ name: cluster, file }: Cluster, inventory: Inve
       : byToken.map((guest) => ({ file: guest.file, path: ['guests', guest.name] }));
   return entries.map((entry) => ({
     ...entry,
-    cluster,
     path: [...entry.path, 'failover', 'restoreVia'],
-    value: 'auto',
+    set: 'auto',
   }));
 }
 

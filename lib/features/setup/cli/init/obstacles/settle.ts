@@ -1,6 +1,7 @@
 /** The step of `init` that settles what guests need beyond a plain restore: first the root shell, then each obstacle. */
 
 import { connectClusters } from '../../../../../cli/connect.ts';
+import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import { printFailure } from '../../../../../cli/terminal/print.ts';
 import { loadInventory } from '../../../../../inventory/load.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
@@ -25,7 +26,6 @@ import {
 import { readPlacedGuests } from '../../../observe/placed-guests.ts';
 import { updateClusterPrivileges } from '../access/update-privileges.ts';
 import { readExistingState } from '../add-guests.ts';
-import { setInventoryValues } from '../set-values.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { askAbout, unknownMountsError, labelOf } from './questions.ts';
 import { askForRootShell, setUpRootShell } from './root-shell.ts';
@@ -121,13 +121,12 @@ async function writeAnswers(
   const { flags, log, rootPasswords } = context;
   if (accepted.length === 0 || flags.dryRun) return;
   const byGuest = [...groupBy(accepted, ({ guest }) => guest)];
-  setInventoryValues(
-    byGuest.flatMap(([{ file, cluster, name }, own]) =>
+  editInventory(
+    byGuest.flatMap(([{ file, name }, own]) =>
       Object.entries(own.reduce<Answer>(withAnswer, {})).map(([key, value]) => ({
         file,
-        cluster,
         path: ['guests', name, 'failover', key],
-        value,
+        set: value,
       })),
     ),
   );

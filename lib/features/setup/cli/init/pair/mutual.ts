@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { connectCluster } from '../../../../../cli/connect.ts';
 import { SYSTEM_DIRS } from '../../../../../cli/directories.ts';
+import { editInventory, type FileEdit } from '../../../../../cli/edit-inventory.ts';
 import { onThisHost } from '../../../../../cli/session.ts';
 import { printOut } from '../../../../../cli/terminal/print.ts';
 import { copyCommands } from '../../../../../inventory/copy-command.ts';
@@ -10,14 +11,13 @@ import { findClone } from '../../../../../inventory/read/clone.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import { memberName, ownNode, peerOf } from '../../../../../model/inventory/mutual.ts';
 import { SERVICE_DIRS } from '../../../../../system/service-paths.ts';
-import { FailedError, InputError } from '../../../../../util/errors.ts';
-import { readRegularText } from '../../../../../util/read-file.ts';
+import { InputError } from '../../../../../util/errors.ts';
 import { listed, shellWord } from '../../../../../util/text.ts';
 import { deployKeyOf, remoteOf } from '../../../install/git.ts';
 import { scheduledInventory } from '../../../install/sync-schedule.ts';
-import { withKeptOnboot, withMutualPair, withOwnAutostart } from '../../../inventory/edit-pair.ts';
+import { OWN_AUTOSTART } from '../../../inventory/edits.ts';
 import { findEssentialGuests } from '../../../observe/essential-guests.ts';
-import { editInventoryFile, existingInventory } from '../inventory-file.ts';
+import { existingInventory } from '../inventory-file.ts';
 import type { InitContext } from '../types.ts';
 import type { StandaloneNode } from './standalone-nodes.ts';
 
@@ -54,29 +54,33 @@ export async function setUpMutual(
   context: InitContext,
 ): Promise<void> {
   const kept = await chooseKeptGuests(inventory, nodes, context);
-  const texts = new Map<string, string>();
-  const edit = (file: string, what: string, change: (text: string) => string | null): void => {
-    const text = change(texts.get(file) ?? readRegularText(file));
-    if (text === null)
-      throw new FailedError(`cannot add ${what} to ${file}; nothing was changed`, {
-        hint: 'add it manually, then run `proxwarden init --pair mutual`',
-      });
-    texts.set(file, text);
-  };
+  const edits: FileEdit[] = [];
   const guests = Object.values(inventory.guests);
   for (const { name, file } of nodes.map(({ cluster }) => cluster)) {
     const own = guests.filter(({ cluster }) => cluster === name);
     if (!own.some(({ failover }) => failover.autostart === 'proxwarden'))
-      edit(file, '`defaults.failover.autostart: proxwarden`', (text) => withOwnAutostart(text, name));
+      edits.push({ file, ...OWN_AUTOSTART });
   }
   for (const { name, file } of guests.filter((guest) => kept.includes(guest.name)))
-    edit(file, `\`failover: { autostart: pve, returnRisk: accepted }\` for ${name}`, (text) =>
-      withKeptOnboot(text, name),
+    edits.push(
+      {
+        file,
+        path: ['guests', name, 'failover', 'autostart'],
+        set: 'pve',
+        comment: 'keeps onboot=1, and runs twice if its node boots after a failover',
+      },
+      { file, path: ['guests', name, 'failover', 'returnRisk'], set: 'accepted' },
     );
   const clusters = nodes.map(({ cluster }) => cluster.name);
   if (inventory.mutual === undefined)
-    edit(nodes.at(-1)?.cluster.file ?? '', '`pair`', (text) => withMutualPair(text, clusters));
-  for (const [file, text] of texts) editInventoryFile(file, () => text);
+    edits.push({
+      file: nodes.at(-1)?.cluster.file ?? '',
+      path: ['pair'],
+      set: { nodes: clusters, mutual: true },
+      comment:
+        'ProxWarden runs on both nodes, and each protects the other. Keep this inventory the same on both.',
+    });
+  editInventory(edits);
   context.log(
     `${listed(clusters)} are now a mutual pair.${kept.length === 0 ? '' : ` onboot stays on for ${listed(kept, 10)}.`}`,
   );

@@ -5,7 +5,7 @@
  */
 
 import { connectCluster } from '../../../../../cli/connect.ts';
-import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
+import { editInventory, whyNotEditable } from '../../../../../cli/edit-inventory.ts';
 import {
   ONBOOT_DELAY_KEY,
   ONBOOT_DELAY_SECONDS,
@@ -14,10 +14,9 @@ import {
 import { switchesPower } from '../../../../../model/inventory/fence.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { FailedError, InputError, PveError } from '../../../../../util/errors.ts';
-import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
 import { setOnbootDelay } from '../../../install/onboot-delay.ts';
-import { withOwnAutostart, withPair } from '../../../inventory/edit-pair.ts';
+import { OWN_AUTOSTART } from '../../../inventory/edits.ts';
 import { updateClusterPrivileges, withRootClient } from '../access/update-privileges.ts';
 import { askOrDecline } from '../ask.ts';
 import { existingInventory } from '../inventory-file.ts';
@@ -115,11 +114,12 @@ function startsOriginals({ guests }: Inventory, { cluster }: StandaloneNode): bo
 }
 
 function setUpManual(nodes: readonly StandaloneNode[], { log }: InitContext): void {
-  for (const { name, file } of nodes.map(({ cluster }) => cluster)) {
-    const text = withOwnAutostart(readRegularText(file), name);
-    if (text === null) log(`Set \`defaults.failover.autostart: proxwarden\` for ${name} in ${file}.`);
+  for (const { file } of nodes.map(({ cluster }) => cluster)) {
+    const edits = [{ file, ...OWN_AUTOSTART }];
+    const refusal = whyNotEditable(edits);
+    if (refusal !== null) log(`Action required: ${refusal}.`);
     else {
-      writeOutputFile(file, text, 'the file is unchanged');
+      editInventory(edits);
       log(`${file} now sets \`autostart: proxwarden\`. The next run turns onboot off.`);
     }
   }
@@ -141,7 +141,22 @@ async function setUpAutomatic(
     );
     const isConfirmed = await askOrDecline(context, 'Do both plugs have that setting?', false);
     const names = clusters.map(({ name }) => name);
-    writeOutputFile(file, withPair(readRegularText(file), names, isConfirmed), 'the file is unchanged');
+    editInventory([
+      {
+        file,
+        path: ['pair'],
+        set: { acceptRisk: 'unseen-power-on' },
+        comment:
+          'Automatic failover between the two nodes. Accepted risk: if a fenced node is powered on while ProxWarden\nis down or cannot reach it, its old guests start while their copies are running (split-brain).',
+      },
+      {
+        file,
+        path: ['pair', 'plugsRestoreLastState'],
+        set: isConfirmed,
+        comment: 'both plugs stay off after a power outage if they were off before',
+      },
+      { file, path: ['pair', 'nodes'], set: names },
+    ]);
     log(`${file} now sets \`pair\`.`);
   }
   if (Object.values(inventory.guests).some(({ failover }) => failover.autostart === 'proxwarden'))

@@ -4,7 +4,7 @@
  */
 
 import { connectCluster } from '../../../../../cli/connect.ts';
-import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
+import { editInventory, possibleEdits } from '../../../../../cli/edit-inventory.ts';
 import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
@@ -12,7 +12,7 @@ import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../..
 import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
 import type { Draft, StorageChoice, SurveyedCluster } from '../../../inventory/draft/draft.ts';
-import { withBackupStorage, withRemoteStorages, withTargetNodes } from '../../../inventory/edit-nodes.ts';
+import { backupStorageEdits, remoteStorageEdits, targetNodeEdits } from '../../../inventory/edits.ts';
 import type { InitContext } from '../types.ts';
 
 /** A stand-alone node of the inventory. */
@@ -91,31 +91,27 @@ export async function offerNewNode(
   const place = `${added.cluster}/${added.nodes.join()}`;
   const { storage, further = [] } = added.backupStorage;
   for (const { cluster, node } of others) {
-    const texts = new Map<string, string>();
-    const names: string[] = [];
-    for (const { name, file, cluster: home } of Object.values(guests)) {
-      if (home !== cluster.name) continue;
-      const changed = withTargetNodes(texts.get(file) ?? readRegularText(file), name, [place, node]);
-      if (changed === null) continue;
-      texts.set(file, changed);
-      names.push(name);
-    }
-    if (names.length === 0) continue;
-    const files = listed([...texts.keys()]);
+    const targets = Object.values(guests)
+      .filter((guest) => guest.cluster === cluster.name)
+      .flatMap(({ name, file }) =>
+        targetNodeEdits(readRegularText(file), name, [place, node]).map((edit) => ({ ...edit, file, name })),
+      );
+    if (targets.length === 0) continue;
+    const names = [...new Set(targets.map(({ name }) => name))];
+    const files = listed([...new Set(targets.map(({ file }) => file))]);
     log(
       `\nThere is no target node for ${listed(names, 10)} on ${node} yet. ${place} can be added as a target node in ${files}.`,
     );
     const isWanted = flags.yes || (asker !== null && (await askYesNo(asker, 'Add the target node?', true)));
     if (isWanted) {
-      let isExtended = false;
-      for (const [file, text] of texts) {
-        const extended = withBackupStorage(text, storage, further);
-        isExtended ||= extended !== text;
-        const restoreStorages = { [added.cluster]: added.restoreStorage.storage };
-        writeOutputFile(file, withRemoteStorages(extended, restoreStorages), 'the file is unchanged');
-      }
-      log(`Updated ${files}.`);
-      if (isExtended)
+      const { file } = cluster;
+      const text = readRegularText(file);
+      const backups = backupStorageEdits(text, storage, further);
+      const disks = remoteStorageEdits(text, { [added.cluster]: added.restoreStorage.storage });
+      const { possible, refusals } = possibleEdits([...backups, ...disks].map((edit) => ({ ...edit, file })));
+      log(`Updated ${listed(editInventory([...targets, ...possible]))}.`);
+      for (const refusal of refusals) log(`Action required: ${refusal}.`);
+      if (backups.length > 0)
         log(
           `${added.cluster} backs up the copies to ${storage}, so ${cluster.name} now reads that storage too. To allow that, run \`proxwarden init --rights --cluster ${cluster.name}\`.`,
         );
