@@ -8,8 +8,8 @@ import * as z from 'zod';
 import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
 import { readInventory } from '../../scenarios/harness/inventory.ts';
-import { NTFY_HOST, NTFY_TOPIC } from '../../scenarios/harness/ntfy.ts';
-import { plain } from '../../scenarios/harness/programs.ts';
+import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
+import { here, plain } from '../../scenarios/harness/programs.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
@@ -18,12 +18,13 @@ import { password } from '../../secrets.ts';
 const SHOW = /<!-- show\n([\s\S]*?)-->\n(?:\n?```console\n[\s\S]*?\n```\n)?/g;
 const ONLY = /^only \/(.*?)\/(?: until \/(.*)\/)?$/;
 const REPLY = /^reply \/(.*)\/ (.+)$/;
+const POLL = /^poll (\d+)$/;
 const LOG_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d (?=\w+:)/;
 const COLUMNS = 80;
 const FOLDER = join('test', 'integration', 'docs', 'runbook');
 const SECRETS: Readonly<Record<string, string>> = {
   PASSWORD: password('root'),
-  TOPIC: `http://${NTFY_HOST}/${NTFY_TOPIC}`,
+  TOPIC: `http://${NTFY_HOST}/alerts`,
 };
 
 /** A command or a notification, as a reader sees it. */
@@ -34,7 +35,7 @@ interface Shown {
 
 type Reply = readonly [question: RegExp, answer: string];
 
-interface OpenStage {
+export interface OpenStage {
   readonly stage: Stage;
   readonly shown: Shown[];
   /** The answers for the next command, which then has a terminal. */
@@ -66,8 +67,9 @@ export function openStage(directory = FOLDER): OpenStage {
   const world = WorldFile.parse(parse(readFileSync(join(directory, 'world.yaml'), 'utf8')));
   const isNew = !existsSync(join(directory, 'inventory.yaml'));
   const stage = new Stage(world, { inventory: isNew ? '' : readInventory(directory) });
+  const inventory = join(stage.folder, 'inventory', 'home.yaml');
   if (isNew) {
-    rmSync(join(stage.folder, 'inventory', 'home.yaml'));
+    rmSync(inventory);
     stage.certificatesEnd = Date.UTC(2028, 10, 1);
     stage.ntfy.onReceived = ({ actions }) => {
       if (actions.some(({ label }) => label === 'Test button')) stage.ntfy.press(/Test button/);
@@ -97,9 +99,16 @@ export function openStage(directory = FOLDER): OpenStage {
     };
     const runtime = { ...start.runtime, env: { ...start.runtime.env, SUDO_USER: 'root' } };
     // Without this flag, `init` would write its secrets to this machine's /etc/proxwarden.
-    const argv = command === 'init' ? [...start.argv, '--token-file', 'home.token'] : start.argv;
+    const isFirstInit = command === 'init' && !existsSync(inventory);
+    const argv = isFirstInit ? [...start.argv, '--token-file', 'home.token'] : start.argv;
     const owner = replies.length === 0 ? null : ownerWith(replies.splice(0), say);
-    return plain({ ...start, argv, io, runtime, asker: owner === null ? start.asker : () => owner });
+    return (world.onNodes ? here : plain)({
+      ...start,
+      argv,
+      io,
+      runtime,
+      asker: owner === null ? start.asker : () => owner,
+    });
   };
   return { stage, shown, replies };
 }
@@ -120,8 +129,18 @@ function onThePhone({ ntfy }: Stage): Shown {
   return { title: `(phone) ${last.title}`, lines: [...last.message.split('\n'), ...buttons] };
 }
 
+/** `poll 3` runs the service on all nodes for three minutes. Any other step is that of a scenario. */
+async function perform(stage: Stage, step: string): Promise<void> {
+  const [, minutes] = POLL.exec(step) ?? [];
+  if (minutes === undefined) return carryOut(stage, step);
+  const { who, network } = stage;
+  for (const each of [`cron on ${[...network.nodes.values()].join(' ')}, ${minutes} times`, 'join', 'join'])
+    await carryOut(stage, each);
+  stage.who = who;
+}
+
 /** Executes the steps of one comment, and returns what its `run` and `phone` steps show. */
-async function transcriptOf(
+export async function transcriptOf(
   steps: readonly string[],
   { stage, shown, replies }: OpenStage,
 ): Promise<Shown[]> {
@@ -137,7 +156,7 @@ async function transcriptOf(
     else if (step === 'phone') transcript.push(onThePhone(stage));
     else {
       shown.length = 0;
-      await carryOut(stage, step).catch((error: unknown) => {
+      await perform(stage, step).catch((error: unknown) => {
         const log = stage.finish().split('\n').slice(-60).join('\n');
         throw new Error(`step "${step}" failed:\n${log}`, { cause: error });
       });
@@ -153,9 +172,14 @@ async function transcriptOf(
 }
 
 /** Returns the text with the commands' real output, all from one lab. Rejects if a step fails. */
-export async function executed(text: string, directory = FOLDER): Promise<string> {
+export async function executed(
+  text: string,
+  directory = FOLDER,
+  prepare?: (lab: OpenStage) => Promise<void>,
+): Promise<string> {
   const lab = openStage(directory);
   try {
+    await prepare?.(lab);
     let [result, last] = ['', 0];
     for (const { 0: whole, 1: comment = '', index } of text.matchAll(SHOW)) {
       const steps = z.array(z.string()).parse(parse(comment));

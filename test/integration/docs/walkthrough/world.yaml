@@ -1,4 +1,5 @@
 rootLogin: true
+onNodes: true
 storages:
   - { id: local-lvm, type: lvmthin, content: [rootdir, images] }
   - { id: nas, type: nfs, content: [backup], shared: true, server: 10.0.0.20 }
