@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import * as z from 'zod';
-import { Claim } from '../../../../lib/model/items.ts';
+import { Claim, type Item } from '../../../../lib/model/items.ts';
 import { Remedy } from '../../../../lib/model/remedy.ts';
 import { outgoingMessages } from '../../../../lib/tell/notify/deliver.ts';
 import { forgetSecrets } from '../../../../lib/util/redact.ts';
@@ -96,7 +96,7 @@ class Play {
         at,
         via: 'phone',
         urgency: sent.urgency,
-        items: sent.items,
+        items: this.#byHostname(sent.items),
         text: `${title}\n${message}`,
         buttons,
       });
@@ -160,6 +160,12 @@ class Play {
   /** After a gap, the failures of a guest are counted from zero. */
   get #warmUpMs(): number {
     return (has(this.#sample(), 'down') ? 4 : 2) * MINUTE_MS;
+  }
+
+  /** The lab does not know that an entry was renamed. */
+  #byHostname(items: readonly Item[]): Item[] {
+    const { editor } = this.home;
+    return items.map((item) => ({ ...item, subject: item.subject && editor.withHostnames(item.subject) }));
   }
 
   #sample(): Truth {
@@ -246,7 +252,7 @@ class Play {
       stage.who = host;
       const json =
         via === 'status' ? /^\{[^]*^\}/m.exec((await type('status --json')).output)?.[0] : undefined;
-      const { items } = WithItems.parse(JSON.parse(json ?? '{}'));
+      const items = this.#byHostname(WithItems.parse(JSON.parse(json ?? '{}')).items);
       const { output, code } = await type(lines[via]);
       const text = via === 'page' ? topOfPage(output) : output;
       this.trace.told.push({ at, via, urgency: code === 0 ? 'info' : 'warning', items, text, buttons: [] });

@@ -4,6 +4,7 @@ import { edit, fault, wipeLocalFiles, type Action, type Fault } from './faults.t
 
 const MAINTAIN = '$ maintenance --node NODE --for 2h';
 const END_MAINTENANCE = '$ maintenance end --node NODE';
+const END_GUEST_MAINTENANCE = '$ maintenance end GUEST';
 const SHUT_DOWN = ['shutdown NODE', 30];
 const BOOT = ['revive NODE', 120];
 const FAIL_OVER = ['kill NODE', 130, '$ failover --node NODE'];
@@ -21,6 +22,7 @@ const removeConfigs: Action = ({ stage: { lab, rules } }, { node }) => {
   lab.removeConfigs(node);
 };
 const JOIN: Action[] = [60, replaceDisk, wipeLocalFiles, ({ stage }, { node }) => stage.lab.addNode(node)];
+const NEW_NODE = ['pvecm delnode NODE', removeConfigs, ...JOIN];
 /** Nobody discards the disks of guests that run nowhere else. */
 const ifEvacuated = (...actions: Action[]): Action => ({
   when: (home, { node }) => home.down.length === 0 && !home.isOn(node),
@@ -76,7 +78,7 @@ export const PROCEDURES: Readonly<Record<string, Fault>> = {
 
   'new-disk': fault('power', FAIL_OVER, [ifEvacuated(replaceDisk), ...BOOT, FAIL_BACK]),
   'new-node': fault('power', FAIL_OVER, [
-    ifEvacuated('pvecm delnode NODE', removeConfigs, ...JOIN),
+    ifEvacuated(...NEW_NODE),
     ...BOOT,
     FAIL_BACK,
   ]),
@@ -85,4 +87,24 @@ export const PROCEDURES: Readonly<Record<string, Fault>> = {
     ...BOOT,
     FAIL_BACK,
   ]),
+};
+
+/** The rarer procedures, and further ways to get one wrong. */
+export const VARIANTS: Readonly<Record<string, Fault>> = {
+  'guest-work': fault('guest power', ['$ maintenance GUEST --for 1h', 'break GUEST'], ['fix GUEST', END_GUEST_MAINTENANCE], { trouble: 'broken GUEST' }),
+  'guest-work-late': fault('guest power', ['break GUEST', 200, '$ maintenance GUEST --for 1h'], [END_GUEST_MAINTENANCE, 60, 'fix GUEST'], { trouble: 'broken GUEST' }),
+  'pve-maintenance': fault('power', ['maintain NODE', 70, ...SHUT_DOWN], [...BOOT, 'unmaintain NODE'], { trouble: 'maintenance NODE', only: 'watchdog' }),
+  'pause-late': fault('network pause', ['cut ALL', 60, '$ pause --for 2h'], ['$ unpause', 'mend ALL']),
+  'arm-early': fault('network ha', [...DISARM, 'cut NODE'], ['$ fence arm home', 60, 'mend NODE'], { only: 'watchdog' }),
+  'rolling-reboot': fault('power', ['reboot NODE', 150, 'reboot OTHERS', 90], [], { trouble: 'shutdown' }),
+  'move-and-shutdown': fault('guest power', ['$ failover GUEST --planned', ...SHUT_DOWN], [...BOOT, '$ failback GUEST'], SHUTDOWN),
+  'migrate-and-shutdown': fault('guest power', ['migration of GUEST to pve2', ...SHUT_DOWN], BOOT, SHUTDOWN),
+  'confirm-only': fault('power', ['kill NODE', 130, '$ fence confirm NODE'], BOOT),
+  'one-guest-only': fault('power', ['kill NODE', 130, '$ failover GUEST'], BOOT),
+  'cleanup-early': fault('power', [...FAIL_OVER, CLEAN_UP], [...BOOT, FAIL_BACK]),
+  'keep-original': fault('power', FAIL_OVER, [...BOOT, `${FAIL_BACK} --keep-original`, CLEAN_UP]),
+  'recover-files': fault('guest', '$ restore GUEST --vmid 901', []),
+  drill: fault('guest', '$ drill GUEST', []),
+  'new-token': fault('token', '$ init --new-token', []),
+  'new-node-disarmed': fault('power ha', FAIL_OVER, [...DISARM, ifEvacuated(...NEW_NODE), ...BOOT, '$ fence arm home', '$ init --watchdog', FAIL_BACK], { only: 'watchdog' }),
 };

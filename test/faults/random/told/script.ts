@@ -27,13 +27,14 @@ export class Script {
   constructor(home: Home, fault: Fault, { from, lasts, ...place }: Place & Timing) {
     this.#home = home;
     this.#fault = fault;
-    this.#place = place;
+    this.#place = { ...place, guest: fault.guest ?? place.guest };
     this.dueAt = home.stage.clock.now() + from * 1000;
     this.#actions = [...fault.begin, ...(fault.end.length === 0 ? [] : [lasts, ...fault.end])];
   }
 
   get troubles(): string[] {
-    return this.#isActive && this.#fault.trouble !== undefined ? [this.#filledIn(this.#fault.trouble)] : [];
+    const { risk, trouble = risk && `${risk}?` } = this.#fault;
+    return this.#isActive && trouble !== undefined ? [this.#filledIn(trouble)] : [];
   }
 
   /** The owner has run this command. */
@@ -48,7 +49,7 @@ export class Script {
     this.dueAt = Infinity;
     for (let action = actions.shift(); action !== undefined; action = actions.shift()) {
       // Proxmox VE would refuse the change, so the owner tries again later.
-      const mustWait = typeof action === 'string' && /^(api|stop) /.test(action) && !this.#isManageable();
+      const mustWait = typeof action === 'string' && !this.#isPossible(action);
       if (mustWait) actions.unshift(action);
       if (typeof action === 'number' || mustWait) {
         this.dueAt = home.stage.clock.now() + (typeof action === 'number' ? action : RETRY_SECONDS) * 1000;
@@ -59,9 +60,20 @@ export class Script {
       else if (typeof action === 'object')
         actions.unshift(...(action.when(home, this.#place) ? action.actions : []));
       else if (action.startsWith('$ ')) await type(`proxwarden ${this.#filledIn(action.slice(2))}`);
+      else if (action.startsWith('# ')) await type(this.#filledIn(action.slice(2)));
       else await this.#step(action);
     }
     this.#isActive = false;
+  }
+
+  get #running() {
+    const { containers } = this.#home.stage.lab.status();
+    return containers.find(({ hostname, state }) => hostname === this.#place.guest && state === 'running');
+  }
+
+  #isPossible(action: string): boolean {
+    if (/CURRENT|VMID/.test(action) && this.#running === undefined) return false;
+    return !/^(api|stop|#) /.test(action) || this.#isManageable();
   }
 
   #isManageable(): boolean {
@@ -76,10 +88,8 @@ export class Script {
 
   async #step(step: string): Promise<void> {
     const home = this.#home;
-    const { node, guest } = this.#place;
-    const running = home.stage.lab
-      .status()
-      .containers.find(({ hostname, state }) => hostname === guest && state === 'running');
+    const { node } = this.#place;
+    const running = this.#running;
     if (step.startsWith('stop ') && running !== undefined) this.#copy = guestPath(running.node, running);
     if (step.startsWith('stop ') && running === undefined) this.#actions.length = 0;
     if (step.includes('COPY') && running !== undefined) return;
@@ -98,6 +108,9 @@ export class Script {
       .replace('NODE', node)
       .replace('GUEST', guest)
       .replace('SENTINEL', `99998000${node.slice(-1)}`)
+      .replace('VMID', () => String(this.#running?.vmid))
+      .replace('CURRENT', () => (this.#running ? guestPath(this.#running.node, this.#running) : ''))
+      .replace('ARCHIVE', () => this.#home.stage.backup(102, 1))
       .replace('COPY', this.#copy);
   }
 }

@@ -35,7 +35,7 @@ export function troublesOf(
 
 const SUSPENSIONS = [
   { trouble: 'paused', begin: /^proxwarden pause/, end: /^proxwarden unpause/ },
-  { trouble: 'maintenance', begin: /^proxwarden maintenance --/, end: /^proxwarden maintenance end/ },
+  { trouble: 'maintenance', begin: /^proxwarden maintenance (?!end)/, end: /^proxwarden maintenance end/ },
   { trouble: 'disarmed', begin: /^proxwarden fence disarm/, end: /^proxwarden fence arm/ },
 ];
 
