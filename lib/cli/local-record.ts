@@ -6,9 +6,11 @@ import { followMarkerRule, heldSince, hostBootTime } from '../act/fence/marker-r
 import type { NodeContext } from '../act/fence/repair-database.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { secretLocations } from '../inventory/secret-locations.ts';
+import { parseNodeKey } from '../model/cluster/node-key.ts';
 import type { Reporter } from '../model/events.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { Isolation } from '../model/state/own-node.ts';
+import { readMembership } from '../state/directory/members.ts';
 import { fileFailure, readText, writeDurable } from '../state/durable.ts';
 import {
   isolationOf,
@@ -76,10 +78,12 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
   await withQuorum(context, async () => {
     const outbox = openOutbox(recordDir(state.local), runtime);
     const unsent = outbox.waiting();
-    // The isolation has ended, and with it all that this node has concluded about the others.
+    const isOffline = (place: string): boolean => !readMembership().online.includes(parseNodeKey(place).node);
+    // The isolation has ended, and with it the advice that this node has given.
     for (const { notice, target } of unsent) {
       const to = inventory.notify.to.find(({ name }) => name === target);
-      if (to !== undefined) notifier.add([{ ...asPast(notice), key: `${notice.key} ${target}` }], to);
+      if (to !== undefined)
+        notifier.add([{ ...asPast(notice, isOffline), key: `${notice.key} ${target}` }], to);
     }
     outbox.settle(unsent, null);
   });

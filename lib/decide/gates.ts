@@ -33,6 +33,7 @@ import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { whyNotContinueAlone } from './nodes/two-node.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
 import { afterCableCheck, failOver } from './remedies/failed-node.ts';
+import { removeHaEntryCommand } from './remedies/ha-entries.ts';
 
 /** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */
 export function automaticGates(input: GuestCase): Gate[] {
@@ -245,7 +246,7 @@ function haGate(input: GuestCase): Gate | null {
     return fail(
       'ha',
       `${ha.sid} is managed by Proxmox VE HA (${ha.state})`,
-      `remove the guest from HA (\`ha-manager remove ${ha.sid}\`) or from the inventory`,
+      `remove the guest from HA (\`${removeHaEntryCommand(ha)}\`) or from the inventory`,
     );
   return view?.haProblem === undefined
     ? null

@@ -5,12 +5,13 @@ import type { BackupView } from '../model/cluster/storage.ts';
 import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
 import type { GateName } from '../model/gate-rules.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { joinAdvice, nextStep } from '../model/remedy.ts';
 import { shellWord } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { acceptedBackup } from './backups/choose.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import type { GuestCase } from './decision-input.ts';
-import { stoppingGate } from './gate.ts';
+import { stoppingGate, adviceOf } from './gate.ts';
 
 /** The gate that fails for the same cause, and whose advice would repeat or contradict that of the first. */
 const ALSO_FAILS: Readonly<Partial<Record<GateName, GateName>>> = {
@@ -41,12 +42,14 @@ export function reasonOf(decision: Decision): string {
 }
 
 /** All obstacles, and the steps that remove them, in the same order. */
-export function refusalOf(decision: Decision): { readonly text: string; readonly next?: string } {
+export function refusalOf(decision: Decision): { readonly text: string } & ReturnType<typeof nextStep> {
   const obstacles = obstaclesOf(decision);
-  const steps = new Set(obstacles.flatMap(({ flip }) => flip ?? []));
+  const steps = new Map(
+    obstacles.flatMap((gate) => (gate.flip === null ? [] : [[gate.flip, adviceOf(gate)]])),
+  );
   return {
     text: obstacles.map(({ evidence }) => evidence).join('. Also, ') || decision.why,
-    ...(steps.size === 0 ? {} : { next: [...steps].join('. Also, ') }),
+    ...(steps.size === 0 ? {} : nextStep(joinAdvice([...steps.values()], '. Also, '))),
   };
 }
 

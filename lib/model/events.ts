@@ -6,6 +6,7 @@
 import type { Decision, Verdict } from './decision.ts';
 import type { INTERNAL } from './internal.ts';
 import type { Operation } from './operation.ts';
+import type { Remedy } from './remedy.ts';
 import type { Ending } from './step-names.ts';
 
 export type Event =
@@ -126,6 +127,8 @@ export type Event =
       readonly [INTERNAL]?: Ending;
       /** The next step for the operator. */
       readonly next?: string | undefined;
+      /** The dangerous steps in `next`. */
+      readonly remedies?: Remedy[] | undefined;
       /** As for the start of the operation. */
       readonly since?: number | null;
       /** For a finished failover: the downtime and the data loss. */

@@ -7,6 +7,7 @@ import { DrillResult } from './copies/drill.ts';
 import { Autostart, FailoverAction, Copy } from './decision.ts';
 import { Revision } from './inventory/checkout.ts';
 import { Rehearsal } from './rehearsal.ts';
+import { StoredRemedies } from './remedy.ts';
 
 /** The process that executes an operation. If it has exited, the next run resumes the operation. */
 export const Lease = z.object({
@@ -120,7 +121,9 @@ export const Operation = z.object({
    */
   handedOver: z.object({ times: z.number().int(), done: z.number().int() }).optional(),
   /** Why the operation last had to wait for a later run, the operator's next step, and how many steps were done then. */
-  deferred: z.object({ text: z.string(), next: z.string(), done: z.number().int() }).optional(),
+  deferred: z
+    .object({ text: z.string(), next: z.string(), remedies: StoredRemedies, done: z.number().int() })
+    .optional(),
   /** How many targets have been tried. It is set to the maximum when no other target is to be tried. */
   attempt: z.number().int(),
   steps: z.array(StepRecord),

@@ -1,6 +1,7 @@
 /** Advice that does harm if it is wrong, as data beside its text. Only decide/remedies/ words it. */
 
 import * as z from 'zod';
+import { ProxwardenError } from '../util/errors.ts';
 
 export const Remedy = z.object({
   kind: z.enum(['power-off', 'confirm-off', 'fail-over', 'lower-votes', 'accept-risk', 'disarm']),
@@ -44,6 +45,12 @@ export function advice(texts: TemplateStringsArray, ...parts: readonly AdvicePar
     texts.flatMap((text, index) => [text, ...parts.slice(index, index + 1)]),
     '',
   );
+}
+
+export function hintOf(error: unknown): Advice | null {
+  return error instanceof ProxwardenError && error.hint !== undefined
+    ? { text: error.hint, remedies: z.array(Remedy).parse(error.remedies) }
+    : null;
 }
 
 /** The fields of an alert that contain its advice. */

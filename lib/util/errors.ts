@@ -20,18 +20,23 @@ export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 export class ProxwardenError extends Error {
   readonly exitCode: ExitCode;
   readonly hint: string | undefined;
+  /** The dangerous steps in `hint`; `hintOf` in model/remedy.ts reads them. */
+  readonly remedies: readonly object[];
   /** The message without its subject, for readers who already know the subject. */
   readonly reason: string;
   constructor(message: string, options: ErrorDetails & { exitCode: ExitCode }) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = new.target.name;
     this.exitCode = options.exitCode;
-    this.hint = options.hint;
+    const hint = typeof options.hint === 'string' ? { text: options.hint, remedies: [] } : options.hint;
+    this.hint = hint?.text;
+    this.remedies = hint?.remedies ?? [];
     this.reason = options.reason ?? message;
   }
 }
 
-type ErrorDetails = { hint?: string | undefined; cause?: unknown; reason?: string };
+type Hint = string | { readonly text: string; readonly remedies: readonly object[] } | null;
+type ErrorDetails = { hint?: Hint | undefined; cause?: unknown; reason?: string };
 
 /** The arguments of an error whose message is `SUBJECT: REASON`. */
 export function withSubject(

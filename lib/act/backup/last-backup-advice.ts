@@ -3,7 +3,7 @@
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { fenceForOperation } from '../../decide/remedies/replies.ts';
+import { stopCopyByPower } from '../../decide/remedies/running-node.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
 import { shellWord } from '../../util/text.ts';
@@ -41,7 +41,7 @@ export async function withLastBackupAdvice(
     );
   const age = Math.max(now - backup.at, 0);
   const accept = `proxwarden failover ${guest.name} --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
-  const off = fenceForOperation(inventory, from);
+  const off = `shut down the other guests of ${from.node} and ${stopCopyByPower(inventory, from)}`;
   // A guest that cannot be stopped keeps running until its node is off. The next run then fails it over automatically,
   // if the backup's age is acceptable.
   const advice =

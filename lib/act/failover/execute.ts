@@ -16,6 +16,7 @@ import {
   isRollbackOfFailure,
   phaseOf,
 } from '../../model/phase.ts';
+import { hintOf, nextStep } from '../../model/remedy.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
@@ -181,7 +182,13 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
       recordWait(op, begunAt, context.runtime.clock.now());
       // The alert is sent by a run, which may be another process. Lost quorum has one alert for the whole cluster.
       if (error.hint === undefined || error.cause instanceof NoQuorumError) delete op.deferred;
-      else op.deferred = { text: redact(error.message), next: redact(error.hint), done: countDoneSteps(op) };
+      else
+        op.deferred = {
+          text: redact(error.message),
+          next: redact(error.hint),
+          remedies: nextStep(hintOf(error)).remedies,
+          done: countDoneSteps(op),
+        };
       context.operations.save(op);
       clearHandOver(operation, op);
     }

@@ -6,7 +6,7 @@ import { newerBackupDoubt, newerBackupWithOtherMac } from '../../decide/backups/
 import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { decide } from '../../decide/decide.ts';
-import { blockingGate } from '../../decide/gate.ts';
+import { blockingGate, adviceOf } from '../../decide/gate.ts';
 import { graceLeftMs, graceOverlapMs } from '../../decide/health/grace.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import { reasonOf } from '../../decide/refusal.ts';
@@ -83,7 +83,7 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
     throw new CancelledError(`no longer needed: ${decision?.why ?? 'the guest is not in the inventory'}`);
   if (decision.kind === 'blocked')
     throw new BlockedError(reasonOf(decision), {
-      hint: isConfirmedFailover(op) ? (blockingGate(decision.gates)?.flip ?? undefined) : undefined,
+      hint: isConfirmedFailover(op) ? adviceOf(blockingGate(decision.gates)) : null,
     });
   if (decision.kind !== 'failover' || decision.action === null)
     throw new CancelledError(`a ${decision.kind} in place is now sufficient: ${decision.why}`);

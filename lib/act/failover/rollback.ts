@@ -7,7 +7,7 @@ import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
-import { HIDDEN_CLUSTER_ADVICE, fenceForOperation } from '../../decide/remedies/replies.ts';
+import { fenceForOperation } from '../../decide/remedies/lost-node.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
@@ -16,13 +16,14 @@ import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phase.ts';
+import { advice, hintOf, nextStep, type AdvicePart } from '../../model/remedy.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import {
   BlockedError,
   messageOf,
   DeferredError,
-  ProxwardenError,
+  type ProxwardenError,
   PveError,
   rethrowIfResumable,
   rethrowUnlessStepFailed,
@@ -108,6 +109,7 @@ export async function rollBack(
     },
     { name: 'undo: protection', needed: () => op.data.weProtected, run: (c) => removeBackupProtection(c) },
   ];
+  const begunAt = context.runtime.clock.now();
   const failures = new Map<string, unknown>();
   for (const step of steps) {
     if (!(await step.needed())) continue;
@@ -120,7 +122,8 @@ export async function rollBack(
     }
   }
   const stays = failures.get('undo: source');
-  if (stays instanceof HiddenClusterError) throw deferredError(context, action, stays, HIDDEN_CLUSTER_ADVICE);
+  if (stays instanceof HiddenClusterError)
+    throw deferredError(context, action, stays, hintOf(stays) ?? 'make that cluster reachable');
   const [obstacle] = [
     ...unproven,
     ...proven,
@@ -128,7 +131,7 @@ export async function rollBack(
   ];
   // If the source's own node has failed meanwhile, the operation ends, so that a failover can follow.
   if ((stays instanceof BlockedError || stays instanceof NoQuorumError) && obstacle !== undefined)
-    throw deferredError(context, action, stays, recoverNodeAdvice(context, obstacle));
+    throw deferredError(context, action, stays, recoverNodeAdvice(context, obstacle, begunAt));
   if (
     stays instanceof MissingEvidenceError ||
     (isUnreachableError(stays) && (await isStillOnline(context, action.from)))
@@ -148,7 +151,7 @@ export async function rollBack(
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
     return { status: 'error', whileAlive: true, text: `${text}; ${failsEverywhereAdvice(context)}` };
   if (cause instanceof ActionRequiredError) return { status: 'error', whileAlive: true, text };
-  return { status: 'cancelled', text, next: cause instanceof ProxwardenError ? cause.hint : undefined };
+  return { status: 'cancelled', text, ...nextStep(hintOf(cause)) };
 }
 
 /** Whether a node that has not responded is still a member of its cluster, and so only slow. */
@@ -237,8 +240,13 @@ export async function fenceUnreachableTarget(
     : fenceNode(context, guest, { cluster, node });
 }
 
-function recoverNodeAdvice({ inventory }: OperationContext, { cluster, node }: Target): string {
-  return `bring ${node} back online, or ${fenceForOperation(inventory, { cluster, node })}`;
+function recoverNodeAdvice(
+  { inventory, state }: OperationContext,
+  target: Target,
+  since: number,
+): AdvicePart {
+  const fence = fenceForOperation({ inventory, state: state.read(), target, since });
+  return advice`bring ${target.node} back online, or ${fence}` ?? `keep ${target.node} online`;
 }
 
 /** `todo`: the operator's next step. */
@@ -246,12 +254,12 @@ function deferredError(
   { op }: OperationContext,
   { from }: FailoverAction,
   why: ProxwardenError,
-  todo: string,
+  todo: AdvicePart,
 ): DeferredError {
   return new DeferredError(
     `${op.container}: cannot roll back ${op.id} yet, so ${copyName(from)} stays stopped: ${messageOf(why)}`,
     {
-      hint: `${todo}; the next \`proxwarden check-and-failover\` then starts ${guestLabel(from)} on ${from.node} again`,
+      hint: advice`${todo}; the next \`proxwarden check-and-failover\` then starts ${guestLabel(from)} on ${from.node} again`,
       cause: why,
     },
   );

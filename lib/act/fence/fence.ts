@@ -3,11 +3,11 @@
 import { whyNotFence } from '../../decide/nodes/may-fence.ts';
 import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 import { fenceDoubt } from '../../decide/nodes/wrong-plug.ts';
-import { afterFailedFence } from '../../decide/remedies/replies.ts';
+import { afterFailedFence } from '../../decide/remedies/lost-node.ts';
 import { nodeInMaintenance } from '../../decide/suspensions.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { FenceDriver } from '../../fence/switch.ts';
-import { fencesOf, nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -73,6 +73,7 @@ async function powerOff(
   const { runtime, state, signal } = context;
   const { cluster, node } = at;
   const place = nodeKey({ cluster, node });
+  const since = runtime.clock.now();
   const failures: string[] = [];
   for (const [index, driver] of drivers.entries()) {
     // While an earlier driver was tried, the node may have recovered, or another node may have gone offline.
@@ -109,7 +110,7 @@ async function powerOff(
     );
   }
   throw new BlockedError(`cannot fence ${node}: ${failures.join('; ') || 'no fence device is configured'}`, {
-    hint: afterFailedFence(context.inventory, parseNodeKey(place)),
+    hint: afterFailedFence({ inventory: context.inventory, state: state.read(), target: at, since }),
   });
 }
 

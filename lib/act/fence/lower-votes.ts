@@ -5,7 +5,6 @@ import { proofText } from '../../decide/proof/proof-text.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import type { SurvivingNode } from '../../model/cluster/two-node.ts';
 import type { Copy } from '../../model/decision.ts';
-import { nextStep } from '../../model/remedy.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
@@ -46,7 +45,7 @@ export async function lowerVotes(
   const not = whyNotContinueAlone(view, { inventory, observation, state: state.read() });
   if (not !== null)
     throw new BlockedError(`refusing to lower the expected votes on ${node}: ${not.why}`, {
-      hint: nextStep(not.flip).next,
+      hint: not.flip,
     });
   const proof = proofOf({
     copy: from,

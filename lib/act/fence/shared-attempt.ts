@@ -3,7 +3,7 @@
  * another, the others wait.
  */
 
-import { afterFailedFence } from '../../decide/remedies/replies.ts';
+import { afterFailedFence } from '../../decide/remedies/lost-node.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
@@ -49,7 +49,14 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
       if (waitedFor !== null && record?.failed !== undefined && record.trying === undefined)
         throw new BlockedError(
           `the failover of ${waitedFor} has just failed to fence ${place}, so fencing is not retried yet`,
-          { hint: afterFailedFence(context.inventory, parseNodeKey(place)) },
+          {
+            hint: afterFailedFence({
+              inventory: context.inventory,
+              state: state.read(),
+              target: parseNodeKey(place),
+              since: record.at,
+            }),
+          },
         );
       if (await claim(attempt, await attempt.allowed(), fenced)) return null;
     } else waitedFor = other;

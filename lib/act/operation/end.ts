@@ -48,6 +48,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     [INTERNAL]: endingOf(op),
     text: outcome.text,
     next: outcome.next,
+    remedies: outcome.remedies,
     since: op.data.detectedAt,
     ...failoverCost(op),
     backupAt: op.data.backupAt,

@@ -1,4 +1,5 @@
 import type { RollbackCause, Operation } from '../../model/operation.ts';
+import type { Remedy } from '../../model/remedy.ts';
 import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';
 
 /** Thrown by a step to end the operation quietly, since nothing (more) needs to be done. */
@@ -14,6 +15,8 @@ export interface OperationOutcome {
   readonly text: string;
   /** The operator's next step. */
   readonly next?: string | undefined;
+  /** The dangerous steps in `next`. */
+  readonly remedies?: Remedy[] | undefined;
   /**
    * For `error`: the error state applies only while the guest's node is online. If that node fails, the guest must not
    * stay down because a decision is pending.

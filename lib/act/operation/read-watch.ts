@@ -6,11 +6,12 @@ import {
   whyRequestIsVoid,
   type StandingRequest,
 } from '../../decide/proof/failed-reads.ts';
-import { failOverIfFailed } from '../../decide/remedies/replies.ts';
+import { failOverIfFailed } from '../../decide/remedies/lost-node.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { hasRequestedStart } from '../../model/phase.ts';
+import { advice } from '../../model/remedy.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
@@ -81,13 +82,14 @@ export class ReadWatch<Context extends ActContext> {
 
   /** Throws RequestEndedError if the request is void, and deletes its confirmation, so that nothing else relies on it. */
   async assertStands(request: StandingRequest): Promise<void> {
-    const { state } = this.context;
+    const { inventory, state } = this.context;
     const why = this.responseFrom(request) ?? whyRequestIsVoid(request, state.read());
     if (why === null) return;
     await deleteConfirmation(this.context, request);
     const unpause = state.read().paused === null ? '' : ' and `proxwarden unpause`';
+    const again = failOverIfFailed({ inventory, state: state.read(), target: request, since: request.since });
     throw new RequestEndedError(`the request is void because ${why}`, {
-      hint: `run \`proxwarden status\`${unpause}; ${failOverIfFailed(this.context.inventory, request)}`,
+      hint: advice`run \`proxwarden status\`${unpause}${advice`; ${again}` ?? ''}`,
     });
   }
 }

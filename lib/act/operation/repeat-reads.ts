@@ -5,7 +5,7 @@
 
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
-import { confirmAgain } from '../../decide/remedies/replies.ts';
+import { confirmAgain } from '../../decide/remedies/lost-node.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
@@ -108,7 +108,7 @@ function expiredConfirmationError(context: OperationContext, from: Target): Requ
     confirmationStatus(nodeKey(from), fencesOf(inventory, from), state.read(), at)?.leftMs;
   if ((leftMsAt(op.createdAt) ?? 0) === 0 || leftMsAt(runtime.clock.now()) !== 0) return null;
   return new RequestEndedError(`the confirmation that ${from.node} is powered off has expired`, {
-    hint: confirmAgain(inventory, from),
+    hint: confirmAgain({ inventory, state: state.read(), target: from, since: op.createdAt }),
   });
 }
 

@@ -9,6 +9,7 @@ import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { switchOff } from '../../decide/remedies/failed-node.ts';
+import { removeBlockCommand } from '../../decide/remedies/ha-entries.ts';
 import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -56,7 +57,7 @@ export function keptStoppedFinding(
   const what = `${copyName(current, guest.cluster)} is kept stopped although ${node} is back online, because ${partial.node} failed while ${partial.operation ?? 'another run'} was restoring ${guestLabel(partial)} on it`;
   const todo = isOperationAbandoned(context, partial)
     ? `the guest starts once ${partial.node} is back online or fenced; ${powerOffHint(context, guest, partial, observation)}`
-    : `if no other ProxWarden host is working on this guest, run \`ha-manager remove ${haSid(current)}\` and \`${guestCommand(current, 'start')}\` on ${node}`;
+    : `if no other ProxWarden host is working on this guest, run \`${removeBlockCommand(haSid(current))}\` and \`${guestCommand(current, 'start')}\` on ${node}`;
   return { container: guest.name, text: `${what}; ${todo}`, act: null };
 }
 

@@ -50,7 +50,10 @@ export async function assertMayContinueAlone(
   const { needsTerminal = false } = refusal ?? {};
   if (refusal !== null && !(needsTerminal && isAtTerminal))
     throw new BlockedError(`${refusing}: ${refusal.why}`, {
-      hint: `${refusal.next}${needsTerminal ? ', at a terminal' : ''}`,
+      hint: {
+        text: `${refusal.next}${needsTerminal ? ', at a terminal' : ''}`,
+        remedies: refusal.remedies ?? [],
+      },
     });
   const survivor = observation.clusters[nodes.cluster]?.leftAlone;
   if (survivor === undefined) throw new Error('bug: a lone node without its view was not refused');

@@ -3,6 +3,7 @@
 import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import { trackedGuests } from '../../decide/copies/removed-guests.ts';
+import { removeBlockCommand } from '../../decide/remedies/ha-entries.ts';
 import { haSid } from '../../model/cluster/guest-kind.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
@@ -79,7 +80,7 @@ function autostartBlockText(observation: Observation, { cluster, node, vmid, typ
   const view = observation.clusters[cluster];
   const sid = haSid({ vmid, type });
   if (view !== undefined && (findGuard(view, { node, vmid })?.entry ?? null) !== null)
-    return `its autostart block remains; to remove it, run \`ha-manager remove ${sid}\` on any node`;
+    return `its autostart block remains; to remove it, run \`${removeBlockCommand(sid)}\` on any node`;
   const detail = detailOf(view, { node, vmid });
   if (detail === undefined) return `${node} does not respond, so the copy's onboot setting is unknown`;
   return detail.onboot ? 'it has onboot=1 and starts with its node' : 'it has onboot=0';

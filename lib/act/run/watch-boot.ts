@@ -6,7 +6,7 @@
 
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
-import { fenceForOperation } from '../../decide/remedies/replies.ts';
+import { stopCopyByPower } from '../../decide/remedies/running-node.ts';
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -137,7 +137,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       throw new FailedError(
         `${place.node} has been powered on for ${formatDuration(WATCH_MS)}, and may start the old copies of ${names}: ${problemText(place, exposed)}`,
         {
-          hint: `${consoleSteps(place, exposed)}; or ${fenceForOperation(context.inventory, place)}`,
+          hint: `${consoleSteps(place, exposed)}; or ${stopCopyByPower(context.inventory, place)}`,
         },
       );
     await clock.sleep(

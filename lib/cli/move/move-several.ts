@@ -9,6 +9,7 @@ import { refusalOf } from '../../decide/refusal.ts';
 import type { Decision, FailoverRequest, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { isRollbackOfFailure } from '../../model/phase.ts';
+import { hintOf, nextStep, type Advice, type Remedy } from '../../model/remedy.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { decisionLine } from '../../tell/progress/format.ts';
 import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
@@ -36,13 +37,10 @@ interface Moves {
   readonly requests?: readonly FailoverRequest[] | undefined;
 }
 
-interface MoveResult {
-  readonly container: string;
+interface MoveResult extends SkippedGuest {
   readonly operation: string;
   /** `running`: the operation was interrupted, and the next run resumes it. */
   readonly status: OperationOutcome['status'] | 'running';
-  readonly text: string;
-  readonly next?: string | undefined;
 }
 
 /**
@@ -98,11 +96,11 @@ export async function moveSeveral(
 async function runToEnd(session: Session, op: Operation): Promise<MoveResult> {
   const about = { container: op.container, operation: op.id };
   try {
-    const { status, text, next } = await executeOperation(session, op);
-    return { ...about, status, text, next };
+    const { status, text, next, remedies } = await executeOperation(session, op);
+    return { ...about, status, text, next, remedies };
   } catch (error) {
     rethrowUnlessExpected(error, session.signal);
-    return { ...about, status: 'running', text: messageOf(error), next: error.hint };
+    return { ...about, status: 'running', text: messageOf(error), ...nextStep(hintOf(error)) };
   }
 }
 
@@ -110,6 +108,7 @@ interface SkippedGuest {
   readonly container: string;
   readonly text: string;
   readonly next?: string | undefined;
+  readonly remedies?: readonly Remedy[] | undefined;
 }
 
 function skippedGuest(decision: Decision): SkippedGuest {
@@ -117,10 +116,13 @@ function skippedGuest(decision: Decision): SkippedGuest {
 }
 
 /** The message and hint for guests that were not moved, without duplicates. */
-function notMovedMessage(left: readonly SkippedGuest[], dryRun: boolean): [string, { hint?: string }] {
+function notMovedMessage(left: readonly SkippedGuest[], dryRun: boolean): [string, { hint?: Advice }] {
   const names = left.map(({ container }) => container);
   const all = left.map((guest) => ({ ...guest, title: '' }));
-  const hint = nextSteps(all).join('; ');
+  const hint = { text: nextSteps(all).join('; '), remedies: left.flatMap(({ remedies = [] }) => remedies) };
   const verb = dryRun ? 'would not be' : names.length === 1 ? 'was not' : 'were not';
-  return [`${listed(names)} ${verb} moved: ${reasonsOf({ all }).join('; ')}`, hint === '' ? {} : { hint }];
+  return [
+    `${listed(names)} ${verb} moved: ${reasonsOf({ all }).join('; ')}`,
+    hint.text === '' ? {} : { hint },
+  ];
 }

@@ -27,6 +27,7 @@ import { identifiersOf, whyLeftAlone } from '../copies/identity.ts';
 import { copyName } from '../copies/names.ts';
 import { fail, pass } from '../gate.ts';
 import { proofOf } from '../proof/proof.ts';
+import { removeHaEntryCommand } from '../remedies/ha-entries.ts';
 import type { UniqueData } from './unique-data.ts';
 
 /** How long the current copy must have been in service. */
@@ -156,7 +157,7 @@ export function haEntryObstacle(
   const entry = view?.ha.find((e) => isHaSidOf(e.sid, vmid) && e.state !== harmless);
   return entry === undefined
     ? null
-    : `the HA entry ${entry.sid} (${entry.state}) exists; run \`proxwarden reconcile\` if it is an autostart block, otherwise \`ha-manager remove ${entry.sid}\``;
+    : `the HA entry ${entry.sid} (${entry.state}) exists; run \`${removeHaEntryCommand(entry)}\``;
 }
 
 /**

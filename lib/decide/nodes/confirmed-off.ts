@@ -1,11 +1,9 @@
 /** Validates a manual confirmation that a node is off: its expiry, and the outage that it refers to. Pure. */
 
+import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
 import { nodesToConfirmTogether } from './wrong-plug.ts';
-
-/** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
-export const MEMBERSHIP_LAG_MS = 10_000;
 
 /** Identifies an outage. It changes whenever the node has responded, or ProxWarden has powered it on. */
 export function outageOf({ lastSeenOnline, poweredOnAt, powerCycles }: State, place: string): string {

@@ -4,12 +4,10 @@
  */
 
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import { canPowerOn } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
-
-/** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
-const MEMBERSHIP_LAG_MS = 10_000;
 
 /** The advice to power the node on again. `subject`: how the sentence refers to the node. */
 export function powerOnAdvice(

@@ -6,6 +6,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { hasGuardComment } from '../copies/ha-guard.ts';
+import { removeHaEntryCommand } from '../remedies/ha-entries.ts';
 import { startObjections, type StartInput } from './start.ts';
 
 export interface StartRefusal {
@@ -34,7 +35,7 @@ function fixOf(
         observation.clusters[cluster]?.ha.filter(({ sid }) => isHaSidOf(sid, vmid)) ?? [],
     )
     .filter((entry) => entry.state !== 'ignored' && !hasGuardComment(entry));
-  const commands = entries.map(({ sid }) => `ha-manager remove ${sid}`);
+  const commands = entries.map(removeHaEntryCommand);
   if (detailOfCopy(observation, from)?.onboot === true)
     commands.push(guestCommand(from, 'set', '--onboot 0'));
   const isOnline = apiResponds(observation.clusters[from.cluster], from.node);

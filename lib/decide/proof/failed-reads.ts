@@ -1,11 +1,11 @@
 /** Distinguishes a refusal for lack of fresh reads, which is worth repeating, from a request that has become void. Pure. */
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { State } from '../../model/state/state.ts';
-import { MEMBERSHIP_LAG_MS } from '../nodes/confirmed-off.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { isFresh } from './evidence.ts';

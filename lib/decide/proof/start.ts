@@ -20,6 +20,7 @@ import { allCopies } from '../copies/find-copies.ts';
 import { isEmptiedVm } from '../copies/half-restored.ts';
 import { copyName } from '../copies/names.ts';
 import { orphansOf } from '../copies/orphans.ts';
+import { adviceOf } from '../gate.ts';
 import { claimText, peerClaim } from '../instances.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
 import { decideRetirement } from './autostart-block.ts';
@@ -28,7 +29,11 @@ import { stoppedByJournal, type SeenStopped } from './journaled.ts';
 import { mayRestartAlone } from './lone-restart.ts';
 import { insufficientProofText } from './proof-text.ts';
 import { adviceToRaiseProof, isContradicted, isProofSufficient, proofOf } from './proof.ts';
-import { unreachableClusterProblems } from './unreachable-clusters.ts';
+import {
+  unreachableClusterProblems,
+  clusterVisibilityGate,
+  type UnreachableClustersInput,
+} from './unreachable-clusters.ts';
 
 export interface PlannedStart {
   readonly guest: ProtectedGuest;
@@ -172,11 +177,16 @@ function isLoneRestart(input: StartInput): boolean {
 
 /** Describes unreachable clusters that may contain a newer copy. */
 export function hiddenClusterProblems(input: StartInput): string[] {
-  if (isLoneRestart(input)) return [];
-  const { guest, from, observation, state, now } = input;
-  const cached = state.containers[guest.name];
-  const current = from ?? stoppedByJournal(input)[0] ?? null;
-  return unreachableClusterProblems({ guest, observation, cached, current, now });
+  return isLoneRestart(input) ? [] : unreachableClusterProblems(withKnownCopy(input));
+}
+
+export function hiddenClusterAdvice(input: StartInput): Advice | null {
+  return adviceOf(clusterVisibilityGate(withKnownCopy(input)) ?? undefined);
+}
+
+function withKnownCopy(input: StartInput): StartInput & UnreachableClustersInput {
+  const current = input.from ?? stoppedByJournal(input)[0] ?? null;
+  return { ...input, cached: input.state.containers[input.guest.name], current };
 }
 
 /** The checks that got a response from the guest's addresses. */

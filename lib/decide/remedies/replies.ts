@@ -1,38 +1,11 @@
-/**
- * Advice where no fresh observation exists: an operator has named the node as failed, or an operation has just lost it.
- * Pure.
- */
+/** Replies at a terminal to an operator who has named the node as failed or asked to fence it. Pure. */
 
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
-import { switchesPower } from '../../model/inventory/fence.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { allowConfirmation, failoverNodeCommand, fenceOffCommand, type Clusters } from './failed-node.ts';
-
-export function failOverIfFailed(inventory: Clusters, target: Target, isQualified?: boolean): string {
-  return `if ${target.node} has failed, run \`${failoverNodeCommand(inventory, target, isQualified)}\``;
-}
-
-export function confirmAgain(inventory: Clusters, target: Target): string {
-  return `if ${target.node} is still powered off, confirm that again with \`${failoverNodeCommand(inventory, target)}\``;
-}
+import { allowConfirmation, fenceOffCommand, type Clusters } from './failed-node.ts';
 
 export function verifyAndConfirm(inventory: Clusters, target: Target): string {
   return `make sure that ${target.node} is powered off, then ${allowConfirmation(inventory, [target])}run \`proxwarden fence confirm ${nodeKey(target)}\``;
-}
-
-/** For an operation that cannot end while a copy may be running on the node. */
-export function fenceForOperation(inventory: Clusters, target: Target): string {
-  return fencesOf(inventory, target).some(switchesPower)
-    ? `run \`${fenceOffCommand(inventory, target)}\``
-    : verifyAndConfirm(inventory, target);
-}
-
-export const HIDDEN_CLUSTER_ADVICE =
-  'make that cluster reachable, or verify that it is powered off and run `proxwarden fence confirm NODE`';
-
-/** A fence device that has failed may still report power. */
-export function afterFailedFence(inventory: Clusters, target: Target): string {
-  return `unplug ${target.node}'s power cord, then ${allowConfirmation(inventory, [target])}run \`proxwarden fence confirm ${nodeKey(target)} --despite-power\``;
 }
 
 export function afterPoweredConfirmation(inventory: Clusters, target: Target): string {

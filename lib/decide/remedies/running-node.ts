@@ -1,10 +1,15 @@
-/** The only advice that powers off a node that may work: it has missed a failover, or the owner tests its fence. Pure. */
+/**
+ * The only advice that powers off a node that may work: it has missed a failover, it cannot stop a copy, or the owner
+ * tests its fence. Pure.
+ */
 
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, fencesOf } from '../../model/cluster/node-key.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { type Advice } from '../../model/remedy.ts';
 import { listed } from '../../util/text.ts';
 import { fenceOffCommand, type Clusters } from './failed-node.ts';
+import { verifyAndConfirm } from './replies.ts';
 
 /** `nodes` have missed a failover, and would start guests with old data. */
 export function powerOffOutdated(cluster: string, nodes: readonly string[]): Advice {
@@ -16,4 +21,18 @@ export function powerOffOutdated(cluster: string, nodes: readonly string[]): Adv
 
 export function fenceTestAdvice(inventory: Clusters, target: Target): string {
   return `to test its fence device, shut down its guests, then run \`${fenceOffCommand(inventory, target)}\``;
+}
+
+export function fenceTestSteps(target: Target): [text: string, commands: string[]] {
+  return [
+    'shut down the guests of that node, then power it off and on from here:',
+    ['off', 'on'].map((action) => `proxwarden fence ${action} ${nodeKey(target)} --yes ${target.node}`),
+  ];
+}
+
+/** The last resort against a copy that its node does not stop, or is about to start. */
+export function stopCopyByPower(inventory: Clusters, target: Target): string {
+  return fencesOf(inventory, target).some(switchesPower)
+    ? `run \`${fenceOffCommand(inventory, target)}\``
+    : verifyAndConfirm(inventory, target);
 }

@@ -6,6 +6,10 @@ import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import { advice, type Advice } from '../../model/remedy.ts';
 import { unplug } from './failed-node.ts';
 
+/** Only for a guest of a mutual pair without which ProxWarden could not ask for the confirmation to start it. */
+export const KEEP_ONBOOT =
+  'set failover: { autostart: pve, returnRisk: accepted } and enable "Start at boot"';
+
 function unplugIn(view: ClusterView, node: string): Advice | null {
   return unplug({ observation: { clusters: { [view.cluster]: view } } }, { cluster: view.cluster, node });
 }

@@ -11,3 +11,6 @@ export function apiResponds(view: Pick<ClusterView, 'nodes'> | undefined, node: 
 export function isNodeOnline(view: ClusterView, node: string): boolean {
   return apiResponds(view, node) || view.endpoints.some((e) => e.ok && e.node === node && e.quorate);
 }
+
+/** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
+export const MEMBERSHIP_LAG_MS = 10_000;

@@ -162,7 +162,7 @@ const KNOWN_ERRORS: readonly Entry[] = [
   [
     /volume '([^']+-disk-[^']+)' does not exist/,
     'the guest’s disk $1 no longer exists',
-    'restore the guest with `proxwarden restore NAME`',
+    'check with `pvesm status` on the node whether its storage is mounted',
   ],
   [/interrupted by signal|received interrupt/, 'the task was stopped manually or by a node shutdown'],
   [

@@ -100,10 +100,20 @@ function guestAlerts(
   // Delayed, because later runs retry and may succeed.
   for (const { container, outcome } of outcomes)
     if (outcome.status === 'cancelled' && outcome.next !== undefined && !off.has(container))
-      addTo(reasons, container, { text: outcome.text, next: outcome.next, delayMs: ALERT_DELAY_MS });
+      addTo(reasons, container, {
+        text: outcome.text,
+        next: outcome.next,
+        remedies: outcome.remedies,
+        delayMs: ALERT_DELAY_MS,
+      });
   for (const { id, container, deferred, steps } of running)
     if (deferred?.done === countDoneSteps({ steps }))
-      addTo(reasons, container, { text: deferred.text, next: deferred.next, parts: [id] });
+      addTo(reasons, container, {
+        text: deferred.text,
+        next: deferred.next,
+        remedies: deferred.remedies,
+        parts: [id],
+      });
   for (const { container, text, later, isHarmless, part } of findings)
     if (later !== true)
       addTo(reasons, container, { text, isHarmless, parts: part === undefined ? [] : [part] });

@@ -1,5 +1,6 @@
 /** Compares queued alerts with the present, so that a late message is true when it arrives (invariant 18). Pure. */
 
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';
 import { EARLIER } from '../progress/group-messages.ts';
 import type { Progress } from './bundling.ts';
@@ -14,15 +15,18 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
   return notices
     .filter((notice) => !notices.some((other) => supersedes(other, notice)))
     .map((notice) => {
-      if (isAnswered(notice, present)) return asPast(notice);
-      return isAlert(notice) && (present.state.lastRunAt ?? 0) > notice.at
-        ? refresh(notice, present)
-        : notice;
+      const { lastRunAt, lastSeenOnline } = present.state;
+      const past = asPast(notice, (place) => (lastSeenOnline[place] ?? 0) <= notice.at);
+      if (isAnswered(notice, present)) return past;
+      return isAlert(notice) && (lastRunAt ?? 0) > notice.at ? (refresh(notice, present) ?? past) : notice;
     });
 }
 
-/** An alert without urgency, button or instruction. Its text may contain an instruction too. Events are unchanged. */
-export function asPast(notice: Notice): Notice {
+/**
+ * An alert without urgency, button or instruction. Its text may contain an instruction too. Events are unchanged.
+ * A failover ends the alert about a node, but not its outage, so `isOffline` is asked about each `cluster/node`.
+ */
+export function asPast(notice: Notice, isOffline: (place: string) => boolean): Notice {
   if (!isAlert(notice)) return notice;
   const {
     next: _next,
@@ -32,12 +36,18 @@ export function asPast(notice: Notice): Notice {
     claims,
     ...rest
   } = notice;
+  const earlier = { ...rest, urgency: 'info', title: `${EARLIER}${notice.title}` } as const;
+  const past = claims?.map((claim) => ({ ...claim, state: 'past' as const }));
+  const outage = claims?.find(
+    ({ condition, subject }) => condition === 'node-down' && isOffline(subject ?? ''),
+  );
+  if (outage?.subject == null)
+    return { ...earlier, text: 'This alert was delayed, and no longer applies.', claims: past };
   return {
-    ...rest,
-    urgency: 'info',
-    title: `${EARLIER}${notice.title}`,
-    text: 'This alert was delayed, and no longer applies.',
-    claims: claims?.map((claim) => ({ ...claim, state: 'past' })),
+    ...earlier,
+    text: `This alert was delayed, and its advice no longer applies. ${parseNodeKey(outage.subject).node} has not returned.`,
+    // The guests may still be down. Their failovers report when they are up.
+    claims: [...(past ?? []).filter(({ subject }) => subject === null), outage],
   };
 }
 
@@ -72,16 +82,17 @@ function isAnswered({ action, container, at }: Notice, { state, running }: Progr
   );
 }
 
-function refresh(notice: Notice, { state }: Progress): Notice {
+/** Null: the condition has ended. */
+function refresh(notice: Notice, { state }: Progress): Notice | null {
   const key = conditionOf(notice);
   if (key === undefined) {
     const guest = getOwn(state.containers, notice.container ?? '');
-    return guest?.verdict?.kind === 'healthy' && !guest.down ? asPast(notice) : notice;
+    return guest?.verdict?.kind === 'healthy' && !guest.down ? null : notice;
   }
   const need = getOwn(state.needs, key);
-  if (need === undefined || need.since > notice.at) return asPast(notice);
+  if (need === undefined || need.since > notice.at) return null;
   // A guest's entry is also dormant after one failed read.
-  if (need.dormant === true) return need.container === null ? asPast(notice) : notice;
+  if (need.dormant === true) return need.container === null ? null : notice;
   const { title, text, next, remedies, parts } = need;
   return {
     ...notice,

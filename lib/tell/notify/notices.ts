@@ -230,7 +230,7 @@ function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
 }
 
 function endedNotice(event: Ended, at: number): Notice | null {
-  const { operation, of, container, status, text, next } = event;
+  const { operation, of, container, status, text, next, remedies } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
   const upForMs = event[INTERNAL]?.upForMs ?? 0;
   const usual = ENDS[status];
@@ -256,7 +256,7 @@ function endedNotice(event: Ended, at: number): Notice | null {
     // The guest was checked before the backup of its copy, during which its node may have failed.
     ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
-    ...(next === undefined ? {} : { next }),
+    ...(next === undefined ? {} : { next, remedies }),
   };
 }
 

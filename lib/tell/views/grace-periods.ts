@@ -1,7 +1,7 @@
 /** Describes, for `status`, the offline nodes whose guests are still in their grace period. Pure. */
 
 import { graceLeftMs } from '../../decide/health/grace.ts';
-import { failOverIfFailed } from '../../decide/remedies/replies.ts';
+import { failOverIfFailed } from '../../decide/remedies/lost-node.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -37,9 +37,13 @@ export function graceLines({ inventory, state, nodes, busy, now }: GraceInput): 
       (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
     );
     const name = isAmbiguous ? nodeKey({ cluster, node }) : node;
+    const failOver = failOverIfFailed(
+      { inventory, state, target: { cluster, node }, since: now },
+      isAmbiguous,
+    );
     return [
       `${name} is offline; the grace period of ${listed(waiting.map(({ container }) => container))} ends ${ends} (nodeGrace)`,
-      `  → wait, or ${failOverIfFailed(inventory, { cluster, node }, isAmbiguous)}`,
+      `  → wait${failOver === null ? '' : `, or ${failOver.text}`}`,
     ];
   });
 }

@@ -40,6 +40,8 @@ const stored = (change: Partial<Need> = {}): Partial<State> => ({
 const RAISED = { alert: {} };
 const UNCHANGED = ['urgent', 'present', 'unplug', PLACE];
 const PAST = ['info', 'past', undefined, undefined];
+const STILL_OFFLINE = ['info', 'present', undefined, undefined];
+const BACK = { lastSeenOnline: { [PLACE]: LATER } };
 const MOVED = { ...emptyGuestState(), lastFailoverAt: LATER };
 
 for (const [name, state, expected] of [
@@ -48,13 +50,14 @@ for (const [name, state, expected] of [
   ['a read has failed', stored({ dormant: true }), UNCHANGED],
   ['another guest has moved', { ...stored(), containers: { db: MOVED } }, UNCHANGED],
   ['its advice has changed', stored({ next: 'wait', parts: [] }), ['urgent', 'present', 'wait', undefined]],
-  ['its condition has ended', {}, PAST],
-  ['another outage has begun', stored({ since: LATER, toldAt: null }), PAST],
-  ['the node has returned', { ...stored({ dormant: true }), lastSeenOnline: { [PLACE]: LATER } }, PAST],
+  ['its condition has ended', BACK, PAST],
+  ['it has ended without the node', {}, STILL_OFFLINE],
+  ['another outage has begun', { ...stored({ since: LATER, toldAt: null }), ...BACK }, PAST],
+  ['the node has returned', { ...stored({ dormant: true }), ...BACK }, PAST],
   [
     'its guest has moved since the last poll',
     { ...stored(), lastRunAt: NOW, containers: { web: MOVED } },
-    PAST,
+    STILL_OFFLINE,
   ],
 ] satisfies [string, Partial<State>, unknown[]][])
   test(`an alert is delivered late, and ${name}`, () => {

@@ -15,6 +15,7 @@ import {
   startProblems,
   type PlannedStart,
   type StartInput,
+  hiddenClusterAdvice,
 } from '../../../decide/proof/start.ts';
 import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
@@ -22,6 +23,7 @@ import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { AdvicePart } from '../../../model/remedy.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { BlockedError, FailedError } from '../../../util/errors.ts';
 import type { ActContext } from '../../operation/context.ts';
@@ -45,7 +47,7 @@ export interface StartGateInput extends Omit<PlannedStart, 'ranHere'> {
 /** No evidence forbids the start, but some is missing or stale. `ofCopy`: it concerns only the copy and its node. */
 export class MissingEvidenceError extends BlockedError {
   readonly ofCopy: boolean;
-  constructor(message: string, ofCopy = false, hint?: string) {
+  constructor(message: string, ofCopy = false, hint?: AdvicePart) {
     super(message, { hint });
     this.ofCopy = ofCopy;
   }
@@ -95,13 +97,10 @@ async function evaluateOnce(
   if (against.length > 0) {
     const text = `refusing to start ${guestLabel(input.copy)} on ${input.copy.node}: ${against.map((objection) => objection.text).join('; ')}`;
     const ofCopy = copyObjections(start).length === against.length;
-    if (hiddenClusterProblems(start).length === against.length) throw new HiddenClusterError(text);
+    if (hiddenClusterProblems(start).length === against.length)
+      throw new HiddenClusterError(text, false, hiddenClusterAdvice(start));
     if (against.every(({ lacksEvidence }) => lacksEvidence))
-      throw new MissingEvidenceError(
-        text,
-        ofCopy,
-        against.find(({ next }) => next !== undefined)?.next?.text,
-      );
+      throw new MissingEvidenceError(text, ofCopy, against.find(({ next }) => next !== undefined)?.next);
     throw ofCopy ? new FailedError(text) : new BlockedError(text);
   }
   const [other] = respondingProbes(start);

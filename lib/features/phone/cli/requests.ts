@@ -11,8 +11,9 @@ import { moveSeveral } from '../../../cli/move/move-several.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { hasRebooted, needsAttestation } from '../../../decide/lone-node.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
-import { failOverIfFailed } from '../../../decide/remedies/replies.ts';
+import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { hintOf, nextStep } from '../../../model/remedy.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
 import type { Notice } from '../../../tell/notify/notices.ts';
@@ -49,7 +50,7 @@ export function isAbandoned({ runtime }: Session, { lease }: PhoneRequest): bool
 export function announce(
   { notifier, reporter, runtime }: Session,
   request: Offer,
-  content: Pick<Notice, 'title' | 'text' | 'next'> & { readonly asksAgain: boolean },
+  content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies'> & { readonly asksAgain: boolean },
 ): void {
   const notice = announcement(request, { ...content, at: runtime.clock.now() });
   reporter.report({ kind: 'note', level: 'warn', container: null, text: `${notice.title}. ${notice.text}` });
@@ -78,12 +79,18 @@ export async function carryOutRequest(session: Session): Promise<boolean> {
     await carryOut(session, request);
   } catch (error) {
     rethrowUnlessStepFailed(error, signal);
-    const next = error.hint ?? failOverIfFailed(session.inventory, parseNodeKey(request.place));
-    const asksAgain = request.outage === outageOf(session.state.read(), request.place);
+    const state = session.state.read();
+    const loss = {
+      inventory: session.inventory,
+      state,
+      target: parseNodeKey(request.place),
+      since: request.acceptedAt,
+    };
+    const asksAgain = request.outage === outageOf(state, request.place);
     announce(session, request, {
       title: 'request not completed',
       text: `${error.message}.`,
-      next,
+      ...nextStep(hintOf(error) ?? failOverIfFailed(loss) ?? 'run `proxwarden status`'),
       asksAgain,
     });
     end();

@@ -77,11 +77,7 @@ export const PROCEDURES: Readonly<Record<string, Fault>> = {
   ),
 
   'new-disk': fault('power', FAIL_OVER, [ifEvacuated(replaceDisk), ...BOOT, FAIL_BACK]),
-  'new-node': fault('power', FAIL_OVER, [
-    ifEvacuated(...NEW_NODE),
-    ...BOOT,
-    FAIL_BACK,
-  ]),
+  'new-node': fault('power', FAIL_OVER, [ifEvacuated(...NEW_NODE), ...BOOT, FAIL_BACK]),
   'new-node-old-configs': fault('power', FAIL_OVER, [
     ifEvacuated('pvecm delnode NODE', ...JOIN),
     ...BOOT,
@@ -91,13 +87,33 @@ export const PROCEDURES: Readonly<Record<string, Fault>> = {
 
 /** The rarer procedures, and further ways to get one wrong. */
 export const VARIANTS: Readonly<Record<string, Fault>> = {
-  'guest-work': fault('guest power', ['$ maintenance GUEST --for 1h', 'break GUEST'], ['fix GUEST', END_GUEST_MAINTENANCE], { trouble: 'broken GUEST' }),
-  'guest-work-late': fault('guest power', ['break GUEST', 200, '$ maintenance GUEST --for 1h'], [END_GUEST_MAINTENANCE, 60, 'fix GUEST'], { trouble: 'broken GUEST' }),
-  'pve-maintenance': fault('power', ['maintain NODE', 70, ...SHUT_DOWN], [...BOOT, 'unmaintain NODE'], { trouble: 'maintenance NODE', only: 'watchdog' }),
+  'guest-work': fault(
+    'guest power',
+    ['$ maintenance GUEST --for 1h', 'break GUEST'],
+    ['fix GUEST', END_GUEST_MAINTENANCE],
+    { trouble: 'broken GUEST' },
+  ),
+  'guest-work-late': fault(
+    'guest power',
+    ['break GUEST', 200, '$ maintenance GUEST --for 1h'],
+    [END_GUEST_MAINTENANCE, 60, 'fix GUEST'],
+    { trouble: 'broken GUEST' },
+  ),
+  'pve-maintenance': fault('power', ['maintain NODE', 70, ...SHUT_DOWN], [...BOOT, 'unmaintain NODE'], {
+    trouble: 'maintenance NODE',
+    only: 'watchdog',
+  }),
   'pause-late': fault('network pause', ['cut ALL', 60, '$ pause --for 2h'], ['$ unpause', 'mend ALL']),
-  'arm-early': fault('network ha', [...DISARM, 'cut NODE'], ['$ fence arm home', 60, 'mend NODE'], { only: 'watchdog' }),
+  'arm-early': fault('network ha', [...DISARM, 'cut NODE'], ['$ fence arm home', 60, 'mend NODE'], {
+    only: 'watchdog',
+  }),
   'rolling-reboot': fault('power', ['reboot NODE', 150, 'reboot OTHERS', 90], [], { trouble: 'shutdown' }),
-  'move-and-shutdown': fault('guest power', ['$ failover GUEST --planned', ...SHUT_DOWN], [...BOOT, '$ failback GUEST'], SHUTDOWN),
+  'move-and-shutdown': fault(
+    'guest power',
+    ['$ failover GUEST --planned', ...SHUT_DOWN],
+    [...BOOT, '$ failback GUEST'],
+    SHUTDOWN,
+  ),
   'migrate-and-shutdown': fault('guest power', ['migration of GUEST to pve2', ...SHUT_DOWN], BOOT, SHUTDOWN),
   'confirm-only': fault('power', ['kill NODE', 130, '$ fence confirm NODE'], BOOT),
   'one-guest-only': fault('power', ['kill NODE', 130, '$ failover GUEST'], BOOT),
@@ -106,5 +122,10 @@ export const VARIANTS: Readonly<Record<string, Fault>> = {
   'recover-files': fault('guest', '$ restore GUEST --vmid 901', []),
   drill: fault('guest', '$ drill GUEST', []),
   'new-token': fault('token', '$ init --new-token', []),
-  'new-node-disarmed': fault('power ha', FAIL_OVER, [...DISARM, ifEvacuated(...NEW_NODE), ...BOOT, '$ fence arm home', '$ init --watchdog', FAIL_BACK], { only: 'watchdog' }),
+  'new-node-disarmed': fault(
+    'power ha',
+    FAIL_OVER,
+    [...DISARM, ifEvacuated(...NEW_NODE), ...BOOT, '$ fence arm home', '$ init --watchdog', FAIL_BACK],
+    { only: 'watchdog' },
+  ),
 };

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { guardComment } from '../../../../lib/decide/copies/ha-guard.ts';
 import { adviceOf, stoppingGate } from '../../../../lib/decide/gate.ts';
 import { allOffAdvice, hungNodeAdvice } from '../../../../lib/decide/nodes/prove-off.ts';
 import {
@@ -8,14 +9,30 @@ import {
   failOver,
   switchOff,
   unplug,
+  isWorking,
 } from '../../../../lib/decide/remedies/failed-node.ts';
+import { removeHaEntryCommand } from '../../../../lib/decide/remedies/ha-entries.ts';
+import {
+  afterFailedFence,
+  confirmAgain,
+  failOverIfFailed,
+  fenceForOperation,
+  type Loss,
+} from '../../../../lib/decide/remedies/lost-node.ts';
 import { acceptReturnRisk, lowerVotes } from '../../../../lib/decide/remedies/safeguards.ts';
-import type { Advice, Remedy } from '../../../../lib/model/remedy.ts';
+import { type Advice, type Remedy, hintOf } from '../../../../lib/model/remedy.ts';
 import { commandsIn } from '../../../../lib/tell/notify/items.ts';
+import { BlockedError } from '../../../../lib/util/errors.ts';
 import { world, type World } from '../world.ts';
 
 const PVE1 = { cluster: 'home', node: 'pve1' };
 const NODES = { node: 'pve2', other: 'pve1' };
+
+/** An operation lost pve1 at the time 0. */
+function lost({ inventory, view }: World): Loss {
+  const lastSeenOnline = { 'home/pve1': isWorking(view, 'pve1') ? 60_000 : 5000 };
+  return { inventory, state: { lastSeenOnline }, target: PVE1, since: 0 };
+}
 
 const REMEDIES: Record<string, [(w: World) => Advice | null, Remedy['kind'][]]> = {
   ensureOff: [(w) => ensureOff(w, PVE1), ['power-off']],
@@ -25,6 +42,11 @@ const REMEDIES: Record<string, [(w: World) => Advice | null, Remedy['kind'][]]> 
   confirmOff: [(w) => confirmOff(w, [PVE1]), ['confirm-off']],
   allOffAdvice: [(w) => allOffAdvice(w, [PVE1]), ['power-off', 'confirm-off']],
   hungNodeAdvice: [(w) => hungNodeAdvice(w, PVE1), ['power-off', 'fail-over']],
+  failOverIfFailed: [(w) => failOverIfFailed(lost(w)), ['fail-over']],
+  confirmAgain: [(w) => confirmAgain(lost(w)), ['fail-over']],
+  fenceForOperation: [(w) => fenceForOperation(lost(w.plug('pve1'))), ['power-off']],
+  afterFailedFence: [(w) => afterFailedFence(lost(w)), ['power-off', 'confirm-off']],
+  'the hint of an error': [(w) => hintOf(new BlockedError('', { hint: unplug(w, PVE1) })), ['power-off']],
   lowerVotes: [(w) => lowerVotes({ ...w.view, quorate: false }, NODES), ['power-off', 'lower-votes']],
   acceptReturnRisk: [(w) => acceptReturnRisk(w.view, 'pve1', 'dns'), ['power-off', 'accept-risk']],
 };
@@ -43,6 +65,18 @@ for (const [name, [advise, kinds]] of Object.entries(REMEDIES))
     );
     for (const { subject } of remedies) assert.ok(text.includes(subject.replace('home/', '')), subject);
   });
+
+test('an autostart block is not removed manually while it keeps its guest stopped', () => {
+  const entries = [
+    { state: 'stopped', comment: guardComment('op-1') },
+    { state: 'started', comment: guardComment('op-1') },
+    { state: 'stopped', comment: 'mine' },
+  ] as const;
+  assert.deepEqual(
+    entries.map((entry) => removeHaEntryCommand({ ...entry, sid: 'ct:101' })),
+    ['proxwarden reconcile', 'ha-manager remove ct:101', 'ha-manager remove ct:101'],
+  );
+});
 
 test('the votes are not lowered while a node has quorum', () => {
   assert.equal(lowerVotes(world().dies('pve1').view, NODES), null);

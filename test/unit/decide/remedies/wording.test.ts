@@ -36,22 +36,9 @@ const OTHER_USES: Readonly<Record<string, readonly string[]>> = {
     'features/doctor/decide/cluster/watchdog.ts',
     'features/doctor/tell/consequences.ts',
   ],
-  'is a step in the setup of a mutual pair': [
-    'features/doctor/decide/cluster/instances.ts',
-    'features/doctor/decide/cluster/mutual-boot.ts',
-  ],
-  "removes the owner's HA entry for a protected guest, which blocks its failover": [
-    'decide/gates.ts',
+  "removes the owner's HA entry for a protected guest, in a layer that cannot import the remedies": [
     'decide/copies/ha-guard.ts',
     'decide/copies/same-vmid.ts',
-    'decide/leftovers/cleanup.ts',
-    'decide/proof/before-restore.ts',
-    'features/doctor/decide/guests/guests.ts',
-  ],
-  'removes an autostart block that no run will remove': [
-    'act/original/unreachable-partial-copy.ts',
-    'act/run/forget.ts',
-    'features/setup/install/privileges/remove.ts',
   ],
 };
 

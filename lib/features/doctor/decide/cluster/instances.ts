@@ -2,6 +2,7 @@
 
 import { instanceNoteOf, RENEW_IDLE_MS, whyNoInstance } from '../../../../decide/instances.ts';
 import { unverifiedFences } from '../../../../decide/nodes/verified-fences.ts';
+import { fenceTestSteps } from '../../../../decide/remedies/running-node.ts';
 import { copyCommands } from '../../../../inventory/copy-command.ts';
 import { sharedDigest } from '../../../../inventory/digest.ts';
 import { fencesOf, nodeKey } from '../../../../model/cluster/node-key.ts';
@@ -79,8 +80,7 @@ function checkPlug({ inventory, facts }: DoctorContext, other: Target, about: Su
     'fence-untried',
     about,
     `the fence device of ${other.node} has never been tested, and might power off the wrong machine`,
-    'shut down the guests of that node, then power it off and on from here:',
-    ['off', 'on'].map((action) => `proxwarden fence ${action} ${place} --yes ${other.node}`),
+    ...fenceTestSteps(other),
   );
   return [{ ...untried, level: 'note' }];
 }

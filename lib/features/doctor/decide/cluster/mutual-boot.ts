@@ -1,5 +1,6 @@
 /** States what each way of starting a guest after a boot costs in a mutual pair. Pure. */
 
+import { KEEP_ONBOOT } from '../../../../decide/remedies/safeguards.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
@@ -8,8 +9,6 @@ import type { DoctorFinding, FindingId, Subject } from '../facts.ts';
 import { reactionMs } from '../guests/split-brain-exposure.ts';
 
 export const BOOT_PRICES: readonly FindingId[] = ['boot-waits', 'boot-needs-guest', 'boot-runs-twice'];
-
-const KEEP_ONBOOT = 'set failover: { autostart: pve, returnRisk: accepted } and enable "Start at boot"';
 
 export function checkMutualBoot(context: DoctorContext): DoctorFinding[] {
   const { inventory } = context;

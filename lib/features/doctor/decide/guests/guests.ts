@@ -6,6 +6,7 @@
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { problemAdvice } from '../../../../decide/copies/problem-advice.ts';
 import { probesPass } from '../../../../decide/health/verdict.ts';
+import { removeHaEntryCommand } from '../../../../decide/remedies/ha-entries.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import type { HaEntry } from '../../../../model/cluster/ha.ts';
 import type { GuestDetail } from '../../../../model/cluster/observation.ts';
@@ -151,7 +152,7 @@ function checkCondition(
         about,
         `Proxmox HA manages the guest (${ha.sid}, ${ha.state}), which conflicts with ProxWarden`,
         'remove the guest from the inventory, or from HA:',
-        [`ha-manager remove ${ha.sid}`],
+        [removeHaEntryCommand(ha)],
       ),
     );
   return found;

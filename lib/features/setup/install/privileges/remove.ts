@@ -1,6 +1,7 @@
 /** Removes what `init` has created in a cluster, unless remaining ProxWarden resources still need it. */
 
 import { hasGuardComment } from '../../../../decide/copies/ha-guard.ts';
+import { removeBlockCommand } from '../../../../decide/remedies/ha-entries.ts';
 import { guestCommand, guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
@@ -70,7 +71,7 @@ export async function uninstallBlockers(
       commands: [RUN_ONCE],
     })),
     ...guards.map((sid) => ({
-      text: `the autostart block ${sid} keeps an original stopped; bring its node online first, or remove the block with \`ha-manager remove ${sid}\` if the node will never return`,
+      text: `the autostart block ${sid} keeps an original stopped; bring its node online first, or remove the block with \`${removeBlockCommand(sid)}\` if the node will never return`,
       commands: [RUN_ONCE],
     })),
     ...reserved.flatMap(({ guest, ...reservedGuest }) => copyBlocker(guest, reservedGuest)),
