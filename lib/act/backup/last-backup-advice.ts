@@ -41,7 +41,7 @@ export async function withLastBackupAdvice(
     );
   const age = Math.max(now - backup.at, 0);
   const accept = `proxwarden failover ${guest.name} --backup ${shellWord(backup.volid)} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
-  const off = `shut down the other guests of ${from.node} and ${stopCopyByPower(inventory, from)}`;
+  const off = `migrate the working guests of ${from.node} and ${stopCopyByPower(inventory, from)}`;
   // A guest that cannot be stopped keeps running until its node is off. The next run then fails it over automatically,
   // if the backup's age is acceptable.
   const advice =

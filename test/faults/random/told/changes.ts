@@ -19,7 +19,11 @@ const INVENTORY: Readonly<Record<string, Fault>> = {
   'entry-renamed': fault('inventory', ({ editor }, { guest }) => editor.rename(guest), []),
   'entry-readded': fault(
     'inventory',
-    [edit(/(?<= {2}hass:[^]*)^ |^ (?= hass:)/gm, '#old  '), 70, edit(/#old /g, '')],
+    [
+      edit(/^( {2}hass:.*\n)(.*\n)(.*\n)(.*\n)/m, '#old $1#old $2#old $3#old $4#old '),
+      70,
+      edit(/#old /g, ''),
+    ],
     [],
   ),
   'check-replaced': edited('http: http://10.0.0.101/', 'tcp: 10.0.0.101:80'),
