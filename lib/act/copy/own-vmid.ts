@@ -18,6 +18,7 @@ import {
   whyIrreplaceable,
   type Loss,
 } from '../../decide/leftovers/unique-data.ts';
+import { MAX_READ_AGE_MS } from '../../decide/proof/evidence.ts';
 import { fitInView, leftOutOf } from '../../decide/target/left-out.ts';
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
@@ -118,7 +119,9 @@ async function findWayBack(
       `it is not on the target node ${to.node}`,
       `run \`proxwarden cleanup ${name} --now\` to delete it`,
     );
-  const replacement = await readReplacement(context, known, over);
+  // The reads age while other guests are planned. That must not cost the vmid, since the overwrite repeats them.
+  const readAt = Math.min(detailOfCopy(observation, over)?.readAt ?? view.at, view.at + MAX_READ_AGE_MS);
+  const replacement = await readReplacement(context, known, over, readAt);
   if ('obstacle' in replacement) return kept(replacement.obstacle, null);
   const unique = whyIrreplaceable(replacement.unique) ?? whySettingsAreUnique(replacement);
   if (unique === null)
@@ -252,14 +255,12 @@ async function readReplacement(
   context: ActContext,
   known: Known,
   original: Copy,
+  now = context.runtime.clock.now(),
 ): Promise<Replacement | { readonly obstacle: string }> {
-  const { inventory, state, runtime } = context;
+  const { inventory, state } = context;
   const { guest, observation } = known;
   const { current } = known.copies;
-  const obstacle = whyNotRemovable(
-    { ...known, inventory, state: state.read(), now: runtime.clock.now() },
-    original,
-  );
+  const obstacle = whyNotRemovable({ ...known, inventory, state: state.read(), now }, original);
   if (obstacle !== null) return { obstacle };
   const view = observation.clusters[original.cluster];
   const config = detailOfCopy(observation, original)?.config;
