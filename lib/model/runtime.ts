@@ -227,12 +227,14 @@ export interface ShellRequest {
 
 /**
  * `begun`: the command continues even if ProxWarden exits. `ended`: it finished at once, with this output. `not-sent`:
- * it is certain that nothing was done. `unknown`: something may have been done.
+ * it is certain that nothing was done. `unknown`: something may have been done. `sharesLimits`: systemd has created no
+ * scope for the command, which therefore counts against the service's limits.
  */
-export type ShellResult =
+export type ShellResult = { readonly sharesLimits?: true } & (
   | { readonly kind: 'begun' }
   | { readonly kind: 'ended'; readonly exitCode: number; readonly output: string }
-  | { readonly kind: 'not-sent' | 'unknown'; readonly why: string; readonly hint?: string | undefined };
+  | { readonly kind: 'not-sent' | 'unknown'; readonly why: string; readonly hint?: string | undefined }
+);
 
 export interface ConsoleRequest {
   readonly cluster: string;

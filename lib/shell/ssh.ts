@@ -19,6 +19,7 @@ const TIMEOUT_MS = 60_000;
 const PMXCFS = '/etc/pve';
 /** Separates the script's output from what the login prints, such as a greeting in root's .bashrc. */
 const OUTPUT_MARK = 'proxwarden: output';
+const NO_SCOPE_MARK = 'proxwarden: no scope';
 const OUTCOME = /^proxwarden: (?:begun|not begun|ended (\d{1,3}))$/;
 
 /**
@@ -32,7 +33,7 @@ const UNLIMITED: ReadonlySet<ShellCommand['kind']> = new Set(['pct', 'read-paths
  */
 const IN_SCOPE = `
 scope='systemd-run --scope --quiet --collect --no-ask-password --description=ProxWarden'
-timeout 5 $scope true >/dev/null 2>&1 || scope=
+timeout 5 $scope true >/dev/null 2>&1 || { scope=; echo ${NO_SCOPE_MARK}; }
 printf '%s\\n' "$1" | $scope sh
 `;
 
@@ -180,7 +181,8 @@ function parseShellResult(
   timeoutMs: number,
 ): ShellResult {
   const reported = scriptResult(stdout, exitCode === 0);
-  if (reported !== null) return reported;
+  if (reported !== null)
+    return stdout.startsWith(NO_SCOPE_MARK) ? { ...reported, sharesLimits: true } : reported;
   // After the login, a message such as "Permission denied" is not from ssh.
   const mayHaveRun = timedOut || stdout.includes(OUTPUT_MARK);
   if (exitCode === 127 && request.shell.kind === 'ssh' && !mayHaveRun)

@@ -504,7 +504,8 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       ] as const) {
         script('systemd-run', systemdRun);
         const result = await onNode(hostname().split('.')[0] ?? '', { kind: 'pct', args: [TEXT], paths: [] });
-        assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: `${where}${TEXT}` });
+        const limits = where === '' ? { sharesLimits: true } : {};
+        assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: `${where}${TEXT}`, ...limits });
       }
     });
 

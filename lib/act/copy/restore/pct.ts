@@ -85,6 +85,13 @@ export async function restoreByPct(
       outcome: result.kind,
       hint: result.hint,
     });
+  if (result.sharesLimits === true)
+    context.reporter.report({
+      kind: 'note',
+      level: 'warn',
+      container: context.op.container,
+      text: `systemd-run failed on ${node}, so the restore shares the service's limits of memory and tasks; to see why, run \`systemd-run --scope true\` there`,
+    });
   const refused = result.kind === 'ended' && result.exitCode !== 0;
   const [mine] = await pollUntil(runtime.clock, signal, {
     what: `${node} to list the restore`,
