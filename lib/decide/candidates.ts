@@ -31,13 +31,13 @@ interface MoveText {
 }
 
 /** `newerBackup`: the backup with newer data than the candidate's, which is its fallback. */
-type CandidateData = BackupOutcome & Pick<FailoverAction, 'newerBackup'>;
+export type CandidateData = BackupOutcome & Pick<FailoverAction, 'newerBackup'>;
 
 export interface Candidate {
   /** The data that the copy would have. */
   data(view: ClusterView, current: Copy, alive: boolean): CandidateData;
   /** Narrows the search for a target, and adds the preconditions that only this source has. */
-  place(where: PlacementInput): { readonly there: PlacementInput; readonly gates: readonly Gate[] };
+  place(search: PlacementInput): { readonly narrowed: PlacementInput; readonly gates: readonly Gate[] };
   readonly stored: Pick<FailoverAction, 'standby'>;
   /** The steps that create the copy. */
   describe(move: MoveText): string[];
@@ -46,7 +46,7 @@ export interface Candidate {
 export function backupCandidate(input: GuestCase): Candidate {
   return {
     data: (view, current, alive) => backupGate(input, view, current, { alive, unlisted: null }),
-    place: (where) => ({ there: where, gates: [] }),
+    place: (search) => ({ narrowed: search, gates: [] }),
     stored: {},
     describe({ original, to, copy, backup, isStopped }) {
       const where = `on ${to} as ${copy}${isStopped ? ' (kept stopped)' : ''}`;
@@ -66,18 +66,18 @@ export function standbyCandidate(input: GuestCase, standby: ObservedStandby): Ca
   const { cluster, node, vmid, source } = standby;
   return {
     data: (view, current, alive) => standbyData(input, standby, { view, current, alive }),
-    place(where) {
-      const { config } = where;
+    place(search) {
+      const { config } = search;
       // A standby whose backup is gone supplies its own config, which already has the bridges of its node.
       const isOwnConfig = config === detailOf(observation.clusters[cluster], standby)?.config;
-      const there: PlacementInput = {
-        ...where,
+      const narrowed: PlacementInput = {
+        ...search,
         isMade: true,
         ...(isOwnConfig ? { origin: [standby] } : {}),
         only: { cluster, node },
         config: config === null ? null : { ...config, mounts: [] },
       };
-      return { there, gates: [...bridgeGates(there, standby), ...rootGates(where)] };
+      return { narrowed, gates: [...bridgeGates(narrowed, standby), ...rootGates(search)] };
     },
     stored: { standby: { vmid, node, volid: source } },
     describe: ({ original, to }) => [

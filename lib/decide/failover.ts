@@ -1,42 +1,28 @@
 /** Decides on a failover itself: source, proof, return, backup, place. Pure. */
 
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
-import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
-import { parseNodeKey } from '../model/cluster/node-key.ts';
 import { isNodeOnline } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
-import type { Target } from '../model/inventory/inventory.ts';
-import { listed } from '../util/text.ts';
 import { summarizeRejections } from './backups/choose.ts';
-import { createdAtByHostClock } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
 import { backupBusyGate } from './backups/node-busy.ts';
 import { backupCandidate, standbyCandidate, type Candidate } from './candidates.ts';
-import { targetLabel } from './copies/clusters-and-vmids.ts';
-import { homeOf } from './copies/home.ts';
-import { copyName } from './copies/names.ts';
-import { nextEpoch, nextVmid, vmidInOtherCluster, vmidsOutside } from './copies/next-copy.ts';
 import type { GuestCase } from './decision-input.ts';
+import { actionOf, describeAction } from './failover-action.ts';
+import { chooseDestination, type Move } from './failover-destination.ts';
 import { unobservedClusterGate, returnGate, restoreGates, targetGate, proofGate } from './failover-gates.ts';
 import { fail } from './gate.ts';
 import { abandonedCopies } from './gates.ts';
 import { earlierBackupAdvice, failoverCommand } from './refusal.ts';
-import { sourceGate, sourceStoppedBy } from './source-gate.ts';
+import { sourceGate } from './source-gate.ts';
 import { standbyName, usableStandbys, type StandbyChoice } from './standby/choose.ts';
-import { nodesOccupiedByGroup } from './target/anti-affinity.ts';
-import { formerDisks } from './target/disk-layout.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './target/guest-issues.ts';
-import { homeTarget } from './target/home-target.ts';
-import { duringOutage } from './target/issue.ts';
-import { leftOutOf, wantedSettings, lossLabels } from './target/left-out.ts';
-import type { PlacementInput } from './target/placement-input.ts';
-import { choosePlacement, fitOn } from './target/placement.ts';
+import { duringOutage, type RestoreIssue } from './target/issue.ts';
 import { reserve } from './target/reservations.ts';
 import { resourceDemandOf } from './target/resource-demand.ts';
-import { rootDigests, rootSettingIssues, savedRootSettings } from './target/root-settings.ts';
-import { nodesUnableToRead } from './target/unreadable-backup.ts';
+import { rootSettingIssues, savedRootSettings } from './target/root-settings.ts';
 
 export interface FailoverOutcome {
   readonly gates: readonly Gate[];
@@ -55,10 +41,10 @@ export function decideFailover(input: GuestCase): FailoverOutcome {
   for (const standby of ready) {
     const outcome = decideWith(input, standbyCandidate(input, standby));
     if (outcome.action !== null) return outcome;
-    const [bar] = [...outcome.gates].filter(({ ok }) => !ok);
+    const failed = outcome.gates.find(({ ok }) => !ok);
     rejected.push({
       what: standbyName(standby, input.guest.cluster),
-      why: bar?.evidence ?? 'no vmid is free',
+      why: failed?.evidence ?? 'no vmid is free',
     });
   }
   const outcome = decideWith(input, backupCandidate(input));
@@ -97,6 +83,7 @@ function standbysFor({
   };
 }
 
+/** Decides on a failover from one standby or from the backup. Only an action reserves resources on its target. */
 function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
   const { guest, copies, observation } = input;
   const current = copies.current;
@@ -110,151 +97,106 @@ function decideWith(input: GuestCase, candidate: Candidate): FailoverOutcome {
       ),
     );
   const source = sourceGate(input, view, current);
-  const first = source.gate.ok ? offlineTargetGate(input) : source.gate;
-  if (first !== null) return blockedOutcome(first);
+  if (!source.gate.ok) return blockedOutcome(source.gate);
+  const offlineTarget = offlineTargetGate(input);
+  if (offlineTarget !== null) return blockedOutcome(offlineTarget);
 
-  const gates: Gate[] = [source.gate];
-  const fence = new Set<string>();
-  let retire: FailoverAction['retire'] = 'nothing-to-do';
-  const backup = candidate.data(view, current, source.alive);
-  const config = backup.choice?.chosen?.archived?.config ?? (source.alive ? liveConfig(view, current) : null);
-  const left = abandonedCopies(input);
-  for (const other of [current, ...copies.superseded, ...left]) {
-    const there = observation.clusters[other.cluster];
-    if (there === undefined) {
-      gates.push(unobservedClusterGate(guest, other));
-      continue;
-    }
-    const isOnline = other === current ? source.alive : isNodeOnline(there, other.node);
-    gates.push(proofGate(input, there, other, { alive: isOnline, isSource: other === current, fence }));
-    if (left.includes(other)) continue;
-    const returning = returnGate(input, there, other, {
-      alive: isOnline,
-      isSource: other === current,
-      config,
-    });
-    if (other === current || !returning.gate.ok) gates.push(returning.gate);
-    if (other === current) retire = returning.retire;
-  }
-  const busy = backup.choice === null ? backupBusyGate(view, current, input.request) : null;
-  gates.push(backup.gate, ...(busy === null ? [] : [busy]));
-  const here = (input.request?.to === undefined ? guest.nodes : [input.request.to]).some(
-    (target) => target.cluster === current.cluster,
-  );
-  const trust = {
-    ...savedRootSettings(guest, input.record, detailOf(view, current)?.config),
-    approval: input.request?.approveSettings,
-  };
-  const failedNode = source.alive || input.isPrediction === true ? undefined : current.node;
-  const instead = failedNode && earlierBackupAdvice(input, backup.choice?.chosen, failedNode);
-  const issues =
-    config === null
-      ? []
-      : [
-          ...rootSettingIssues(guest, config, trust, failoverCommand(guest, input.request), instead),
-          ...guestIssues({ ...guest, vmid: current.vmid }, config, here ? view : UNKNOWN_PRIVILEGES),
-        ];
-  const known = [current, ...copies.superseded, ...left];
-  const highest = Math.max(...known.map((i) => i.epoch));
-  const outside = vmidsOutside(guest, observation, input.state, known);
-  const ownVmid = input.request?.ownVmid;
-  const epoch =
-    ownVmid === undefined
-      ? nextEpoch(guest, observation.clusters[guest.cluster], highest, outside(guest.cluster))
-      : highest + 1;
-  const vmidIn = (cluster: string): number | null =>
-    cluster === guest.cluster
-      ? ownVmid === undefined
-        ? nextVmid(guest, current, epoch)
-        : guest.vmid
-      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? [], outside(cluster));
-  const home = homeOf(guest, copies, observation);
-  const former = formerDisks(home, copies.superseded, observation);
-  const where: PlacementInput = {
-    failedNode,
-    former,
-    guest,
-    current,
-    observation,
-    backup: backup.choice?.chosen ?? null,
-    backupStorage: backup.storage,
-    memory: config?.memory ?? input.record.identity?.memMax ?? null,
-    memoryUsed: input.record.identity?.memUsed ?? null,
-    diskUsed: input.record.identity?.diskUsed,
-    config,
-    settings: config === null ? [] : wantedSettings(config, guest.failover, leftOutOf(input.record, current)),
-    vmidIn,
-    over: ownVmid?.over ?? null,
-    reserved: input.reserved,
-    apart: nodesOccupiedByGroup({ ...input, keepApart: input.inventory.keepApart, guests: input.neighbours }),
-    state: input.state,
-    home:
-      home === null
-        ? undefined
-        : homeTarget(home, { ...input, sourceAlive: source.alive, asked: input.request !== undefined }),
-    unreadable: nodesUnableToRead(input, current, backup.choice?.chosen ?? null),
-    only: input.request?.to ?? input.target,
-  };
-  const { there, gates: own } = candidate.place(where);
-  gates.push(...own);
-  const placement = choosePlacement(there);
-  const [target] = placement.targets;
-  const alternatives = (there === where ? placement : choosePlacement(where)).targets.filter(
-    (other) => other.cluster !== target?.cluster || other.node !== target.node,
-  );
-  gates.push(
-    ...restoreGates([...duringOutage(issues, failedNode), ...placement.losses]),
+  const move = moveFrom(input, candidate, { current, view, sourceAlive: source.alive });
+  const safeguards = splitBrainSafeguards(input, move);
+  const destination = chooseDestination(input, move, candidate);
+  const { placement } = destination;
+  const gates = [
+    source.gate,
+    ...safeguards.gates,
+    ...backupGates(input, move),
+    ...destination.gates,
+    ...restoreGates([...duringOutage(configIssues(input, move), move.failedNode), ...placement.losses]),
     targetGate(guest, placement),
-  );
+  ];
   const rejected = [
     ...placement.rejected.map(({ what, why }) => ({ what, why })),
-    ...summarizeRejections(backup.choice?.rejected ?? []),
+    ...summarizeRejections(move.data.choice?.rejected ?? []),
   ];
-  const vmid = target === undefined ? null : vmidIn(target.cluster);
-  if (target === undefined || vmid === null || gates.some((g) => !g.ok))
+  const [target] = placement.targets;
+  const vmid = target === undefined ? null : destination.search.vmidIn(target.cluster);
+  if (target === undefined || vmid === null || gates.some(({ ok }) => !ok))
     return { gates, rejected, action: null, why: '' };
-  const takes = resourceDemandOf(there, target);
+
+  const takes = resourceDemandOf(destination.narrowed, target);
   reserve(input.reserved, observation.clusters[target.cluster], target, takes);
-  const chosen = backup.choice?.chosen ?? null;
-  const stopped = source.alive ? sourceStoppedBy(input, view, current) : undefined;
-  const steps = [
-    ...fencingSteps([...fence], view, guest.cluster),
-    ...candidate.describe({
-      original: copyName(current, guest.cluster),
-      to: targetLabel(target, guest.cluster),
-      copy: guestLabel({ vmid, type: current.type }),
-      backup: chosen,
-      isStopped: stopped !== undefined,
-    }),
-  ];
+  const action = { ...actionOf(input, move, { candidate, safeguards, destination, target, vmid }), takes };
+  return { gates, rejected, action, why: describeAction(action, move, candidate, guest.cluster) };
+}
+
+function moveFrom(
+  input: GuestCase,
+  candidate: Candidate,
+  source: Pick<Move, 'current' | 'view' | 'sourceAlive'>,
+): Move {
+  const { current, view, sourceAlive } = source;
+  const data = candidate.data(view, current, sourceAlive);
+  const backup = data.choice?.chosen ?? null;
   return {
-    gates,
-    rejected,
-    action: {
-      container: guest.name,
-      mode: input.request?.mode ?? 'automatic',
-      from: current,
-      target,
-      alternatives: alternatives.slice(0, guest.failover.maxAttempts - 1),
-      ...(config?.startup === undefined ? {} : { startup: config.startup }),
-      ...(former === undefined ? {} : { former }),
-      ...settingsOfAction(where, target),
-      vmid,
-      epoch,
-      volid: chosen?.volid ?? null,
-      backupAt: chosen == null ? null : createdAtByHostClock(chosen),
-      sourceAlive: source.alive,
-      fence: [...fence],
-      ...(view.leftAlone === undefined ? {} : { lowerVotes: view.leftAlone }),
-      retire,
-      ...(stopped === undefined ? {} : { stopped }),
-      ...(ownVmid === undefined ? {} : { ownVmid }),
-      ...candidate.stored,
-      ...(backup.newerBackup === undefined ? {} : { newerBackup: backup.newerBackup }),
-      takes,
-    },
-    why: [steps.join(', then '), ...(backup.unseen == null ? [] : [backup.unseen])].join('; '),
+    ...source,
+    failedNode: sourceAlive || input.isPrediction === true ? undefined : current.node,
+    abandoned: abandonedCopies(input),
+    data,
+    backup,
+    config: backup?.archived?.config ?? (sourceAlive ? liveConfig(view, current) : null),
   };
+}
+
+/** The gates against split-brain, and what the failover must do for them to hold. */
+interface Safeguards extends Pick<FailoverAction, 'fence' | 'retire'> {
+  readonly gates: readonly Gate[];
+}
+
+/** Whether every existing copy is off (`proofGate`), and none can start again later (`returnGate`). */
+function splitBrainSafeguards(
+  input: GuestCase,
+  { current, sourceAlive, abandoned, config }: Move,
+): Safeguards {
+  const gates: Gate[] = [];
+  const fence = new Set<string>();
+  let retire: FailoverAction['retire'] = 'nothing-to-do';
+  for (const copy of [current, ...input.copies.superseded, ...abandoned]) {
+    const view = input.observation.clusters[copy.cluster];
+    if (view === undefined) {
+      gates.push(unobservedClusterGate(input.guest, copy));
+      continue;
+    }
+    const isSource = copy === current;
+    const alive = isSource ? sourceAlive : isNodeOnline(view, copy.node);
+    gates.push(proofGate(input, view, copy, { alive, isSource, fence }));
+    if (abandoned.includes(copy)) continue;
+    const returning = returnGate(input, view, copy, { alive, isSource, config });
+    if (isSource || !returning.gate.ok) gates.push(returning.gate);
+    if (isSource) retire = returning.retire;
+  }
+  return { gates, fence: [...fence], retire };
+}
+
+/** Whether a usable backup exists, or the source node is free to create one. */
+function backupGates({ request }: GuestCase, { view, current, data }: Move): Gate[] {
+  const busy = data.choice === null ? backupBusyGate(view, current, request) : null;
+  return busy === null ? [data.gate] : [data.gate, busy];
+}
+
+/** What in the guest's config blocks a restore, or is lost in it, whichever node is the target. */
+function configIssues(input: GuestCase, { view, current, failedNode, backup, config }: Move): RestoreIssue[] {
+  if (config === null) return [];
+  const { guest, record, request } = input;
+  const targets = request?.to === undefined ? guest.nodes : [request.to];
+  const mayStayInCluster = targets.some(({ cluster }) => cluster === current.cluster);
+  const trust = {
+    ...savedRootSettings(guest, record, detailOf(view, current)?.config),
+    approval: request?.approveSettings,
+  };
+  const earlierBackup = failedNode && earlierBackupAdvice(input, backup, failedNode);
+  return [
+    ...rootSettingIssues(guest, config, trust, failoverCommand(guest, request), earlierBackup),
+    ...guestIssues({ ...guest, vmid: current.vmid }, config, mayStayInCluster ? view : UNKNOWN_PRIVILEGES),
+  ];
 }
 
 /** No other gate matters then: they would ask for proof that the node is off, although the move needs it online. */
@@ -266,30 +208,9 @@ function offlineTargetGate({ request, target, observation }: GuestCase): Gate | 
     : null;
 }
 
-function settingsOfAction(
-  where: PlacementInput,
-  target: Target,
-): Pick<FailoverAction, 'hostSettings' | 'lacks' | 'rootSettings'> {
-  const { guest, config, settings = [] } = where;
-  const lacks = lossLabels(fitOn(target, where).flatMap(({ setting, isKept }) => (isKept ? [] : [setting])));
-  return {
-    ...(settings.length === 0 ? {} : { hostSettings: [...settings] }),
-    ...(lacks.length === 0 ? {} : { lacks }),
-    ...(config === null || guest.failover.restoreVia === 'api' ? {} : { rootSettings: rootDigests(config) }),
-  };
-}
-
 /** The current copy's config, as its node reports it. The upcoming backup will contain the same config. */
 function liveConfig(view: ClusterView, current: Copy): ArchivedConfig | null {
   return detailOf(view, current)?.config ?? null;
-}
-
-function fencingSteps(fence: readonly string[], { leftAlone }: ClusterView, home: string): string[] {
-  const nodes = fence.map((place) => targetLabel(parseNodeKey(place), home));
-  return [
-    ...(nodes.length === 0 ? [] : [`fence ${listed(nodes, Infinity)}`]),
-    ...(leftAlone === undefined ? [] : [`lower the expected votes on ${leftAlone.node}`]),
-  ];
 }
 
 function blockedOutcome(gate: Gate): FailoverOutcome {
