@@ -3,24 +3,18 @@
  * guest.
  */
 
-import { DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Hook } from '../../model/inventory/references.ts';
-import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
-import type { YamlPath } from '../problems.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import type { ParsedFile } from '../read/parsed-file.ts';
 import type { GuestInput, Settings } from '../schema/guest.ts';
 import { resolveBackupStoragesIn } from './backup-storages.ts';
 import { warnAboutUnsupportedTargets } from './combinations.ts';
 import { validGuestEntries, entryPath } from './entries.ts';
-import {
-  type SettingsLayer,
-  type GuestResolveContext,
-  settingsLayers,
-  defaultsUnknown,
-  nearestSetting,
-} from './layers.ts';
+import { resolveBackup, resolveFailover, type GuestEntry } from './guest-sections.ts';
+import { type SettingsLayer, type GuestResolveContext, settingsLayers, nearestSetting } from './layers.ts';
 import { resolvePrograms } from './named-files.ts';
-import { resolveBridges, resolveNodeStorages, resolveStandby, resolveTargets } from './targets.ts';
+import { resolveBridges, resolveStandby, resolveTargets } from './targets.ts';
 
 /** All guests of all files, by name. */
 export function resolveGuests(
@@ -104,43 +98,16 @@ function resolveGuest(
   shared: GuestResolveContext,
 ): ProtectedGuest {
   const layers = settingsLayers(cluster, name, input, part, shared);
-  const get = <T>(pick: (settings: SettingsLayer['settings']) => T | undefined): T | undefined =>
-    nearestSetting(layers, pick);
+  const get: GuestEntry['get'] = (pick) => nearestSetting(layers, pick);
   const mode = get((s) => s.mode) ?? 'protect';
-  const required = (
-    value: string | undefined,
-    section: 'backup' | 'failover',
-    key: string,
-    needed: boolean,
-  ): string => {
-    if (value === undefined && needed && !defaultsUnknown(cluster, shared)) {
-      const elsewhere = layers
-        .slice(1)
-        .map((layer): [ParsedFile, YamlPath] => [layer.part, [...layer.path, section, key]]);
-      shared.context.report.missing(
-        part,
-        [...entryPath(part, name), section, key],
-        `add ${section}: { ${key}: NAME } to the guest or to defaults`,
-        elsewhere,
-      );
-    }
-    return value ?? '';
-  };
-  const storages = [get((s) => s.backup?.storage) ?? []].flat();
+  const entry: GuestEntry = { cluster, name, input, part, layers, mode, get };
   const failback = get((s) => s.failback);
   const declaredMs = get((s) => s.interval) ?? MINUTE_MS;
   const intervalMs = Math.min(
     declaredMs,
     ...(input.checks ?? []).map((check) => check.intervalMs ?? declaredMs),
   );
-  // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const hasShortInterval = intervalMs < MINUTE_MS;
-  const timeoutMs = get((s) => s.backup?.timeout);
-  const restoreTimeoutMs = get((s) => s.failover?.restoreTimeout);
-  const shares = get((s) => s.failover?.shares);
-  const runWithout = get((s) => s.failover?.runWithout);
-  // For these, both keys mean the same.
-  const vmDevices = (runWithout ?? []).filter((key) => /^(usb|hostpci)\d/.test(key));
   const guest: ProtectedGuest = {
     name,
     file: part.file,
@@ -155,11 +122,7 @@ function resolveGuest(
       intervalMs === declaredMs ? check : { intervalMs: declaredMs, ...check },
     ),
     intervalMs,
-    failureThreshold: get((s) => s.failureThreshold) ?? 3,
-    recoveryThreshold: get((s) => s.recoveryThreshold) ?? 2,
-    rebootGraceMs: get((s) => s.rebootGrace) ?? 15 * MINUTE_MS,
-    serviceGraceMs: get((s) => s.serviceGrace) ?? (hasShortInterval ? 2 * MINUTE_MS : 0),
-    nodeGraceMs: get((s) => s.nodeGrace) ?? (hasShortInterval ? 2 * MINUTE_MS : 0),
+    ...thresholdsOf(entry, hasShortInterval),
     ...cleanupOf(get((s) => s.cleanup)),
     ...(failback === undefined ? {} : { failback }),
     ...drillOf(
@@ -171,49 +134,8 @@ function resolveGuest(
     ...(input.needs === undefined ? {} : { needs: [...new Set(input.needs)] }),
     home: input.home ?? null,
     macs: input.macs ?? [],
-    backup: {
-      storage: required(storages[0], 'backup', 'storage', mode !== 'off'),
-      ...(storages.length > 1 ? { storages } : {}),
-      maxAgeMs: get((s) => s.backup?.maxAge) ?? DEFAULT_MAX_AGE_MS,
-      beforeFailover: get((s) => s.backup?.beforeFailover) ?? 'when-source-alive',
-      requireVerified: get((s) => s.backup?.requireVerified) ?? false,
-      mode: get((s) => s.backup?.mode) ?? 'auto',
-      ...(timeoutMs === undefined ? {} : { timeoutMs }),
-      keep: get((s) => s.backup?.keep) ?? null,
-    },
-    failover: {
-      auto: get((s) => s.failover?.auto) ?? false,
-      identity: get((s) => s.failover?.identity) ?? 'new-vmid',
-      proof: get((s) => s.failover?.proof) ?? 'stopped',
-      returnRisk: get((s) => s.failover?.returnRisk) ?? 'refused',
-      autostart: get((s) => s.failover?.autostart) ?? 'pve',
-      unseenRisk: get((s) => s.failover?.unseenRisk) ?? 'refused',
-      cooldownMs: get((s) => s.failover?.cooldown) ?? HOUR_MS,
-      maxPerDay: get((s) => s.failover?.maxPerDay) ?? 2,
-      restoreStorage: required(
-        get((s) => s.failover?.restoreStorage)?.rootfs,
-        'failover',
-        'restoreStorage',
-        mode === 'protect',
-      ),
-      mountStorage: get((s) => s.failover?.restoreStorage)?.mounts ?? {},
-      ...resolveNodeStorages(cluster, layers, shared),
-      ...(restoreTimeoutMs === undefined ? {} : { restoreTimeoutMs }),
-      restoreVia: get((s) => s.failover?.restoreVia) ?? 'api',
-      acceptLoss: [...new Set([...(get((s) => s.failover?.acceptLoss) ?? []), ...vmDevices])],
-      ...(shares === undefined ? {} : { shares }),
-      ...(runWithout === undefined ? {} : { runWithout }),
-      ...(get((s) => s.failover?.fewerCores) === true ? { fewerCores: true } : {}),
-      ...shared.claims.claimPool(part, name, {
-        vmid: input.vmid,
-        vmids: input.failover?.vmids,
-        needed: mode === 'protect',
-      }),
-      placement: get((s) => s.failover?.placement) ?? 'order',
-      maxAttempts: get((s) => s.failover?.maxAttempts) ?? 2,
-      verifyMs: get((s) => s.failover?.verify) ?? 2 * MINUTE_MS,
-      restart: get((s) => s.failover?.restart) ?? 1,
-    },
+    backup: resolveBackup(entry, shared),
+    failover: resolveFailover(entry, shared),
     elsewhere: {},
     hooks: { before: resolveHooks('before', layers, shared), after: resolveHooks('after', layers, shared) },
   };
@@ -225,6 +147,25 @@ function resolveGuest(
   // A guest with a standby is expected to recover within a minute, so three polls are enough.
   const usesShortNodeGrace = hasShortInterval && get((s) => s.nodeGrace) === undefined;
   return { ...guest, standby: usesShortNodeGrace ? { ...standby, nodeGraceMs: MINUTE_MS / 3 } : standby };
+}
+
+/** When a guest counts as down, and as up again. */
+function thresholdsOf(
+  { get }: GuestEntry,
+  hasShortInterval: boolean,
+): Pick<
+  ProtectedGuest,
+  'failureThreshold' | 'recoveryThreshold' | 'rebootGraceMs' | 'serviceGraceMs' | 'nodeGraceMs'
+> {
+  // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
+  const graceMs = hasShortInterval ? 2 * MINUTE_MS : 0;
+  return {
+    failureThreshold: get((s) => s.failureThreshold) ?? 3,
+    recoveryThreshold: get((s) => s.recoveryThreshold) ?? 2,
+    rebootGraceMs: get((s) => s.rebootGrace) ?? 15 * MINUTE_MS,
+    serviceGraceMs: get((s) => s.serviceGrace) ?? graceMs,
+    nodeGraceMs: get((s) => s.nodeGrace) ?? graceMs,
+  };
 }
 
 function cleanupOf(given: number | 'never' | undefined): Pick<ProtectedGuest, 'cleanupMs'> {
