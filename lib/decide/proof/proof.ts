@@ -16,8 +16,9 @@ import {
   ensureOff,
   failOver,
 } from '../remedies/failed-node.ts';
-import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
+import { MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
 import { withFenceDoubt } from './fence-doubt.ts';
+import { evidenceOf } from './gather-evidence.ts';
 
 /**
  * Corosync reports a node as offline after about eight seconds (docs/dev/proxmox.md, “Node failure”), and also does so for
