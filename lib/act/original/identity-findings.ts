@@ -1,13 +1,8 @@
 /** Follows what an operator has done to a guest: replaced its notes, started an old copy, or reused its vmid. */
 
 import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
-import {
-  allCopies,
-  isTestRestore,
-  copiesOf,
-  copyOfClaim,
-  type Copies,
-} from '../../decide/copies/find-copies.ts';
+import { allCopies, copiesOf, copyOfClaim, type Copies } from '../../decide/copies/find-copies.ts';
+import { isTestRestore } from '../../decide/copies/find-original.ts';
 import { identifyGuest, whyLeftAlone, type Place, type Subject } from '../../decide/copies/identity.ts';
 import { missingLine } from '../../decide/copies/lineage-repair.ts';
 import { copyName } from '../../decide/copies/names.ts';

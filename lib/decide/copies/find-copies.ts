@@ -1,37 +1,28 @@
 /** Finds a guest's copies in the cluster views. Every run repeats this from scratch. Pure. */
 
-import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 import { isVolid } from '../../model/cluster/volid.ts';
 import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copies/abandoned-copy.ts';
-import { isRetired, type Lineage } from '../../model/copies/lineage.ts';
+import type { Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
-import { findGuard } from './ha-guard.ts';
-import {
-  hasInheritedLine,
-  identifiersOf,
-  identifyGuest,
-  isNotedAsOther,
-  isRecordOf,
-  type Place,
-  type Subject,
-} from './identity.ts';
+import { examineOwnVmid, type ObservedSubject } from './find-original.ts';
+import { identifyGuest, isRecordOf, type Subject } from './identity.ts';
 import { migratedCopies, locateKnownCopy } from './migrated.ts';
 import { copyKey, copyName, copyOfKey } from './names.ts';
-import { identifyOwnVmidOccupant, type OwnVmidOccupant } from './own-vmid.ts';
 import {
   driftProblems,
   unreadableConfigProblems,
   missingLineageProblems,
   sameVmidProblems,
 } from './problems.ts';
-import { listedPlace, olderRecordedCopies } from './recorded-copies.ts';
-import { findRival, isDisconnected, type Rival } from './serving.ts';
+import { olderRecordedCopies } from './recorded-copies.ts';
+import { findRival, type Rival } from './serving.ts';
 import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import {
   alteredCopyProblem,
@@ -100,56 +91,49 @@ export function copiesOf(
   const { known, problem: unseenMove } = locateKnownCopy(guest, observation, recorded);
   const claims = lineageClaims(guest, observation, cached, { all: onlyLines });
   const believed = claims.believed.filter((claim) => !isRestoredLine(claim, known, observation));
-  const moves = [...migratedCopies(guest, observation).map(({ problem }) => problem), unseenMove];
-  const problems = [...moves.filter((problem) => problem !== null), ...claims.doubts];
-  const found = believed.map(copyOfClaim);
-  const home = observation.clusters[guest.cluster];
-  const drift = driftProblems(guest, observation, found);
-  problems.push(...drift);
-  const taken = found.some((i) => isSameVmid(i, guest));
-  const type = (found[0] ?? known ?? (home && guestsAt(home, guest.vmid)[0]))?.type ?? 'lxc';
-  const attempts = attemptsOf(cached);
-  const named = believed.flatMap(({ line }) => successorOnOwnVmid(line));
-  const place = listedPlace(subject, { ...guest, type });
-  // With `same-vmid`, and after a failback, the guest that the state records as a later copy is not the original.
-  const knownThere = known !== null && known.epoch > 0 && place !== null && isSameLocation(known, place);
-  const isOvertaken = knownThere && named.some(({ epoch }) => epoch > known.epoch);
-  const own =
-    place === null ||
-    taken ||
-    (knownThere && !isOvertaken) ||
-    // A guest that no lineage line names as the original of these copies is unrelated.
-    (drift.length > 0 && found.length > 0) ||
-    attempts.some((attempt) => isSameLocation(attempt, place))
-      ? null
-      : ownVmidOccupant(subject, place, { copies: [...found, ...(known === null ? [] : [known])], named });
-  if (own?.doubt != null) problems.push(own.doubt);
-  if (own?.is != null) found.push(own.is);
-  const isMissing =
-    known !== null &&
-    known.epoch > 0 &&
-    !isOvertaken &&
-    !found.some((i) => i.epoch === known.epoch) &&
-    !addUnreadableCopy(subject, known, found);
-  // Such a copy has no lineage line because its restore was interrupted, or its node is unreachable.
-  for (const attempt of attempts)
-    if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
   const lines = believed.map(({ line }) => line);
+  const claimed = believed.map(copyOfClaim);
+  const drift = driftProblems(guest, observation, claimed);
+  const type = kindOfGuest(subject, claimed[0] ?? known);
+  const ownVmid = examineOwnVmid(subject, { claimed, lines, known, type, hasDrift: drift.length > 0 });
+
+  const found = [...claimed, ...ownVmid.copies];
+  const isMissing =
+    known !== null && !ownVmid.isKnownOvertaken && !accountForKnownCopy(subject, known, found);
+  addAbandonedCopies(subject, found);
   found.push(...olderRecordedCopies(subject, found, lines));
+
+  const moves = [...migratedCopies(guest, observation).map(({ problem }) => problem), unseenMove];
+  const problems = [...moves, ...claims.doubts, ...drift, ownVmid.doubt].filter(
+    (problem) => problem !== null,
+  );
   const unread: string[] = [];
   for (const view of viewsOf(guest, observation, cached)) {
-    const unreadHere = unreadableConfigProblems(guest, view, { observation, found, known, type });
-    unread.push(...unreadHere);
-    problems.push(...unreadHere, ...missingLineageProblems(subject, view, found, { makers, type }));
+    const unreadable = unreadableConfigProblems(guest, view, { observation, found, known, type });
+    unread.push(...unreadable);
+    problems.push(...unreadable, ...missingLineageProblems(subject, view, found, { makers, type }));
   }
-  const reported = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
-  problems.push(...sameVmidProblems(guest, home, known, { type, taken: taken || reported }));
-  const kept = found.filter((i) => i.kept === true && !wasStarted(i, observation));
-  const others = found.filter((i) => !kept.includes(i));
+  const home = observation.clusters[guest.cluster];
+  problems.push(...sameVmidProblems(guest, home, known, { type, taken: ownVmid.isAccountedFor }));
+
+  const kept = found.filter((copy) => copy.kept === true && !wasStarted(copy, observation));
+  const others = found.filter((copy) => !kept.includes(copy));
   const copies = withIdentities(subject, { ...classifyCopies(guest, others, problems), kept, unread });
   if (!isMissing || copies.unsettled !== undefined) return copies;
   const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster; if it was removed intentionally, run \`proxwarden ack ${guest.name} --forget-copy\``;
   return { ...copies, problems: [...copies.problems, missing] };
+}
+
+function kindOfGuest({ guest, observation }: ObservedSubject, copy: Copy | null): GuestKind {
+  const home = observation.clusters[guest.cluster];
+  return (copy ?? (home && guestsAt(home, guest.vmid)[0]))?.type ?? 'lxc';
+}
+
+/** Such a copy has no lineage line because its restore was interrupted, or its node is unreachable. */
+function addAbandonedCopies({ observation, record }: ObservedSubject, found: Copy[]): void {
+  for (const attempt of attemptsOf(record))
+    if (isListed(attempt, observation) && !found.some(({ epoch }) => epoch === attempt.epoch))
+      found.push(attempt);
 }
 
 /** The copy that a lineage line describes. */
@@ -179,46 +163,8 @@ function isRestoredLine(claim: LineageClaim, known: Copy | null, { clusters }: O
   );
 }
 
-/** The guest on the inventory's vmid. Once there are later copies, it may be a new guest or an operator's restore. */
-function ownVmidOccupant(
-  subject: Subject & { readonly observation: Observation },
-  place: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
-  { copies, named }: { readonly copies: readonly Copy[]; readonly named: readonly Copy[] },
-): OwnVmidOccupant | null {
-  const { guest, observation, record } = subject;
-  if (isTestRestore(subject, place, copies)) return null;
-  const highest = Math.max(0, ...copies.map(({ epoch }) => epoch));
-  const macs = new Set(identifiersOf(subject).macs);
-  const own = identifyOwnVmidOccupant({ guest, observation, occupant: place, highest, named, macs });
-  if (!copies.some(({ phase }) => phase === 'live')) return own;
-  const view = observation.clusters[place.cluster];
-  const detail = detailOfCopy(observation, place);
-  const isRecorded =
-    (!isNotedAsOther(subject, place) &&
-      (record?.known?.isOriginalGone !== true || (detail !== undefined && isRetired(detail)))) ||
-    own.doubt !== null ||
-    (view !== undefined && findGuard(view, place) !== null);
-  const identity = identifyGuest(subject, place, isRecorded);
-  return identity === 'lookalike' || identity === 'unrelated' ? null : own;
-}
-
-/**
- * Whether an operator has restored another copy's backup here with its links down. No poll may have seen the original's
- * deletion. Links that are down mean nothing if a known copy has them too.
- */
-export function isTestRestore({ observation }: Subject, place: Place, copies: readonly Copy[]): boolean {
-  const detail = detailOfCopy(observation, place);
-  return (
-    detail !== undefined &&
-    isDisconnected(detail) &&
-    hasInheritedLine(detail) &&
-    !isRetired(detail) &&
-    !copies.some((copy) => isSameVmid(copy, place) || isDisconnected(detailOfCopy(observation, copy)))
-  );
-}
-
 /** Applies the rule of identity.ts to the copies that are on record. */
-function withIdentities(subject: Subject & { readonly observation: Observation }, copies: Copies): Copies {
+function withIdentities(subject: ObservedSubject, copies: Copies): Copies {
   const { current } = copies;
   // An outdated view has an older config at the current copy's vmid.
   if (current !== null && outdatedAt(subject.observation.clusters[current.cluster], current) !== undefined)
@@ -245,32 +191,31 @@ function withIdentities(subject: Subject & { readonly observation: Observation }
   };
 }
 
-/** The copy that took over under the guest's own vmid, according to this lineage line. */
-function successorOnOwnVmid({ cluster, next, operation }: Lineage): Copy[] {
-  const key = next === undefined ? null : copyOfKey(next, cluster);
-  return key === null ? [] : [{ ...key, phase: 'live', since: 0, operation }];
-}
-
 /**
  * Adds a known copy whose line can't be read now, as long as its node lists its vmid. Returns false if the copy has
  * disappeared from its cluster.
  */
-function addUnreadableCopy(subject: Subject, known: Copy, found: Copy[]): boolean {
+function accountForKnownCopy(subject: Subject, known: Copy, found: Copy[]): boolean {
+  if (known.epoch === 0 || found.some(({ epoch }) => epoch === known.epoch)) return true;
   const view = subject.observation.clusters[known.cluster];
   // A later copy has its place, or its config was moved aside for the copy that has its vmid now.
   const isReplaced = found.some(
-    (i) =>
-      isSameVmid(i, known) &&
-      ((i.node === known.node && i.epoch > known.epoch) ||
+    (copy) =>
+      isSameVmid(copy, known) &&
+      ((copy.node === known.node && copy.epoch > known.epoch) ||
         view?.lineages.some(
-          ({ node, vmid, line }) => node === i.node && vmid === i.vmid && line.supersedes === copyKey(known),
+          ({ node, vmid, line }) =>
+            node === copy.node && vmid === copy.vmid && line.supersedes === copyKey(known),
         ) === true),
   );
   if (isReplaced || view === undefined) return true;
   const isThere = listedAt(view, known) !== undefined && identifyGuest(subject, known, true) !== 'standby';
   if (isThere || outdatedAt(view, known) !== undefined) found.push(known);
   // A higher epoch in the cluster always overrides the state.
-  return !view.quorate || found.some((i) => i === known || (i.epoch > known.epoch && i.phase === 'live'));
+  return (
+    !view.quorate ||
+    found.some((copy) => copy === known || (copy.epoch > known.epoch && copy.phase === 'live'))
+  );
 }
 
 /**
@@ -327,12 +272,12 @@ function classifyCopies(
         `two copies of ${name} are both generation ${copy.epoch} (${copyName(copy, cluster)} and ${copyName(next, cluster)})`,
       );
   }
-  const current = sorted.find((i) => i.phase !== 'restored') ?? null;
+  const current = sorted.find((copy) => copy.phase !== 'restored') ?? null;
   const epoch = current?.epoch ?? -1;
   return {
     current,
-    superseded: sorted.filter((i) => i !== current && i.epoch <= epoch),
-    pending: sorted.filter((i) => i.phase === 'restored' && i.epoch > epoch),
+    superseded: sorted.filter((copy) => copy !== current && copy.epoch <= epoch),
+    pending: sorted.filter((copy) => copy.phase === 'restored' && copy.epoch > epoch),
     problems,
   };
 }
