@@ -36,38 +36,27 @@ export function reportGuestChanges(
 ): void {
   const guest = inventory.guests[name];
   if (guest === undefined || after.verdict === null || !count) return;
-  const { failures } = after;
-  // During the grace period, the decision already reports the wait in every run.
-  const waits = failures > guest.failureThreshold && !after.down;
-  const counts =
-    after.verdict.kind === 'unhealthy' && failures > 0 && failures !== (before?.failures ?? 0) && !waits;
-  const turns = (before?.down ?? false) !== after.down && (after.down || after.verdict.kind === 'healthy');
-  if (
-    before?.verdict?.kind !== after.verdict.kind &&
-    !(before?.verdict == null && after.verdict.kind === 'healthy')
-  )
+  const isCounted = hasNewFailure(before, after, guest.failureThreshold);
+  const wentUpOrDown =
+    (before?.down ?? false) !== after.down && (after.down || after.verdict.kind === 'healthy');
+  // A guest that is healthy at its first poll is no news.
+  if ((before?.verdict?.kind ?? 'healthy') !== after.verdict.kind)
     reporter.report({
       kind: 'verdict',
       container: name,
       from: before?.verdict?.kind ?? null,
       to: after.verdict,
-      repeats: counts || turns,
+      repeats: isCounted || wentUpOrDown,
     });
-  if (turns) {
-    const since = (after.down ? after : before)?.downSince ?? null;
-    // The guest counts as up only after several runs, but the outage ended with the first successful check.
-    const answeredAt = after.streak?.answeredAt ?? after.streak?.since ?? now;
+  if (wentUpOrDown)
     reporter.report({
       kind: 'availability',
       container: name,
       down: after.down,
       reason: after.verdict.reason,
-      since,
-      lastedMs: after.down || since === null ? null : Math.max(answeredAt - since, 0),
-      failedOver: !after.down && hasMoved(after, since),
+      ...outageOf(before, after, now),
     });
-  }
-  if (counts)
+  if (isCounted)
     reporter.report({
       kind: 'counted',
       container: name,
@@ -75,4 +64,30 @@ export function reportGuestChanges(
       threshold: guest.failureThreshold,
       reason: after.verdict.reason,
     });
+}
+
+function hasNewFailure(
+  before: GuestState | undefined,
+  { failures, down, verdict }: GuestState,
+  threshold: number,
+): boolean {
+  // During the grace period, the decision already reports the wait in every run.
+  const isInGrace = failures > threshold && !down;
+  return verdict?.kind === 'unhealthy' && failures > 0 && failures !== (before?.failures ?? 0) && !isInGrace;
+}
+
+/** The outage that has just begun or ended. */
+function outageOf(
+  before: GuestState | undefined,
+  after: GuestState,
+  now: number,
+): { readonly since: number | null; readonly lastedMs: number | null; readonly failedOver: boolean } {
+  const since = (after.down ? after : before)?.downSince ?? null;
+  // The guest counts as up only after several runs, but the outage ended with the first successful check.
+  const answeredAt = after.streak?.answeredAt ?? after.streak?.since ?? now;
+  return {
+    since,
+    lastedMs: after.down || since === null ? null : Math.max(answeredAt - since, 0),
+    failedOver: !after.down && hasMoved(after, since),
+  };
 }

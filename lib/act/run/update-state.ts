@@ -3,29 +3,18 @@
 import { internetCanaryNames } from '../../decide/canaries.ts';
 import { isSameVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { isTakeoverRevocable, isErrorVoid } from '../../decide/copies/never-ran.ts';
 import { storedGuests, trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
-import { hasFailedDependency } from '../../decide/dependencies.ts';
-import { updateActivity } from '../../decide/health/activity.ts';
 import { updateOnBatteryTimes } from '../../decide/health/battery.ts';
-import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
-import { updateCounts, isStopReminderDue } from '../../decide/health/counts.ts';
-import { externalFailure } from '../../decide/health/external-failure.ts';
-import { failureKind } from '../../decide/health/grace.ts';
-import { updateOutages } from '../../decide/health/outages.ts';
+import { isStopReminderDue } from '../../decide/health/counts.ts';
 import { appendRunTime } from '../../decide/health/poll-rate.ts';
-import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
-import { passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
-import { otherInstance } from '../../decide/instances.ts';
 import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
 import { setupMarks } from '../../decide/setup-marks.ts';
-import { hasRecentStandby } from '../../decide/standby/lag.ts';
-import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
+import { endExpiredSuspensions, type EndedSuspension } from '../../decide/suspensions.ts';
 import { updateKnownVmids } from '../../decide/unlisted-guests.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
 import { nodeKey, nodeOfHost } from '../../model/cluster/node-key.ts';
@@ -34,22 +23,17 @@ import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { toStoredGuest } from '../../model/inventory/protected-guest-schema.ts';
-import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { formatSince, WEEK_MS } from '../../util/units.ts';
 import { VERSION } from '../../util/version.ts';
 import type { ActContext } from '../operation/context.ts';
-import {
-  updateKnownNodes,
-  recordMissedFailovers,
-  lastQuorumOf,
-  cacheCopyFacts,
-} from './cache-observation.ts';
+import { updateKnownNodes, recordMissedFailovers, lastQuorumOf } from './cache-observation.ts';
 import { recordNetworkPosition } from './network-position.ts';
 import { recordWatchdogs, saveWatchdogPolls } from './record-watchdogs.ts';
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
+import { countedRecord, refreshedRecord, type Poll } from './update-guest.ts';
 
 /** An alert is sent when the health of all guests has been inconclusive for this long. */
 const INCONCLUSIVE_ALERT_MS = 600_000;
@@ -74,88 +58,21 @@ export async function applyObservation(
     const assessments = assess(inventory, observation, s).filter(
       (a) => observation.probes[a.guest.name] !== undefined,
     );
+    const poll: Poll = { inventory, observation, state: s, assessments, moving, now };
     for (const assessment of assessments) {
-      const { guest } = assessment;
-      const stored = s.containers[guest.name] ?? emptyGuestState();
-      const record = isTakeoverRevocable({ guest, observation, record: stored }, assessment.copies)
-        ? stored
-        : cacheCopyFacts(stored, assessment, observation, state);
-      if (isErrorVoid({ guest, observation, record }, assessment.copies)) record.error = null;
-      // The cooldown also follows a move by the other instance.
-      if (
-        inventory.mutual !== undefined &&
-        record.current !== null &&
-        record.current.epoch > (s.containers[guest.name]?.current?.epoch ?? Infinity)
-      )
-        record.lastFailoverAt = record.current.since;
-      record.passed = passedChecks(guest, record, observation.probes[guest.name] ?? []);
-      if (!count) {
-        s.containers[guest.name] = record;
-        continue;
-      }
-      const { current } = assessment.copies;
-      const at = { state: s, observation, container: guest.name, current, now };
-      const countContext = {
-        held: maintenanceGate(at) !== null,
-        failing: failureKind(observation, current),
-        unproven: unprovenFailureOf(guest, current, record, observation) !== null,
-        repeated: isAlreadyCounted(guest, observation.probes[guest.name] ?? []),
-        hasStandby: hasRecentStandby(guest, current, observation, record),
-        runs: s.recentRuns,
-      };
-      record.starts = updateStartHistory(record, {
-        answers: assessment.verdict.kind === 'healthy',
-        started: runningSince(observation.clusters[current?.cluster ?? ''], current),
-        now,
-      });
-      const counted = updateCounts(record, assessment.verdict, guest, now, countContext);
-      // A planned move is not an outage. Its failures still count, because they explain those of dependent guests.
-      // The outages of the other instance's guests are for that instance to report.
-      const isMoving =
-        moving?.has(guest.name) === true || otherInstance({ ...assessment, inventory, observation }) !== null;
-      if (isMoving && !record.down) Object.assign(counted, { down: false, downSince: null });
-      counted.activity = updateActivity(counted, current, observation, now);
-      const outages = updateOutages(s.containers[guest.name] ?? record, counted, {
-        guest,
-        observation,
-        current,
-        held: countContext.held || isMoving || s.paused !== null,
-        elsewhere:
-          externalFailure(guest, observation.probes[guest.name] ?? [], { inventory, state: s }) !== null,
-        lacksNeed: hasFailedDependency(assessment, assessments, { inventory, observation }),
-        runs: s.recentRuns,
-        now,
-      });
-      if (counted.outages !== undefined || outages.length > 0) counted.outages = outages;
-      const due = isStopReminderDue(counted, now);
-      if (due) reminders.push(guest.name);
-      s.containers[guest.name] = due ? { ...counted, stoppedToldAt: now } : counted;
+      const { name } = assessment.guest;
+      const refreshed = refreshedRecord(assessment, poll, state);
+      const record = count ? countedRecord(refreshed, assessment, poll) : refreshed;
+      const isReminderDue = count && isStopReminderDue(record, now);
+      if (isReminderDue) reminders.push(name);
+      s.containers[name] = isReminderDue ? { ...record, stoppedToldAt: now } : record;
     }
     trackFailedOverGuests(s, context.inventory, observation, assessments);
-    const internetNames = internetCanaryNames(observation, s.namesOutside);
-    if (s.namesOutside !== undefined || internetNames.length > 0) s.namesOutside = internetNames;
-    const batteries = updateOnBatteryTimes(observation.canaries, s.batteries, observation.at);
-    if (s.batteries !== undefined || Object.keys(batteries).length > 0) s.batteries = batteries;
+    recordCanaries(s, observation);
     recordMissedFailovers(s, observation);
     recordClusters(s, inventory, observation, now);
     recordWatchdogs(s, context, observation, everyMs);
-    if (count) {
-      s.lastRunAt = now;
-      s.ahead ??= { at: now, found: [], marks: setupMarks(inventory, observation, s) };
-      s.releasedAt ??= now;
-      s.recentRuns = appendRunTime(s.recentRuns, now);
-      s.everyMs = everyMs;
-      forgetRemovedGuests(s, inventory, now);
-      recordHostHeartbeat(s, context, now);
-      // A guest that its cluster no longer lists casts no doubt on this host's network, and has its own alert.
-      const isGone = ({ guest, copies }: Assessment): boolean =>
-        copies.current === null &&
-        s.containers[guest.name]?.current != null &&
-        observation.clusters[guest.cluster]?.quorate === true &&
-        hasConnectivity(observation);
-      const lost = assessments.every((a) => a.verdict.kind === 'inconclusive') && !assessments.every(isGone);
-      s.inconclusive = lost ? (s.inconclusive ?? { since: now, told: false }) : null;
-    }
+    if (count) recordRun(poll, context, everyMs);
   });
   for (const { container, text } of ended) reporter.report({ kind: 'brake', container, text });
   if (before.lastRunAt === null && after.lastRunAt !== null) reportAdoptedCopies(context, before, after);
@@ -183,6 +100,36 @@ export async function applyObservation(
     });
   }
   return after;
+}
+
+function recordCanaries(state: State, observation: Observation): void {
+  const internetNames = internetCanaryNames(observation, state.namesOutside);
+  if (state.namesOutside !== undefined || internetNames.length > 0) state.namesOutside = internetNames;
+  const batteries = updateOnBatteryTimes(observation.canaries, state.batteries, observation.at);
+  if (state.batteries !== undefined || Object.keys(batteries).length > 0) state.batteries = batteries;
+}
+
+/** Records that a counted run has taken place, and whether it could judge any guest. */
+function recordRun(poll: Poll, context: ActContext, everyMs: number | undefined): void {
+  const { inventory, observation, state, now } = poll;
+  state.lastRunAt = now;
+  state.ahead ??= { at: now, found: [], marks: setupMarks(inventory, observation, state) };
+  state.releasedAt ??= now;
+  state.recentRuns = appendRunTime(state.recentRuns, now);
+  state.everyMs = everyMs;
+  forgetRemovedGuests(state, inventory, now);
+  recordHostHeartbeat(state, context, now);
+  state.inconclusive = isAllInconclusive(poll) ? (state.inconclusive ?? { since: now, told: false }) : null;
+}
+
+function isAllInconclusive({ assessments, observation, state }: Poll): boolean {
+  // A guest that its cluster no longer lists casts no doubt on this host's network, and has its own alert.
+  const isGone = ({ guest, copies }: Assessment): boolean =>
+    copies.current === null &&
+    state.containers[guest.name]?.current != null &&
+    observation.clusters[guest.cluster]?.quorate === true &&
+    hasConnectivity(observation);
+  return assessments.every(({ verdict }) => verdict.kind === 'inconclusive') && !assessments.every(isGone);
 }
 
 /** A guest that is failed over is down, even if the failover begins before its grace period has ended. */

@@ -1,0 +1,98 @@
+/** Derives a guest's next record in the state from one poll. */
+
+import { isTakeoverRevocable, isErrorVoid } from '../../decide/copies/never-ran.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { hasFailedDependency } from '../../decide/dependencies.ts';
+import { updateActivity } from '../../decide/health/activity.ts';
+import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
+import { updateCounts } from '../../decide/health/counts.ts';
+import { externalFailure } from '../../decide/health/external-failure.ts';
+import { failureKind } from '../../decide/health/grace.ts';
+import { updateOutages } from '../../decide/health/outages.ts';
+import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
+import { passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
+import { otherInstance } from '../../decide/instances.ts';
+import { hasRecentStandby } from '../../decide/standby/lag.ts';
+import { maintenanceGate } from '../../decide/suspensions.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { emptyGuestState } from '../../model/state/empty-state.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
+import type { ActContext } from '../operation/context.ts';
+import { cacheCopyFacts } from './cache-observation.ts';
+
+export interface Poll {
+  readonly inventory: Inventory;
+  readonly observation: Observation;
+  /** The state that is being updated. It still has the guest's previous record. */
+  readonly state: State;
+  /** All guests that the poll has checked. */
+  readonly assessments: readonly Assessment[];
+  /** The guests that are in a planned move. */
+  readonly moving: ReadonlySet<string> | undefined;
+  readonly now: number;
+}
+
+/** The record with what the poll shows about the guest's copies and checks. The counts are unchanged. */
+export function refreshedRecord(
+  assessment: Assessment,
+  { inventory, observation, state }: Poll,
+  store: ActContext['state'],
+): GuestState {
+  const { guest, copies } = assessment;
+  const stored = state.containers[guest.name] ?? emptyGuestState();
+  const record = isTakeoverRevocable({ guest, observation, record: stored }, copies)
+    ? stored
+    : cacheCopyFacts(stored, assessment, observation, store);
+  if (isErrorVoid({ guest, observation, record }, copies)) record.error = null;
+  // The cooldown also follows a move by the other instance.
+  if (
+    inventory.mutual !== undefined &&
+    record.current !== null &&
+    record.current.epoch > (state.containers[guest.name]?.current?.epoch ?? Infinity)
+  )
+    record.lastFailoverAt = record.current.since;
+  record.passed = passedChecks(guest, record, observation.probes[guest.name] ?? []);
+  return record;
+}
+
+/** The record with this poll counted: its failures, start times, activity and outages. */
+export function countedRecord(record: GuestState, assessment: Assessment, poll: Poll): GuestState {
+  const { inventory, observation, state, assessments, moving, now } = poll;
+  const { guest, verdict } = assessment;
+  const probes = observation.probes[guest.name] ?? [];
+  const { current } = assessment.copies;
+  const at = { state, observation, container: guest.name, current, now };
+  const countContext = {
+    held: maintenanceGate(at) !== null,
+    failing: failureKind(observation, current),
+    unproven: unprovenFailureOf(guest, current, record, observation) !== null,
+    repeated: isAlreadyCounted(guest, probes),
+    hasStandby: hasRecentStandby(guest, current, observation, record),
+    runs: state.recentRuns,
+  };
+  record.starts = updateStartHistory(record, {
+    answers: verdict.kind === 'healthy',
+    started: runningSince(observation.clusters[current?.cluster ?? ''], current),
+    now,
+  });
+  const counted = updateCounts(record, verdict, guest, now, countContext);
+  // A planned move is not an outage. Its failures still count, because they explain those of dependent guests.
+  // The outages of the other instance's guests are for that instance to report.
+  const isMoving =
+    moving?.has(guest.name) === true || otherInstance({ ...assessment, inventory, observation }) !== null;
+  if (isMoving && !record.down) Object.assign(counted, { down: false, downSince: null });
+  counted.activity = updateActivity(counted, current, observation, now);
+  const outages = updateOutages(state.containers[guest.name] ?? record, counted, {
+    guest,
+    observation,
+    current,
+    held: countContext.held || isMoving || state.paused !== null,
+    elsewhere: externalFailure(guest, probes, { inventory, state }) !== null,
+    lacksNeed: hasFailedDependency(assessment, assessments, { inventory, observation }),
+    runs: state.recentRuns,
+    now,
+  });
+  if (counted.outages !== undefined || outages.length > 0) counted.outages = outages;
+  return counted;
+}
