@@ -1,4 +1,4 @@
-/** Determines a guest's health in one run. Pure. Rule 3: a failure seen by a single observer is never enough. */
+/** Determines a guest's health in one run. A failure seen by a single observer is never enough. Pure. */
 
 import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
@@ -6,29 +6,18 @@ import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { latencySuffix } from '../../model/fragments.ts';
 import { INTERNAL } from '../../model/internal.ts';
-import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
-import type { NetworkContext } from '../../model/state/network-position.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
-import {
-  canaryRatio,
-  isCheckedViaInternet,
-  canaryShortfall,
-  visibleClusterFilter,
-  type Ratio,
-} from '../canaries.ts';
+import { isCheckedViaInternet, type Ratio } from '../canaries.ts';
 import { copyName } from '../copies/names.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
-import { respondingGuestOn } from '../nodes/signs-of-life.ts';
-import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
+import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 import { hasBootEndedStop, wasStoppedForPowerCut } from './after-boot.ts';
-import { independentlyFailing } from './independent-failures.ts';
 import { recordedManualStop, manualStopReason } from './manual-stop.ts';
 import { stallReason } from './stalled-vm.ts';
-import { unprovenFailure, type CheckRecord } from './unproven-checks.ts';
 
 /** The state of the ProxWarden host's network in this run, as far as it concerns one cluster. */
 export interface HostNetworkHealth {
@@ -59,9 +48,9 @@ export function probesPass(guest: Pick<ProtectedGuest, 'require'>, probes: reado
 
 /** Whether the guest's checks fail. A check that could not be run neither passes nor fails. */
 export function probesFail(guest: Pick<ProtectedGuest, 'require'>, probes: readonly ProbeResult[]): boolean {
-  const message = probes.filter((p) => p.unknown !== true);
-  if (message.length === probes.length) return !probesPass(guest, probes);
-  return guest.require === 'all' && message.some((p) => !p.ok);
+  const conclusive = probes.filter((p) => p.unknown !== true);
+  if (conclusive.length === probes.length) return !probesPass(guest, probes);
+  return guest.require === 'all' && conclusive.some((p) => !p.ok);
 }
 
 /**
@@ -75,112 +64,7 @@ export function knownOffline(observation: Observation, cluster: string, node: st
   return view.nodes.find((n) => n.name === node)?.online === false;
 }
 
-type HealthState = NetworkContext & { readonly containers: PollContext['records'] };
-
-/**
- * Assesses the host's network for one cluster. `current`: each guest's current copy; `state`: the last results of
- * guests that this run does not check.
- *
- * An entirely unreachable cluster is a separate problem that must not block the others, so its canaries and guests are
- * excluded. But a healthy cluster must not mask a total failure in this one, so canaries and guests are counted twice,
- * across all reachable clusters and in this one alone, and either count can raise the doubt.
- */
-export function hostNetworkHealth(
-  inventory: Inventory,
-  observation: Observation,
-  current: ReadonlyMap<string, Copy | null>,
-  cluster: string,
-  state: HealthState = { containers: {} },
-): HostNetworkHealth {
-  const seen = visibleClusterFilter(observation, cluster);
-  const run: PollContext = { observation, current, records: state.containers };
-  const independent = independentFailures(inventory, run);
-  const failing = [seen, (name: string) => name === cluster].map((counts) =>
-    failingOnOnlineNodes(inventory, { ...run, byThemselves: independent }, counts),
-  );
-  const mass = failing.find(({ count, total }) => count >= 2 && count * 2 > total);
-  const none = { count: 0, total: 0 };
-  return {
-    lost: canaryShortfall(inventory, observation, cluster, { state }),
-    lostOutside: canaryShortfall(inventory, observation, cluster, { state, fromOutside: true }),
-    hasCanaries: canaryRatio(inventory, observation, cluster, { state }).total > 0,
-    massFailure: mass !== undefined,
-    byThemselves: independent,
-    onLiveNodes: mass ?? failing[0] ?? none,
-    answers: signOfLife({ inventory, observation, state }, cluster),
-    ...(ownNode(inventory)?.cluster === cluster ? { isOwnNode: true } : {}),
-  };
-}
-
-function signOfLife(input: Parameters<typeof respondingGuestOn>[0], cluster: string): string | null {
-  const view = input.observation.clusters[cluster];
-  if (view === undefined || !isUnreachableStandalone(view)) return null;
-  for (const { name, ip, pingAnswers } of view.nodes) {
-    if (pingAnswers === true) return `${ip ?? 'its address'} responds to ping`;
-    const guest = respondingGuestOn(input, view, name);
-    if (guest !== null && guest.source !== 'foreign')
-      return `${guest.container} on that node responds (${guest.probe})`;
-  }
-  return null;
-}
-
-interface PollContext {
-  readonly observation: Observation;
-  readonly current: ReadonlyMap<string, Copy | null>;
-  readonly records: Readonly<
-    Record<string, Pick<GuestState, 'firstFailureAt' | 'identity' | 'streak'> & CheckRecord>
-  >;
-}
-
-function independentFailures(
-  { guests }: Pick<Inventory, 'guests'>,
-  { observation, current, records }: PollContext,
-) {
-  return independentlyFailing(
-    Object.values(guests).flatMap((guest) => {
-      const probes = observation.probes[guest.name];
-      if (probes === undefined || probesPass(guest, probes)) return [];
-      const at = current.get(guest.name) ?? null;
-      const detail = at === null ? undefined : detailOf(observation.clusters[at.cluster], at);
-      return [{ guest, probes, ips: detail?.ips ?? records[guest.name]?.identity?.ips ?? [] }];
-    }),
-  );
-}
-
-function failingOnOnlineNodes(
-  inventory: Inventory,
-  { observation, current, records, byThemselves }: PollContext & Pick<HostNetworkHealth, 'byThemselves'>,
-  counts: (cluster: string) => boolean,
-): Ratio {
-  let total = 0;
-  let count = 0;
-  for (const guest of Object.values(inventory.guests)) {
-    if (guest.mode === 'off') continue;
-    const at = current.get(guest.name) ?? null;
-    if (!counts(at?.cluster ?? guest.cluster)) continue;
-    if (at !== null && knownOffline(observation, at.cluster, at.node)) continue;
-    if (at !== null && isOnlyUnresponsiveNode(observation.clusters[at.cluster], at.node)) continue;
-    // A guest that the cluster reports as stopped is no evidence about the host's network.
-    if (at !== null && isStopped(observation, at)) continue;
-    // Neither is a VM whose storage is full.
-    if (at !== null && detailOfCopy(observation, at)?.standstill === 'no-room') continue;
-    const probes = observation.probes[guest.name];
-    const record = records[guest.name];
-    // Nor is a check that this host has run before, and that has never passed.
-    if (record?.passed !== undefined && unprovenFailure(guest, record, probes ?? []) !== null) continue;
-    if (probes === undefined && record?.streak?.unproven === true) continue;
-    total += 1;
-    // If this run checks only some guests, the state has the last results of the others.
-    const failedAt = record?.firstFailureAt ?? null;
-    // An earlier failure was that of an older copy.
-    const isKnownToFail = failedAt !== null && failedAt >= (at?.since ?? 0);
-    const fails = probes === undefined ? isKnownToFail : !probesPass(guest, probes);
-    if (fails && !byThemselves.has(guest.name)) count += 1;
-  }
-  return { count, total };
-}
-
-function isStopped(observation: Observation, at: Copy): boolean {
+export function isStopped(observation: Observation, at: Copy): boolean {
   return listedAt(observation.clusters[at.cluster], at)?.status === 'stopped';
 }
 
@@ -249,54 +133,80 @@ export function verdictOf(
       reason: `its checks pass, but vmid ${guest.vmid} was not found in cluster ${guest.cluster}`,
     };
   if (probesPass(guest, probes)) return { kind: 'healthy', reason: passReason(guest, probes) };
-  const run = runOf();
-  const still = stallReason(observation, current);
-  const failed = `${still === null ? '' : `${still}; `}${failReason(guest, probes)}`;
+  return failingVerdict({ guest, observation, probes, run: runOf() }, current, known);
+}
+
+/** A guest whose checks do not pass. */
+interface Failure {
+  readonly guest: ProtectedGuest;
+  readonly observation: Observation;
+  readonly probes: readonly ProbeResult[];
+  readonly run: HostNetworkHealth;
+}
+
+/** Whether the failure lies with the observer, is intended, or is an outage of the service or of its node. */
+function failingVerdict(failure: Failure, current: Copy | null, known: VerdictState): Verdict {
+  const { guest, observation, probes, run } = failure;
+  const stall = stallReason(observation, current);
+  const failed = `${stall === null ? '' : `${stall}; `}${failReason(guest, probes)}`;
+  const doubt = whyObserverIsInDoubt(failure, current);
+  if (doubt !== null) return doubted(failed, doubt);
+  if (current === null)
+    return {
+      kind: 'inconclusive',
+      reason: `${failed}, and vmid ${guest.vmid} was not found in cluster ${guest.cluster}`,
+    };
+  const view = observation.clusters[current.cluster];
+  const inconclusive = isUnreachableStandalone(view) ? whySilenceIsInconclusive(failed, run) : null;
+  if (inconclusive !== null) return inconclusive;
+  const intended = intentionalStopVerdict(guest, observation, current, known);
+  if (intended !== null) return intended;
+  if (!knownOffline(observation, current.cluster, current.node))
+    return verdictOnOnlineNode(failure, current, failed);
+  if (isUnreachableStandalone(view))
+    return { kind: 'unhealthy', reason: `stand-alone node ${current.node} does not respond; ${failed}` };
+  const reason = `node ${current.node} is offline; ${failed}`;
+  return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
+}
+
+/** Why this host's view of the cluster or of the network cannot be trusted; null: it can. */
+function whyObserverIsInDoubt(
+  { guest, observation, probes, run }: Failure,
+  current: Copy | null,
+): string | null {
   const cluster = current?.cluster ?? guest.cluster;
   const view = observation.clusters[cluster];
   // The surviving node of two cannot start anything until it has quorum.
   const offline = current !== null && knownOffline(observation, cluster, current.node);
   const seen = view?.via != null && (view.quorate || offline);
   if (view === undefined || !(seen || isUnreachableStandalone(view)))
-    return doubted(failed, `no node with quorum responds in cluster ${cluster}`);
+    return `no node with quorum responds in cluster ${cluster}`;
   const disagree = endpointDisagreement(view, current?.node);
-  if (disagree !== null) return doubted(failed, disagree);
+  if (disagree !== null) return disagree;
   const lost = isCheckedViaInternet(guest, probes) ? run.lostOutside : run.lost;
   // After a boot the canaries may be down because the router is one of the guests that are still stopped.
   const isStoppedHere = run.isOwnNode === true && current !== null && isStopped(observation, current);
   if (lost !== null && !isStoppedHere)
+    return `only ${lost.count} of ${lost.total} canaries respond, so the ProxWarden host may have a network problem`;
+  return null;
+}
+
+function verdictOnOnlineNode(
+  { guest, observation, probes, run }: Failure,
+  current: Copy,
+  failed: string,
+): Verdict {
+  if (isStopped(observation, current))
+    return { kind: 'unhealthy', reason: `stopped on ${current.node} (${failed})` };
+  if (!probesFail(guest, probes))
+    return { kind: 'inconclusive', reason: `${failed}, so the state of the service is unknown` };
+  const isFull = detailOfCopy(observation, current)?.standstill === 'no-room';
+  if (run.massFailure && !isFull && !run.byThemselves.has(guest.name))
     return doubted(
       failed,
-      `only ${lost.count} of ${lost.total} canaries respond, so the ProxWarden host may have a network problem`,
+      `${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on online nodes are failing, so the problem is probably at the ProxWarden host`,
     );
-  if (current === null)
-    return {
-      kind: 'inconclusive',
-      reason: `${failed}, and vmid ${guest.vmid} was not found in cluster ${guest.cluster}`,
-    };
-  if (isUnreachableStandalone(view)) {
-    const doubt = whySilenceIsInconclusive(failed, run);
-    if (doubt !== null) return doubt;
-  }
-  const manual = intentionalStopVerdict(guest, observation, current, known);
-  if (manual !== null) return manual;
-  if (!offline) {
-    if (isStopped(observation, current))
-      return { kind: 'unhealthy', reason: `stopped on ${current.node} (${failed})` };
-    if (!probesFail(guest, probes))
-      return { kind: 'inconclusive', reason: `${failed}, so the state of the service is unknown` };
-    const isFull = detailOfCopy(observation, current)?.standstill === 'no-room';
-    if (run.massFailure && !isFull && !run.byThemselves.has(guest.name))
-      return doubted(
-        failed,
-        `${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on online nodes are failing, so the problem is probably at the ProxWarden host`,
-      );
-    return { kind: 'unhealthy', reason: failed };
-  }
-  if (isUnreachableStandalone(view))
-    return { kind: 'unhealthy', reason: `stand-alone node ${current.node} does not respond; ${failed}` };
-  const reason = `node ${current.node} is offline; ${failed}`;
-  return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
+  return { kind: 'unhealthy', reason: failed };
 }
 
 /** Whether the inventory's vmid does not exist, and no cluster that could have a copy of the guest is out of sight. */

@@ -24,41 +24,27 @@ const SAME_BOOT_MS = 10_000;
 export type QuickOrder = Exclude<ShellCommand, { kind: 'pct' }>;
 export type QuickResult = Exclude<ShellResult, { kind: 'begun' }>;
 
+type Order<Kinds> = Extract<QuickOrder, { kind: Kinds }>;
+
+const refuse = (why: string): QuickResult => ({ kind: 'not-sent', why });
+const ended = (exitCode: number, output = ''): QuickResult => ({ kind: 'ended', exitCode, output });
+const nameOfGuest = ({ guests }: World, vmid: number): string => `${KINDS[guests.kindOf(vmid)].word} ${vmid}`;
+
 /**
  * Executes a `QuickOrder`. Writes wait during a membership change, and fail without quorum (docs/dev/proxmox.md,
  * “State in /etc/pve”).
  */
 export async function carryOutOrder(world: World, node: string, order: QuickOrder): Promise<QuickResult> {
   const { cfs, core, guests, nodes } = world;
-  const refuse = (why: string): QuickResult => ({ kind: 'not-sent', why });
-  const ended = (exitCode: number, output = ''): QuickResult => ({ kind: 'ended', exitCode, output });
-  const nameOfGuest = (vmid: number): string => `${KINDS[guests.kindOf(vmid)].word} ${vmid}`;
   switch (order.kind) {
     case 'greet':
-      return ended(
-        0,
-        [
-          ...(nodes.device !== null && !nodes.hearsDevice(node) ? ['corosync-qdevice: ended'] : []),
-          ...(nodes.get(node).bootHold ? ['boot hold: installed'] : []),
-        ].join('\n'),
-      );
+      return greet(world, node);
     case 'install-hold':
     case 'remove-hold':
       nodes.get(node).bootHold = order.kind === 'install-hold';
       return ended(0);
-    case 'list-onboot': {
-      const configs = cfs.list(node).map((vmid) => {
-        const text = world.databases.fileOn(node, configPath(guests.kindOf(vmid), node, vmid));
-        return [vmid, text ?? ''] as const;
-      });
-      const starting = configs.filter(([, text]) => /^onboot: 1$/m.test(text));
-      return ended(
-        0,
-        starting
-          .map(([vmid, text]) => `${nameOfGuest(vmid)} (${/^(?:host)?name: (.*)$/m.exec(text)?.[1] ?? ''})`)
-          .join('\n'),
-      );
-    }
+    case 'list-onboot':
+      return listOnboot(world, node);
     case 'ask-boot': {
       const { bootedAt } = nodes.get(node);
       // Unscaled clock time, like `booted`: the lab's speed does not increase the node's uptime.
@@ -66,51 +52,16 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return ended(0, `booted ${core.seconds() - up}\nup ${up}\nvotes ${votersOf(world)}`);
     }
     case 'lower-votes':
-      if (votersOf(world) !== 'nodes')
-        return refuse('/etc/pve/corosync.conf configures a QDevice or two_node: 1');
-      if (Math.abs(nodes.get(node).bootedAt - order.bootedAt) > SAME_BOOT_MS)
-        return refuse(`${node} has rebooted since it was last seen with quorum`);
-      nodes.expectOne(node);
-      return ended(0);
+      return lowerVotes(world, node, order);
     case 'stop-task': {
       const task = world.tasks.find(node, order.upid);
       if (task !== undefined) await stopTask(world, task);
       return ended(0);
     }
-    case 'unlock': {
-      const { vmid } = order;
-      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      const text = cfs.read(node, vmid);
-      if (text === null) return refuse(`${node} has no config for guest ${vmid}`);
-      if (world.tasks.list().some((t) => t.node === node && t.type === 'vzdump' && world.tasks.isRunning(t)))
-        return refuse(`a backup is running on ${node}`);
-      if (!isLockedByBackup(guests.kindOf(vmid), parseConfig(text))) return ended(0);
-      if (
-        world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t))
-      )
-        return refuse(`a task of guest ${vmid} is running on ${node}`);
-      await guests.setLock(node, vmid, null, 0);
-      core.event(`${node}: ${nameOfGuest(vmid)} unlocked`);
-      return ended(0);
-    }
-    case 'discard-restore': {
-      const { vmid } = order;
-      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      const text = cfs.read(node, vmid);
-      if (text === null) return ended(0);
-      if (!LEFT_BY_RESTORE[guests.kindOf(vmid)](text))
-        return refuse(`${nameOfGuest(vmid)} on ${node} is not a partial restore`);
-      if (
-        world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t))
-      )
-        return refuse(`the restore of ${nameOfGuest(vmid)} is still running on ${node}`);
-      for (const disk of world.storages.disks.filter((candidate) => candidate.vmid === vmid))
-        world.storages.removeDisk(disk.volid, node);
-      const left = nameOfGuest(vmid);
-      cfs.remove(node, vmid);
-      core.event(`${node}: what was left of ${left} destroyed`);
-      return ended(0);
-    }
+    case 'unlock':
+      return unlock(world, node, order);
+    case 'discard-restore':
+      return discardRestore(world, node, order);
     case 'power-off':
       shutdownNode(world, node, { reboot: false, by: 'hand' });
       return ended(0);
@@ -120,75 +71,27 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
         ? refuse(`/etc/pve/${order.path} does not exist`)
         : ended(0, `${sha1(text)}  -\n${text}`);
     }
-    case 'move-config': {
-      const { from, to } = order;
-      await nodes.settled(node);
-      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      const text = cfs.file(from);
-      if (text === null) return cfs.file(to) === null ? refuse(`/etc/pve/${from} does not exist`) : ended(0);
-      if (cfs.file(to) !== null) return refuse(`/etc/pve/${to} already exists`);
-      if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${from} has changed since it was read`);
-      try {
-        world.statd.note();
-        cfs.rename(from, to);
-      } catch (error) {
-        return refuse(`cannot move /etc/pve/${from}: ${error instanceof Error ? error.message : ''}`);
-      }
-      core.event(`/etc/pve: ${from} moved to ${to}`);
-      core.changed();
-      return ended(0);
-    }
+    case 'move-config':
+      return moveConfig(world, node, order);
     case 'read-paths':
       return ended(
         0,
         order.paths.map((path, index) => [index, ...lookUpPath(world, node, path)].join('\t')).join('\n'),
       );
     case 'edit-config':
-    case 'set-onboot': {
-      const { path } = order;
-      await nodes.settled(node);
-      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      const text = cfs.file(path);
-      const config = parseConfigPath(path);
-      if (text === null || config === null) return refuse(`/etc/pve/${path} does not exist`);
-      if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${path} has changed since it was read`);
-      const isEdit = order.kind === 'edit-config';
-      cfs.write(config.node, config.vmid, isEdit ? withLines(text, order) : withOnboot(text, order));
-      core.event(`/etc/pve: ${path} ${isEdit ? 'edited by root' : `gets onboot: ${Number(order.onboot)}`}`);
-      core.changed();
-      return ended(0);
-    }
-    case 'disarm': {
-      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      if (nodes.all().some(({ member }) => !member)) return refuse(`${node} cannot reach all other nodes`);
-      const entry = [...world.ha.resources.values()].find(({ vmid }) => cfs.find(vmid) === node);
-      if (entry !== undefined)
-        return refuse(`the HA manager has an entry for guest ${entry.vmid} on ${node}`);
-      world.watchdog.restart(node);
-      core.event(`node ${node}: pve-ha-lrm restarted`);
-      return ended(0);
-    }
+    case 'set-onboot':
+      return editConfig(world, node, order);
+    case 'disarm':
+      return disarm(world, node);
     case 'ask-copy': {
       const services = guests.inside(node, order.vmid);
-      if (services === null) return refuse(`${nameOfGuest(order.vmid)} is not running on ${node}`);
+      if (services === null) return refuse(`${nameOfGuest(world, order.vmid)} is not running on ${node}`);
       return ended(0, answerOf(order.ask, services));
     }
-    case 'ask-vm': {
-      const copy = guests.copy(node, order.vmid);
-      if (copy?.kind !== 'qemu')
-        return refuse(`VM ${order.vmid} is not running on ${node}, or has no network interface`);
-      guests.setApart(copy);
-      // The VM has its address only after its OS has booted.
-      if (!guests.isBooted(copy)) return ended(0, 'closed No route to host');
-      return ended(0, answerOf(order.ask, guests.inside(node, order.vmid) ?? []));
-    }
-    case 'forget-vm': {
-      if (guests.copy(node, order.vmid) !== undefined)
-        return refuse(`VM ${order.vmid} is still running on ${node}`);
-      if (guests.namespaces.delete(`${node}/${order.vmid}`))
-        core.event(`${node}: network of VM ${order.vmid} removed`);
-      return ended(0);
-    }
+    case 'ask-vm':
+      return askVm(world, node, order);
+    case 'forget-vm':
+      return forgetVm(world, node, order);
     case 'leave-pool':
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
       if (world.attached.pools.get(order.vmid) === DRILL_POOL) world.attached.pools.delete(order.vmid);
@@ -198,15 +101,157 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
       const owner = cfs.find(vmid);
       if (owner === node)
-        return refuse(`${nameOfGuest(vmid)} has its config on ${node}, so it is not an orphan`);
+        return refuse(`${nameOfGuest(world, vmid)} has its config on ${node}, so it is not an orphan`);
       if (owner === null)
-        return refuse(`no node has a config for ${nameOfGuest(vmid)}, so it may be the only copy`);
+        return refuse(`no node has a config for ${nameOfGuest(world, vmid)}, so it may be the only copy`);
       const program = guests.kindOf(vmid) === 'lxc' ? 'lxc-stop' : 'kill';
       if (guests.copy(node, vmid) === undefined) return ended(2, `${program}: ${vmid}: it is not running`);
       guests.ended(node, vmid, program === 'kill' ? 'ended by SIGTERM' : 'ended by lxc-stop -k');
       return ended(0);
     }
   }
+}
+
+function greet({ nodes }: World, node: string): QuickResult {
+  return ended(
+    0,
+    [
+      ...(nodes.device !== null && !nodes.hearsDevice(node) ? ['corosync-qdevice: ended'] : []),
+      ...(nodes.get(node).bootHold ? ['boot hold: installed'] : []),
+    ].join('\n'),
+  );
+}
+
+function lowerVotes(world: World, node: string, order: Order<'lower-votes'>): QuickResult {
+  const { nodes } = world;
+  if (votersOf(world) !== 'nodes')
+    return refuse('/etc/pve/corosync.conf configures a QDevice or two_node: 1');
+  if (Math.abs(nodes.get(node).bootedAt - order.bootedAt) > SAME_BOOT_MS)
+    return refuse(`${node} has rebooted since it was last seen with quorum`);
+  nodes.expectOne(node);
+  return ended(0);
+}
+
+function listOnboot(world: World, node: string): QuickResult {
+  const { cfs, guests } = world;
+  const configs = cfs.list(node).map((vmid) => {
+    const text = world.databases.fileOn(node, configPath(guests.kindOf(vmid), node, vmid));
+    return [vmid, text ?? ''] as const;
+  });
+  const starting = configs.filter(([, text]) => /^onboot: 1$/m.test(text));
+  return ended(
+    0,
+    starting
+      .map(
+        ([vmid, text]) => `${nameOfGuest(world, vmid)} (${/^(?:host)?name: (.*)$/m.exec(text)?.[1] ?? ''})`,
+      )
+      .join('\n'),
+  );
+}
+
+async function unlock(world: World, node: string, order: Order<'unlock'>): Promise<QuickResult> {
+  const { cfs, core, guests, nodes } = world;
+  const { vmid } = order;
+  if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
+  const text = cfs.read(node, vmid);
+  if (text === null) return refuse(`${node} has no config for guest ${vmid}`);
+  if (world.tasks.list().some((t) => t.node === node && t.type === 'vzdump' && world.tasks.isRunning(t)))
+    return refuse(`a backup is running on ${node}`);
+  if (!isLockedByBackup(guests.kindOf(vmid), parseConfig(text))) return ended(0);
+  if (world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t)))
+    return refuse(`a task of guest ${vmid} is running on ${node}`);
+  await guests.setLock(node, vmid, null, 0);
+  core.event(`${node}: ${nameOfGuest(world, vmid)} unlocked`);
+  return ended(0);
+}
+
+function discardRestore(world: World, node: string, order: Order<'discard-restore'>): QuickResult {
+  const { cfs, core, guests, nodes } = world;
+  const { vmid } = order;
+  if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
+  const text = cfs.read(node, vmid);
+  if (text === null) return ended(0);
+  if (!LEFT_BY_RESTORE[guests.kindOf(vmid)](text))
+    return refuse(`${nameOfGuest(world, vmid)} on ${node} is not a partial restore`);
+  if (world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t)))
+    return refuse(`the restore of ${nameOfGuest(world, vmid)} is still running on ${node}`);
+  for (const disk of world.storages.disks.filter((candidate) => candidate.vmid === vmid))
+    world.storages.removeDisk(disk.volid, node);
+  const left = nameOfGuest(world, vmid);
+  cfs.remove(node, vmid);
+  core.event(`${node}: what was left of ${left} destroyed`);
+  return ended(0);
+}
+
+async function moveConfig(world: World, node: string, order: Order<'move-config'>): Promise<QuickResult> {
+  const { cfs, core, nodes } = world;
+  const { from, to } = order;
+  await nodes.settled(node);
+  if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
+  const text = cfs.file(from);
+  if (text === null) return cfs.file(to) === null ? refuse(`/etc/pve/${from} does not exist`) : ended(0);
+  if (cfs.file(to) !== null) return refuse(`/etc/pve/${to} already exists`);
+  if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${from} has changed since it was read`);
+  try {
+    world.statd.note();
+    cfs.rename(from, to);
+  } catch (error) {
+    return refuse(`cannot move /etc/pve/${from}: ${error instanceof Error ? error.message : ''}`);
+  }
+  core.event(`/etc/pve: ${from} moved to ${to}`);
+  core.changed();
+  return ended(0);
+}
+
+async function editConfig(
+  world: World,
+  node: string,
+  order: Order<'edit-config' | 'set-onboot'>,
+): Promise<QuickResult> {
+  const { cfs, core, nodes } = world;
+  const { path } = order;
+  await nodes.settled(node);
+  if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
+  const text = cfs.file(path);
+  const config = parseConfigPath(path);
+  if (text === null || config === null) return refuse(`/etc/pve/${path} does not exist`);
+  if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${path} has changed since it was read`);
+  const isEdit = order.kind === 'edit-config';
+  cfs.write(config.node, config.vmid, isEdit ? withLines(text, order) : withOnboot(text, order));
+  core.event(`/etc/pve: ${path} ${isEdit ? 'edited by root' : `gets onboot: ${Number(order.onboot)}`}`);
+  core.changed();
+  return ended(0);
+}
+
+function disarm(world: World, node: string): QuickResult {
+  const { cfs, core, nodes } = world;
+  if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
+  if (nodes.all().some(({ member }) => !member)) return refuse(`${node} cannot reach all other nodes`);
+  const entry = [...world.ha.resources.values()].find(({ vmid }) => cfs.find(vmid) === node);
+  if (entry !== undefined) return refuse(`the HA manager has an entry for guest ${entry.vmid} on ${node}`);
+  world.watchdog.restart(node);
+  core.event(`node ${node}: pve-ha-lrm restarted`);
+  return ended(0);
+}
+
+function askVm(world: World, node: string, order: Order<'ask-vm'>): QuickResult {
+  const { guests } = world;
+  const copy = guests.copy(node, order.vmid);
+  if (copy?.kind !== 'qemu')
+    return refuse(`VM ${order.vmid} is not running on ${node}, or has no network interface`);
+  guests.setApart(copy);
+  // The VM has its address only after its OS has booted.
+  if (!guests.isBooted(copy)) return ended(0, 'closed No route to host');
+  return ended(0, answerOf(order.ask, guests.inside(node, order.vmid) ?? []));
+}
+
+function forgetVm(world: World, node: string, order: Order<'forget-vm'>): QuickResult {
+  const { core, guests } = world;
+  if (guests.copy(node, order.vmid) !== undefined)
+    return refuse(`VM ${order.vmid} is still running on ${node}`);
+  if (guests.namespaces.delete(`${node}/${order.vmid}`))
+    core.event(`${node}: network of VM ${order.vmid} removed`);
+  return ended(0);
 }
 
 /** The voting mode in the corosync configuration: nodes only, `two_node`, or with a QDevice. */

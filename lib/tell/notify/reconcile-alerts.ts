@@ -31,67 +31,29 @@ interface FoldInput extends Partial<Omit<Present, 'open'>> {
 export function reconcileAlerts(
   known: State['needs'],
   needs: readonly Alert[],
-  {
-    now,
-    repeatMs,
-    unsettled,
-    up = new Set(),
-    down = [],
-    movedAt = new Map(),
-    hasNodeReturned = false,
-    hasOfflineNode,
-    hasPeer,
-  }: FoldInput,
+  { now, repeatMs, unsettled, ...given }: FoldInput,
 ): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
+  const {
+    up = new Set<string>(),
+    down = [],
+    movedAt = new Map<string, number>(),
+    hasNodeReturned = false,
+  } = given;
+  const present: Present = {
+    ...given,
+    up,
+    down,
+    movedAt,
+    hasNodeReturned,
+    open: needs.map(({ key }) => key),
+  };
   const ledger: State['needs'] = {};
   const notices: Notice[] = [];
-  const addNotice = (
-    key: string,
-    urgency: Notice['urgency'],
-    { container, title, text, ...more }: AlertContent & Pick<Notice, 'claims'>,
-  ): void =>
-    void notices.push({
-      ...createNotice(now, 'needs-person', urgency, container, title, text),
-      ...more,
-      key,
-    });
-  for (const { key, delayMs = 0, reminderMs, isHarmless = reminderMs !== undefined, ...alert } of needs) {
-    const { replacesDown, action, follows, joins, ...stored } = alert;
-    const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
-    const earlier = getOwn(known, key);
-    // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
-    const isAnother =
-      earlier?.dormant === true && (earlier.title !== content.title || content.container === null);
-    const before = isAnother ? undefined : earlier;
-    const sent = sentOf(earlier);
-    const coversMore = parts?.some((part) => sent?.parts?.includes(part) === false) === true;
-    // If the clock was set back, restart the timer.
-    const since = Math.min(before?.since ?? now, now);
-    const toldAt = before?.toldAt == null || coversMore ? null : Math.min(before.toldAt, now);
-    const due =
-      toldAt === null
-        ? now - since >= delayMs
-        : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
-    const lasts = toldAt === null ? '' : ` (for ${formatSince(since, now)})`;
-    if (due)
-      addNotice(`${key} ${now}`, isHarmless ? 'warning' : 'urgent', {
-        ...content,
-        ...(replacesDown === undefined ? {} : { replacesDown }),
-        ...(action === undefined ? {} : { action }),
-        ...(toldAt === null ? { follows, joins } : {}),
-        title: `${content.title}${lasts}`,
-        claims: claimsOf({ key, parts }, isUnknown === true ? 'unknown' : 'present'),
-      });
-    // A part may be missing after a failed read. Only what was seen to recover is news when it fails again.
-    const lasting = sent?.parts?.filter(
-      (part) => !isAnother && !up.has(part) && !up.has(content.container ?? part),
-    );
-    ledger[key] = inheritSent(
-      { since, toldAt: due ? now : toldAt, ...stored },
-      sent && { ...sent, parts: lasting },
-    );
+  for (const alert of needs) {
+    const { entry, notice } = reconcileOpenAlert(alert, getOwn(known, alert.key), { now, repeatMs, up });
+    ledger[alert.key] = entry;
+    if (notice !== null) notices.push(notice);
   }
-  const open = needs.map(({ key }) => key);
   const raised = needs.flatMap(({ key, parts = [] }) =>
     key.startsWith('ahead ') && !Object.hasOwn(known, key) ? parts : [],
   );
@@ -105,18 +67,65 @@ export function reconcileAlerts(
       ledger[key] = { ...entry, dormant: true };
       continue;
     }
-    const resolution = resolutionOf(
-      { key, title, toldAt },
-      { up, open, down, movedAt, hasNodeReturned, hasOfflineNode, hasPeer },
-    );
-    if (resolution !== null)
-      addNotice(`${key} over ${now}`, 'info', {
-        container,
-        ...resolution,
-        claims: claimsOf({ key }, 'resolved'),
-      });
+    const resolution = resolutionOf({ key, title, toldAt }, present);
+    if (resolution === null) continue;
+    const claims = claimsOf({ key }, 'resolved');
+    notices.push(alertNotice(`${key} over ${now}`, now, 'info', { container, ...resolution, claims }));
   }
   return { ledger, notices };
+}
+
+type LedgerEntry = State['needs'][string];
+
+/** The record of an alert that applies in this run, and its notice if it is new or due for a reminder. */
+function reconcileOpenAlert(
+  { key, delayMs = 0, reminderMs, isHarmless = reminderMs !== undefined, ...alert }: Alert,
+  earlier: LedgerEntry | undefined,
+  { now, repeatMs, up }: Pick<FoldInput, 'now' | 'repeatMs'> & Pick<Present, 'up'>,
+): { readonly entry: LedgerEntry; readonly notice: Notice | null } {
+  const { replacesDown, action, follows, joins, ...stored } = alert;
+  const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
+  // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
+  const isAnother =
+    earlier?.dormant === true && (earlier.title !== content.title || content.container === null);
+  const before = isAnother ? undefined : earlier;
+  const sent = sentOf(earlier);
+  const coversMore = parts?.some((part) => sent?.parts?.includes(part) === false) === true;
+  // If the clock was set back, restart the timer.
+  const since = Math.min(before?.since ?? now, now);
+  const toldAt = before?.toldAt == null || coversMore ? null : Math.min(before.toldAt, now);
+  const due =
+    toldAt === null
+      ? now - since >= delayMs
+      : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
+  // A part may be missing after a failed read. Only what was seen to recover is news when it fails again.
+  const lasting = sent?.parts?.filter(
+    (part) => !isAnother && !up.has(part) && !up.has(content.container ?? part),
+  );
+  const entry = inheritSent(
+    { since, toldAt: due ? now : toldAt, ...stored },
+    sent && { ...sent, parts: lasting },
+  );
+  if (!due) return { entry, notice: null };
+  const notice = alertNotice(`${key} ${now}`, now, isHarmless ? 'warning' : 'urgent', {
+    ...content,
+    ...(replacesDown === undefined ? {} : { replacesDown }),
+    ...(action === undefined ? {} : { action }),
+    ...(toldAt === null
+      ? { follows, joins }
+      : { title: `${content.title} (for ${formatSince(since, now)})` }),
+    claims: claimsOf({ key, parts }, isUnknown === true ? 'unknown' : 'present'),
+  });
+  return { entry, notice };
+}
+
+function alertNotice(
+  key: string,
+  now: number,
+  urgency: Notice['urgency'],
+  { container, title, text, ...more }: AlertContent & Pick<Notice, 'claims'>,
+): Notice {
+  return { ...createNotice(now, 'needs-person', urgency, container, title, text), ...more, key };
 }
 
 /**

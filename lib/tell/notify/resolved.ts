@@ -29,26 +29,42 @@ export interface Present {
 /** Null: the end of the alert is no news. */
 export function resolutionOf(
   { key, title, toldAt }: { readonly key: string; readonly title: string; readonly toldAt: number },
-  { up, open, down, movedAt, hasNodeReturned, hasOfflineNode = false, hasPeer = false }: Present,
+  present: Present,
 ): Resolution | null {
+  const { up, down } = present;
   const [kind = '', ...rest] = key.split(' ');
   const subject = rest.at(-1) ?? '';
-  const node = subject.slice(subject.indexOf('/') + 1);
-  const name = subject.includes('/') ? `node ${node}` : subject;
   // Good news that is not about one guest must not read as an all-clear.
   const resolved = (now: string, text = ''): Resolution =>
     down.length === 0 || (up.has(subject) && !subject.includes('/'))
       ? { title: `${RESOLVED}${now}`, text }
       : { title: now, text: [text, `not healthy: ${listed(down)}`].filter(Boolean).join('; ') };
+  const ended: EndedAlert = { kind, subject, hasQualifier: rest.length > 1, title, toldAt, resolved };
+  const specific = guestOrNodeResolution(ended, present);
+  return specific === undefined ? generalResolution(ended, present) : specific;
+}
+
+interface EndedAlert {
+  /** The first and the last word of the key, and whether there is one in between. */
+  readonly kind: string;
+  readonly subject: string;
+  readonly hasQualifier: boolean;
+  readonly title: string;
+  readonly toldAt: number;
+  /** Words what is true now. */
+  readonly resolved: (now: string, text?: string) => Resolution;
+}
+
+/** Undefined: the alert is not about one guest or node. */
+function guestOrNodeResolution(
+  { kind, subject, hasQualifier, toldAt, resolved }: EndedAlert,
+  present: Present,
+): Resolution | null | undefined {
+  const { up, movedAt } = present;
+  const node = subject.slice(subject.indexOf('/') + 1);
+  const name = subject.includes('/') ? `node ${node}` : subject;
   // An alert also ends when its guest is stopped manually, or its guest or node is removed from the inventory.
   const otherwise = resolved(`${name} requires no action`);
-  const earlier = `no longer applies: ${title}`;
-  const isUnprotected = open.some((other) => other.startsWith('ahead '));
-  // A title that names no guest or node would also seem to end the warnings of the daily check.
-  const general = (now: string, text = ''): Resolution => ({
-    ...resolved(now, text),
-    ...(isUnprotected || hasPeer ? { title: now } : {}),
-  });
   switch (kind) {
     case 'container':
     case 'stopped-by-hand':
@@ -60,29 +76,52 @@ export function resolutionOf(
       };
     case 'jobs':
       return { ...resolved(`${name} needs no job update`), follows: 'needs-person' };
-    case 'space':
-      return general('a storage has enough free space again', earlier);
     case 'again':
       return up.has(subject) ? resolved(`${name} is stable`) : otherwise;
+    case 'maintenance':
+      return resolved(`${name} is out of maintenance${hasQualifier ? ' mode' : ''}`);
     case 'off':
       return up.has(subject)
         ? { ...resolved(nodeIsBackTitle(node)), next: failbackAdvice(`--node ${subject}`), joins: 'return' }
         : otherwise;
     case 'distrusted':
       return resolved(`the fence device of ${node} is no longer distrusted`);
+    case 'unarmed':
+      // The alert also ends when the node fails, or all watchdogs are disarmed.
+      return up.has(subject) && !hasOpen(present, 'disarmed')
+        ? resolved(`the watchdog of ${node} requires no action`)
+        : null;
+    case 'reset':
+      return up.has(subject) ? { ...resolved(nodeIsBackTitle(node)), joins: 'return' } : null;
+    case 'boot-hold':
+      return resolved(`the boot hold of ${node} has ended`);
+    default:
+      return undefined;
+  }
+}
+
+/** The end of an alert about a cluster, or about ProxWarden itself. */
+function generalResolution(
+  { kind, subject, title, toldAt, resolved }: EndedAlert,
+  present: Present,
+): Resolution {
+  const { hasNodeReturned, hasPeer } = present;
+  const earlier = `no longer applies: ${title}`;
+  const mayHaveWarnings = hasOpen(present, 'ahead') || hasPeer === true;
+  // A title that names no guest or node would also seem to end the warnings of the daily check.
+  const general = (now: string, text = ''): Resolution => ({
+    ...resolved(now, text),
+    ...(mayHaveWarnings ? { title: now } : {}),
+  });
+  switch (kind) {
+    case 'space':
+      return general('a storage has enough free space again', earlier);
     case 'disarmed':
       return general(`the watchdogs of ${subject} are no longer disarmed`);
     case 'no-spare-vote':
       return general(`a reboot no longer resets the other nodes of ${subject}`);
     case 'slow-polls':
       return general(`the poll interval of ${subject} requires no action`);
-    case 'unarmed':
-      // The alert also ends when the node fails, or all watchdogs are disarmed.
-      return up.has(subject) && !open.some((other) => other.startsWith('disarmed '))
-        ? resolved(`the watchdog of ${node} requires no action`)
-        : null;
-    case 'reset':
-      return up.has(subject) ? { ...resolved(nodeIsBackTitle(node)), joins: 'return' } : null;
     case 'split':
       return general(
         `cluster ${subject} is no longer split`,
@@ -90,25 +129,10 @@ export function resolutionOf(
       );
     case 'boot':
       return resolved(`no node of cluster ${subject} has to be powered off first`);
-    case 'boot-hold':
-      return resolved(`the boot hold of ${node} has ended`);
-    case 'sight': {
-      const monitoring = {
-        title: 'ProxWarden is monitoring again',
-        text: 'to see whether all guests are protected, run `proxwarden audit`',
-      };
-      // The last of two nodes has regained quorum for a failover, and the other one is still down.
-      if ((hasOfflineNode || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
-        return { ...monitoring, follows: 'failover' };
-      return {
-        ...(isUnprotected ? monitoring : resolved('ProxWarden is working normally')),
-        joins: 'recovery',
-      };
-    }
+    case 'sight':
+      return monitoringResumed(toldAt, present, resolved('ProxWarden is working normally'));
     case 'paused':
       return general('ProxWarden is no longer paused');
-    case 'maintenance':
-      return resolved(`${name} is out of maintenance${rest.length > 1 ? ' mode' : ''}`);
     case 'inventory':
       return general('the inventory is valid');
     case 'service':
@@ -119,7 +143,7 @@ export function resolutionOf(
       return general(`the inventory sync on ${subject} requires no action`);
     case 'ahead':
       return {
-        ...(isUnprotected || hasPeer
+        ...(mayHaveWarnings
           ? { title: 'the daily check finds fewer problems', text: earlier }
           : resolved('the daily check passes', earlier)),
         ...(hasNodeReturned ? { follows: 'failover' } : {}),
@@ -128,4 +152,23 @@ export function resolutionOf(
       // A newer version has stored this alert.
       return resolved('an alert has ended', earlier);
   }
+}
+
+function monitoringResumed(toldAt: number, present: Present, allClear: Resolution): Resolution {
+  const { movedAt, hasNodeReturned, hasOfflineNode = false } = present;
+  const monitoring = {
+    title: 'ProxWarden is monitoring again',
+    text: 'to see whether all guests are protected, run `proxwarden audit`',
+  };
+  // The last of two nodes has regained quorum for a failover, and the other one is still down.
+  if ((hasOfflineNode || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
+    return { ...monitoring, follows: 'failover' };
+  return {
+    ...(hasOpen(present, 'ahead') ? monitoring : allClear),
+    joins: 'recovery',
+  };
+}
+
+function hasOpen({ open }: Present, kind: string): boolean {
+  return open.some((key) => key.startsWith(`${kind} `));
 }

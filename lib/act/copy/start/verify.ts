@@ -7,6 +7,7 @@ import { probesFail, probesPass } from '../../../decide/health/verdict.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { GuestDetail, ProbeResult } from '../../../model/cluster/observation.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { markVerified } from '../../../model/phase.ts';
@@ -22,7 +23,7 @@ const VERIFY_EVERY_MS = 1_000;
 /** A copy that has stayed up for this long has recovered, not merely started. */
 export const MIN_UPTIME_MS = 10_000;
 
-/** Waits until the service is up: PVE reports the copy running on the target, and the guest's checks pass (rule 8). */
+/** Waits until the service is up: PVE reports the copy running on the target, and the guest's checks pass. */
 export async function verifyCopy(
   context: OperationContext,
   { name: step }: Pick<StepRecord, 'name'>,
@@ -37,11 +38,10 @@ export async function verifyCopy(
     ? MIN_UPTIME_MS
     : estimatorFromJournals(context).verify(op.container, copy.type);
   let passingSince: number | null = null;
-  const agentChecks = guest.checks.filter(({ kind }) => kind === 'agent').map(({ label }) => label);
   let wasAgentAsked = false;
   for (;;) {
     const probes = await probeOnce(context, copy);
-    wasAgentAsked ||= probes.some((p) => agentChecks.includes(p.probe) && p.unknown !== true);
+    wasAgentAsked ||= probes.some((p) => isAgentCheck(guest, p) && p.unknown !== true);
     const detail = await readStatus(context, copy);
     const now = runtime.clock.now();
     passingSince = detail?.status === 'running' && probesPass(guest, probes) ? (passingSince ?? now) : null;
@@ -55,33 +55,10 @@ export async function verifyCopy(
       return `${guestLabel(copy)} is running on ${copy.node}, ${probes.filter((p) => p.ok).length} of ${probes.length} checks pass`;
     }
     if (passingSince === null && now >= until) {
-      const bad = probes.find((p) => !p.ok);
-      const unasked = probes.filter((p) => p.unknown === true);
-      // The node reports the copy, and has refused every request to its agent. It would refuse that for any other copy,
-      // too.
-      const isRefused =
-        !wasAgentAsked && unasked.length > 0 && unasked.every((p) => agentChecks.includes(p.probe));
-      if (detail?.status === 'running' && isRefused && !probesFail(guest, probes)) {
-        markVerified(op, now);
-        return {
-          note: `${guestLabel(copy)} is running on ${copy.node}; its guest agent was not checked: ${unasked[0]?.reason ?? ''}`,
-          result: probes.some((p) => p.ok) ? 'warning' : 'only-runs',
-        };
-      }
-      const unproven = unprovenFailure(guest, context.state.read().containers[op.container], probes);
-      if (detail?.status === 'running' && detail.standstill === undefined && unproven !== null) {
-        markVerified(op, now);
-        return warning(
-          `${guestLabel(copy)} is running on ${copy.node}, and fails only a check that has never passed (${unproven.probe}: ${unproven.reason})`,
-        );
-      }
-      if (detail?.status === 'running' && anyServiceResponse(guest, probes) !== null)
-        throw new UnexpectedResponseError(
-          `${guestLabel(copy)} is running on ${copy.node}, but its checks get an unexpected response${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,
-        );
-      throw new FailedError(
-        `${guestLabel(copy)} on ${copy.node} is ${detail?.status ?? 'in an unknown state'}${bad === undefined ? '' : ` and fails its check (${bad.probe}: ${bad.reason})`}`,
-      );
+      const note = toleratedFailure(context, copy, { probes, detail, wasAgentAsked });
+      if (note === null) throw verificationError(guest, copy, probes, detail);
+      markVerified(op, now);
+      return note;
     }
     context.reporter.report({
       kind: 'step-progress',
@@ -96,6 +73,57 @@ export async function verifyCopy(
     });
     await runtime.clock.sleep(VERIFY_EVERY_MS, signal);
   }
+}
+
+interface LastPoll {
+  readonly probes: readonly ProbeResult[];
+  readonly detail: GuestDetail | undefined;
+  /** In any poll so far. */
+  readonly wasAgentAsked: boolean;
+}
+
+/** The note for a running copy whose checks do not pass for a reason that is not its fault. Null: it has failed. */
+function toleratedFailure(
+  { guest, op, state }: OperationContext,
+  copy: AttemptCopy,
+  { probes, detail, wasAgentAsked }: LastPoll,
+): StepNote | null {
+  if (detail?.status !== 'running') return null;
+  const unasked = probes.filter((p) => p.unknown === true);
+  // The node reports the copy, and has refused every request to its agent. It would refuse that for any other copy,
+  // too.
+  const isRefused = !wasAgentAsked && unasked.length > 0 && unasked.every((p) => isAgentCheck(guest, p));
+  if (isRefused && !probesFail(guest, probes))
+    return {
+      note: `${guestLabel(copy)} is running on ${copy.node}; its guest agent was not checked: ${unasked[0]?.reason ?? ''}`,
+      result: probes.some((p) => p.ok) ? 'warning' : 'only-runs',
+    };
+  const unproven = unprovenFailure(guest, state.read().containers[op.container], probes);
+  if (detail.standstill === undefined && unproven !== null)
+    return warning(
+      `${guestLabel(copy)} is running on ${copy.node}, and fails only a check that has never passed (${unproven.probe}: ${unproven.reason})`,
+    );
+  return null;
+}
+
+function verificationError(
+  guest: ProtectedGuest,
+  copy: AttemptCopy,
+  probes: readonly ProbeResult[],
+  detail: GuestDetail | undefined,
+): Error {
+  const bad = probes.find((p) => !p.ok);
+  if (detail?.status === 'running' && anyServiceResponse(guest, probes) !== null)
+    return new UnexpectedResponseError(
+      `${guestLabel(copy)} is running on ${copy.node}, but its checks get an unexpected response${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,
+    );
+  return new FailedError(
+    `${guestLabel(copy)} on ${copy.node} is ${detail?.status ?? 'in an unknown state'}${bad === undefined ? '' : ` and fails its check (${bad.probe}: ${bad.reason})`}`,
+  );
+}
+
+function isAgentCheck({ checks }: ProtectedGuest, { probe }: ProbeResult): boolean {
+  return checks.some(({ kind, label }) => kind === 'agent' && label === probe);
 }
 
 /** The copy as its node reports it; undefined if the node does not respond, which proves nothing about the copy yet. */
