@@ -242,6 +242,8 @@ export interface UserSpec {
   readonly disabled?: boolean;
   /** The user has a second factor, so the password alone yields only a partial ticket. */
   readonly secondFactor?: boolean;
+  /** What completes such a login, once each: `totp:CODE` or `recovery:KEY`. */
+  readonly responses?: readonly string[];
 }
 
 export interface WorldSpec {

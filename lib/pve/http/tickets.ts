@@ -99,18 +99,27 @@ export function createTicketLogin(
     return post(endpoint, password);
   }
 
-  async function post(endpoint: string, secret: string): Promise<Ticket> {
+  async function post(endpoint: string, secret: string, challenge?: string): Promise<Ticket> {
     const at = clock.now();
     const call: Call = {
       method: 'POST',
       path: '/access/ticket',
-      params: { username: user, password: secret },
+      params: {
+        username: user,
+        password: secret,
+        ...(challenge === undefined ? {} : { 'tfa-challenge': challenge }),
+      },
       what: `login as ${user}`,
       node: null,
     };
     try {
       const reply = await transport.send(endpoint, call, TicketReply, { timeoutMs, signal: closing.signal });
-      if (reply.NeedTFA || /^PVE:!?tfa/.test(reply.ticket ?? '')) throw secondFactor(cluster, user);
+      if (reply.NeedTFA || /^PVE:!?tfa/.test(reply.ticket ?? ''))
+        throw new SecondFactorError(
+          cluster,
+          user,
+          async (response) => (await post(endpoint, response, reply.ticket)).value,
+        );
       const { ticket: value, CSRFPreventionToken: csrf } = reply;
       if (value === undefined || csrf === undefined)
         throw new RequestError(`login as ${user}: the response of ${endpoint} contains no ticket`, {
@@ -249,26 +258,33 @@ function wrongPassword(cluster: string, user: string, error: RequestError): Requ
   );
 }
 
-class SecondFactorError extends RequestError {}
+/** Takes `totp:CODE` or `recovery:KEY`, while the client is open. Returns a ticket, which works as a password. */
+type CompleteLogin = (response: string) => Promise<string>;
+
+/** The password is correct, but a second factor is required. */
+class SecondFactorError extends RequestError {
+  readonly complete: CompleteLogin;
+  constructor(cluster: string, user: string, complete: CompleteLogin) {
+    super(
+      `user ${user}${clusterSuffix(cluster)} requires a second factor (TFA), which cannot be entered in an unattended run`,
+      {
+        failure: 'auth',
+        outcome: 'refused',
+        hint: `create an API token with \`pveum user token add ${user} proxwarden --privsep 0\`, and set api.token in the inventory`,
+      },
+    );
+    this.complete = complete;
+  }
+}
 
 /** Whether the login was refused, so that the request itself was not sent. */
 export function isLoginRefused(error: unknown): boolean {
   return error instanceof RequestError && error.login && error.failure === 'auth';
 }
 
-/** Whether the password is correct, but a second factor is required. */
-export function isSecondFactor(error: unknown): boolean {
+/** Null: the error is not about a second factor. */
+export function pendingLogin(error: unknown): CompleteLogin | null {
+  if (error instanceof SecondFactorError) return error.complete;
   // A request that could not log in has the login's error as its cause.
-  return error instanceof SecondFactorError || (error instanceof RequestError && isSecondFactor(error.cause));
-}
-
-function secondFactor(cluster: string, user: string): RequestError {
-  return new SecondFactorError(
-    `user ${user}${clusterSuffix(cluster)} requires a second factor (TFA), which cannot be entered in an unattended run`,
-    {
-      failure: 'auth',
-      outcome: 'refused',
-      hint: `create an API token with \`pveum user token add ${user} proxwarden --privsep 0\`, and set api.token in the inventory`,
-    },
-  );
+  return error instanceof RequestError ? pendingLogin(error.cause) : null;
 }

@@ -8,7 +8,10 @@ import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } f
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { replaceToken } from '../../../lib/features/setup/cli/init/access/replace-token.ts';
-import { updateClusterPrivileges } from '../../../lib/features/setup/cli/init/access/update-privileges.ts';
+import {
+  updateClusterPrivileges,
+  withRootClient,
+} from '../../../lib/features/setup/cli/init/access/update-privileges.ts';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
 import { readCreatedResources } from '../../../lib/features/setup/install/privileges/created-resources.ts';
@@ -154,6 +157,26 @@ test('refuses the password login if root has a second factor', async (t) => {
     users: (world.users ?? []).map((user) => ({ ...user, secondFactor: true })),
   }));
   await assert.rejects(init(sit('first', { passwordFile })), /second factor/);
+});
+
+test("root's second factor is asked for once per command, and nothing advises disabling it", async (t) => {
+  const responses = ['totp:123456', 'recovery:1a2b-3c4d'];
+  const { sit, passwordFile } = await rootStage(t, (world) => ({
+    ...world,
+    users: (world.users ?? []).map((user) => ({ ...user, secondFactor: true, responses })),
+  }));
+  const first = sit('first', {}, person(ROOT, '000000', '123 456', ''));
+  await init(first);
+  const [cluster] = Object.values(loadInventory(first.dir).clusters);
+  assert.ok(cluster !== undefined);
+  const later = { ...sit('first', {}, person(ROOT, '1a2b-3c4d')), rootPasswords: new Map<string, string>() };
+  for (const context of [later, later])
+    assert.match(await withRootClient(cluster, context, (root) => root.version()), /^\d/);
+  for (const context of [sit('first', { passwordFile }), sit('first', {}, person(ROOT, ''))])
+    await assert.rejects(
+      withRootClient(cluster, context, (root) => root.version()),
+      { hint: /^repeat this command at a terminal/ },
+    );
 });
 
 test('with a second factor, --new-token names the commands that replace the token', async (t) => {

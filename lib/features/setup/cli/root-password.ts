@@ -8,7 +8,8 @@ import { resolve } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
 import type { Prompter } from '../../../cli/terminal/prompt.ts';
 import { readSecret } from '../../../inventory/secrets.ts';
-import { InputError } from '../../../util/errors.ts';
+import { pendingLogin } from '../../../pve/http/tickets.ts';
+import { InputError, PveError } from '../../../util/errors.ts';
 import { registerSecret } from '../../../util/redact.ts';
 
 export const ROOT_PAM = 'root@pam';
@@ -61,5 +62,30 @@ export async function obtainRootPassword(
     if (password === '') continue;
     registerSecret(password);
     return password;
+  }
+}
+
+/**
+ * Asks for root's second factor, if that is what the failed login lacks. Returns a ticket, which replaces the password
+ * for two hours; null: the login stays refused.
+ */
+export async function askSecondFactor(
+  refusal: unknown,
+  { asker, log }: { readonly asker: Prompter | null; readonly log: (text: string) => void },
+): Promise<string | null> {
+  const complete = pendingLogin(refusal);
+  if (complete === null || asker === null) return null;
+  for (;;) {
+    const given = await asker.secret(`TOTP code or recovery key of ${ROOT_PAM} (Enter for none):`);
+    const code = given.replaceAll(/\s/g, '');
+    if (code === '') return null;
+    const response = `${/^\d+$/.test(code) ? 'totp' : 'recovery'}:${code}`;
+    registerSecret(response);
+    try {
+      return await complete(response);
+    } catch (error) {
+      if (!(error instanceof PveError) || error.status !== 401) throw error;
+      log('Proxmox VE rejected the code.');
+    }
   }
 }

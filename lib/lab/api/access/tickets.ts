@@ -26,6 +26,9 @@ export class Tickets {
   readonly #users: ReadonlyMap<string, User>;
   /** By ticket. */
   readonly #issued = new Map<string, { readonly user: string; readonly at: number; readonly csrf: string }>();
+  /** The users of partial tickets. */
+  readonly #challenges = new Map<string, string>();
+  readonly #usedResponses = new Set<string>();
 
   constructor(core: Core, clusterName: string | null, users: readonly User[]) {
     this.#core = core;
@@ -39,7 +42,8 @@ export class Tickets {
     const name = params.must('username') + (realm === undefined ? '' : `@${realm}`);
     const user = this.#users.get(name);
     const password = params.must('password');
-    const holder = this.#holds(password);
+    const challenge = params.text('tfa-challenge');
+    const holder = challenge === undefined ? this.#holds(password) : this.#complete(challenge, password);
     const renewed = holder !== null && (holder === name || holder === 'root@pam');
     if (user === undefined || user.spec.disabled === true || !(renewed || user.spec.password === password))
       throw failed();
@@ -54,7 +58,8 @@ export class Tickets {
     const sign = (): string => MARK + Buffer.from(this.#core.randomHex(40), 'hex').toString('base64');
     const ticket = `PVE:${half ? `!tfa!${encodeURIComponent('{"totp":true}')}` : name}:${stamp}::${sign()}`;
     const csrf = `${stamp}:${sign()}`;
-    if (!half) this.#issued.set(ticket, { user: name, at: this.#core.now(), csrf });
+    if (half) this.#challenges.set(ticket, name);
+    else this.#issued.set(ticket, { user: name, at: this.#core.now(), csrf });
     return {
       username: name,
       ticket,
@@ -73,6 +78,14 @@ export class Tickets {
     if (method !== 'GET' && !this.#mayWrite(user.spec.id, csrf))
       throw new ApiError(401, 'Permission denied - invalid csrf token', { body: 'empty' });
     return user.caller;
+  }
+
+  /** The user who has passed the second factor. Throws a 401. */
+  #complete(challenge: string, response: string): string {
+    const spec = this.#users.get(this.#challenges.get(challenge) ?? '')?.spec;
+    if (spec?.responses?.includes(response) !== true || this.#usedResponses.has(response)) throw failed();
+    this.#usedResponses.add(response);
+    return spec.id;
   }
 
   /** The user of the ticket, or null if it is unknown or has expired. */

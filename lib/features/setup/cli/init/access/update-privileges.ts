@@ -7,11 +7,11 @@ import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { createPveClient } from '../../../../../pve/client.ts';
-import { isLoginRefused, isSecondFactor } from '../../../../../pve/http/tickets.ts';
+import { isLoginRefused, pendingLogin } from '../../../../../pve/http/tickets.ts';
 import { InputError, PveError } from '../../../../../util/errors.ts';
 import { getOwn } from '../../../../../util/lists.ts';
 import { privilegeCommands } from '../../../install/privileges/text.ts';
-import { ROOT_PAM, obtainRootPassword } from '../../root-password.ts';
+import { ROOT_PAM, askSecondFactor, obtainRootPassword } from '../../root-password.ts';
 import { existingInventory } from '../inventory-file.ts';
 import type { InitContext } from '../types.ts';
 import { grantMissingPrivileges, PROXWARDEN_USER } from './privileges.ts';
@@ -31,8 +31,8 @@ const SDN_NOTE =
 export const GRANT_MANUALLY =
   'run `proxwarden init --rights --print`, then run the printed commands as root on a node';
 
-const WITHOUT_SECOND_FACTOR =
-  'disable it under Datacenter → Permissions → Two Factor, repeat this command, and enable it again';
+const ENTER_SECOND_FACTOR =
+  'repeat this command at a terminal, and enter a TOTP code or a recovery key (add one under Datacenter → Permissions → Two Factor)';
 
 /** The commands for a manual setup, since root may have two-factor authentication. */
 export function initialSetupCommands({
@@ -141,15 +141,17 @@ export async function withRootClient<T>(
     invocation,
     log,
     rootPasswords,
-    manualAdvice = WITHOUT_SECOND_FACTOR,
+    manualAdvice = ENTER_SECOND_FACTOR,
   }: Pick<InitContext, 'asker' | 'invocation' | 'log' | 'rootPasswords'> & {
     readonly flags: Pick<InitContext['flags'], 'passwordFile'>;
-    /** How an operator does the work if root has a second factor. */
+    /** How an operator does the work without entering root's second factor. */
     readonly manualAdvice?: string;
   },
   work: (root: ReturnType<typeof createPveClient>, password: string) => Promise<T>,
 ): Promise<T> {
-  for (let known = rootPasswords?.get(cluster.endpoints[0] ?? ''); ; known = undefined) {
+  const [first = ''] = cluster.endpoints;
+  let known = rootPasswords?.get(first) ?? null;
+  for (;;) {
     const password = known ?? (await obtainRootPassword(flags.passwordFile, asker, invocation));
     const api = createPveClient({
       cluster: cluster.name,
@@ -164,7 +166,13 @@ export async function withRootClient<T>(
       return await work(api, password);
     } catch (error) {
       if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
-      if (isSecondFactor(error))
+      known = await askSecondFactor(error, { asker, log });
+      if (known !== null) {
+        // A code works only once.
+        rootPasswords?.set(first, known);
+        continue;
+      }
+      if (pendingLogin(error) !== null)
         throw new InputError(error.message, {
           hint: manualAdvice,
           cause: error,

@@ -3,15 +3,15 @@
 import type { Tls } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { createPveClient } from '../../../../../pve/client.ts';
-import { isLoginRefused, isSecondFactor } from '../../../../../pve/http/tickets.ts';
+import { isLoginRefused, pendingLogin } from '../../../../../pve/http/tickets.ts';
 import type { ClusterNames } from '../../../../../pve/resources/survey.ts';
 import { FailedError, PveError } from '../../../../../util/errors.ts';
 import type { Draft, SurveyedCluster } from '../../../inventory/draft/draft.ts';
 import { surveyCluster, type SurveyDeps } from '../../../observe/survey.ts';
-import { ROOT_PAM } from '../../root-password.ts';
+import { askSecondFactor, ROOT_PAM } from '../../root-password.ts';
 import type { InitContext } from '../types.ts';
 import { chooseEndpoints, type ChosenEndpoints } from './endpoints.ts';
-import { obtainLogin, type InitLogin } from './login.ts';
+import { obtainLogin, rootLogin, type InitLogin } from './login.ts';
 import { establishTrust, type EndpointTrust } from './trust.ts';
 
 export interface Contact {
@@ -86,7 +86,7 @@ async function logIn(
   given: readonly string[],
   trust: EndpointTrust,
   context: InitContext,
-): Promise<{ login: InitLogin; names: ClusterNames; endpoints: ChosenEndpoints }> {
+): Promise<Pick<Contact, 'login' | 'names' | 'endpoints'>> {
   const { flags, asker, log } = context;
   const isFirstLogin = (context.rootPasswords?.size ?? 0) === 0;
   if (asker !== null && flags.token === undefined && flags.passwordFile === undefined && isFirstLogin)
@@ -96,15 +96,16 @@ async function logIn(
   for (;;) {
     const login = await obtainLogin(context);
     try {
-      return { login, ...(await firstContact(given, trust, login, context)) };
+      return await firstContact(given, trust, login, context);
     } catch (error) {
       const isRefused = error instanceof PveError && (error.status === 401 || isLoginRefused(error));
       if (!isRefused || flags.token !== undefined) throw error;
-      const hint = isSecondFactor(error)
-        ? 'run `proxwarden init --print`, run the printed commands as root on a node, and use the token that they create'
-        : error.hint;
+      const hint =
+        pendingLogin(error) !== null
+          ? 'run `proxwarden init --print`, run the printed commands as root on a node, and use the token that they create'
+          : error.hint;
       if (flags.passwordFile !== undefined) throw new FailedError(error.message, { hint, cause: error });
-      const isTypo = login.token === null && !isSecondFactor(error);
+      const isTypo = login.token === null && pendingLogin(error) === null;
       log(
         isTypo
           ? `${given[0] ?? ''} rejected the password of ${ROOT_PAM}.`
@@ -120,7 +121,7 @@ async function firstContact(
   trust: EndpointTrust,
   login: InitLogin,
   context: InitContext,
-): Promise<{ names: ClusterNames; endpoints: ChosenEndpoints }> {
+): Promise<Pick<Contact, 'login' | 'names' | 'endpoints'>> {
   const { signal } = context.invocation;
   const api = createClient(given.slice(0, 1), trust.tls, login, context);
   try {
@@ -132,7 +133,11 @@ async function firstContact(
       certificates,
       nodeBehind: (url: string) => nodeBehind(url, trust, login, certificates, context),
     };
-    return { names, endpoints: await chooseEndpoints(given, known, trust, context) };
+    return { login, names, endpoints: await chooseEndpoints(given, known, trust, context) };
+  } catch (error) {
+    const ticket = await askSecondFactor(error, context);
+    if (ticket === null) throw error;
+    return await firstContact(given, trust, rootLogin(ticket, context), context);
   } finally {
     await api.close();
   }

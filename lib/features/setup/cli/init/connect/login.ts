@@ -13,7 +13,7 @@ export interface InitLogin {
   readonly token: TokenInput | null;
 }
 
-function rootLogin(password: string, { flags }: InitContext): InitLogin {
+export function rootLogin(password: string, { flags }: InitContext): InitLogin {
   registerSecret(password);
   // --endpoint takes every word that follows it. As a host name, the password would be sent to a name server.
   if (flags.endpoint.includes(password))
