@@ -1,5 +1,6 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
+import { withForeignProgramsUnprivileged } from '../lib/cli/foreign-programs.ts';
 import { connectionFlags } from '../lib/features/setup/cli/connection-flags.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
 import { obstacleFlags } from '../lib/features/setup/cli/obstacle-flags.ts';
@@ -97,5 +98,5 @@ export const init = defineCommand({
         '$0 init --endpoint https://10.0.0.11:8006 --token env:TOKEN --fingerprint AB:CD:…',
         'write the inventory without prompts',
       ),
-  run: async (args, invocation) => runInit(args, invocation, (await import('./commands.ts')).COMMANDS),
+  run: async (args, invocation) => runInit(args, withForeignProgramsUnprivileged(args, invocation), (await import('./commands.ts')).COMMANDS),
 });

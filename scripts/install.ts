@@ -1,5 +1,6 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
+import { withForeignProgramsUnprivileged } from '../lib/cli/foreign-programs.ts';
 import { runInstall } from '../lib/features/setup/cli/install.ts';
 import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
 import { SERVICE_USER } from '../lib/features/setup/install/users.ts';
@@ -39,5 +40,5 @@ export const install = defineCommand({
       })
       .example('$0 install', 'install and start the timer')
       .example('$0 install --cron --print', 'show the file for /etc/cron.d'),
-  run: (args, invocation) => runInstall(args, invocation),
+  run: (args, invocation) => runInstall(args, withForeignProgramsUnprivileged(args, invocation)),
 });

@@ -1,5 +1,6 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
+import { withForeignProgramsUnprivileged } from '../lib/cli/foreign-programs.ts';
 import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
 import { runUninstall } from '../lib/features/setup/cli/uninstall.ts';
 
@@ -33,5 +34,5 @@ export const uninstall = defineCommand({
       })
       .example('$0 uninstall', 'let Proxmox VE start the guests at boot again, then remove the service')
       .example('$0 uninstall --cluster home', 'then remove the API user and token from the cluster'),
-  run: (args, invocation) => runUninstall(args, invocation),
+  run: (args, invocation) => runUninstall(args, withForeignProgramsUnprivileged(args, invocation)),
 });

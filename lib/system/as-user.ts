@@ -10,6 +10,9 @@ import { EXIT, FailedError, InputError, type ExitCode } from '../util/errors.ts'
 import { SERVICE_DIRS, SERVICE_FILES } from './service-paths.ts';
 import { sh } from './sh.ts';
 
+/** Owns nothing. Files show it too if their owner is not mapped on this host, as on NFS or in containers. */
+export const NOBODY = 65_534;
+
 export interface User {
   readonly uid: number;
   readonly gid: number;
@@ -26,7 +29,7 @@ const $ = sh({ env: { PATH: '/usr/bin:/bin:/usr/sbin:/sbin', LC_ALL: 'C' }, time
 /**
  * The words to put before a command so that it runs as `user`, and is killed when this process ends. Throws FailedError.
  */
-async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
+export async function asUser({ uid, gid }: User): Promise<[string, ...string[]]> {
   const setpriv = (await $`sh -c ${'command -v setpriv'}`).stdout.trim();
   if (setpriv === '')
     throw new FailedError(`cannot switch to user ${uid}, because setpriv is missing`, {

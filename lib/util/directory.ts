@@ -64,3 +64,8 @@ export function realPath(path: string): string {
       : path;
   }
 }
+
+/** From the top, without `/`. */
+export function withAncestors(path: string): string[] {
+  return dirname(path) === path ? [] : [...withAncestors(dirname(path)), path];
+}

@@ -2,10 +2,7 @@
 
 import { lchownSync, statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
-import type { User } from '../../system/as-user.ts';
-
-/** The id shown for files whose owner is not mapped on this host, as on NFS or in containers. */
-const NOBODY = 65_534;
+import { NOBODY, type User } from '../../system/as-user.ts';
 
 /**
  * The user and group that own a directory, or will own it: a missing directory is created for the owner of its parent.

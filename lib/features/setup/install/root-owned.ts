@@ -1,8 +1,7 @@
 /** Root must own whatever root loads or runs, and every directory above it. */
 
 import { lstatSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { realPath } from '../../../util/directory.ts';
+import { realPath, withAncestors } from '../../../util/directory.ts';
 import { InputError, trySyscall } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import { checkedShell, type CommandEnv } from './run.ts';
@@ -66,8 +65,4 @@ function ownerOf(path: string): number {
   const found = trySyscall(() => lstatSync(path));
   // Only the owner of its directory can replace a link.
   return found === undefined || found.isSymbolicLink() ? 0 : found.uid;
-}
-
-function withAncestors(path: string): string[] {
-  return dirname(path) === path ? [] : [...withAncestors(dirname(path)), path];
 }
