@@ -98,5 +98,10 @@ export const init = defineCommand({
         '$0 init --endpoint https://10.0.0.11:8006 --token env:TOKEN --fingerprint AB:CD:…',
         'write the inventory without prompts',
       ),
-  run: async (args, invocation) => runInit(args, withForeignProgramsUnprivileged(args, invocation), (await import('./commands.ts')).COMMANDS),
+  run: async (args, invocation) =>
+    runInit(
+      args,
+      withForeignProgramsUnprivileged(args, invocation),
+      (await import('./commands.ts')).COMMANDS,
+    ),
 });

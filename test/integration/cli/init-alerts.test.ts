@@ -40,13 +40,14 @@ function owner(t: TestContext, network: Partial<WorldFile>) {
 }
 
 test('the default target counts only once it is tested, and until then init asks again', async (t) => {
-  const { run, init, inventory } = owner(t, { router: 'web' });
+  const { run, init, inventory } = owner(t, { router: 'web', names: { [HOST]: '203.0.113.7' } });
   assert.match(await run(init), /may not reach you.*A failure of pve1 would be silent.*add a heartbeat/);
   assert.match(await run('status'), /may not reach you/);
+  assert.match(await run('status --json'), /"warnings": \[ "Alerts go only/);
   await run('notify test', [/reached you/, 'yes']);
   assert.doesNotMatch(await run('status'), /alert/);
   await run('notify test', [/reached you/, 'no']);
-  await run('init', ...MAIL);
+  assert.match(await run('init', ...MAIL), /would be silent.*add a heartbeat/);
   assert.deepEqual(
     inventory()
       .notify.to.map(({ name }) => name)
@@ -63,6 +64,13 @@ for (const [guest, network, heartbeat] of [
   test(`no failure is silent although the ${guest} is a guest`, async (t) => {
     const { run, init, inventory } = owner(t, network);
     const output = await run(init, ...MAIL, [/Heartbeat URL/, `http://${NTFY_HOST}/beat`]);
+    assert.deepEqual(
+      inventory()
+        .notify.to.map(({ name }) => name)
+        .toSorted(),
+      ['email', 'proxmox'],
+    );
+    assert.doesNotMatch(await run('notify test'), /reach/);
     assert.equal(inventory().heartbeat?.kind, heartbeat);
     assert.match(output, /guests are ready(?!.*silent)/);
   });

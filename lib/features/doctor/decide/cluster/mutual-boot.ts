@@ -1,6 +1,7 @@
 /** States what each way of starting a guest after a boot costs in a mutual pair. Pure. */
 
 import { KEEP_ONBOOT } from '../../../../decide/remedies/safeguards.ts';
+import { mainTargets } from '../../../../model/inventory/notify.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
@@ -68,6 +69,7 @@ function isNeededAtBoot({ inventory, facts }: DoctorContext, { at }: GuestContex
   );
   const alerts = lost.filter(({ kind }) => kind === 'notification').length;
   return (
-    lost.some(({ kind }) => kind === 'endpoint') || (alerts > 0 && alerts === inventory.notify.to.length)
+    lost.some(({ kind }) => kind === 'endpoint') ||
+    (alerts > 0 && alerts === mainTargets(inventory.notify.to).length)
   );
 }

@@ -22,6 +22,8 @@ import { chooseAddedStorages } from './backups/added-storages.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
 import { chooseGuests } from './chosen-guests.ts';
 import { offerAlertTarget } from './devices/alerts.ts';
+import { offerHeartbeat } from './devices/heartbeat.ts';
+import { diagnoseSetup } from './guided/setup.ts';
 import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
 import type { InitContext, InitResult } from './types.ts';
 
@@ -143,7 +145,11 @@ async function askAgainForTarget(
     return false;
   const tokenFile =
     credentials.kind === 'token' && credentials.token.kind === 'file' ? credentials.token.path : null;
-  return offerAlertTarget({ draft, file, tokenFile, isNew: false }, inventory, context);
+  const result = { draft, file, tokenFile, isNew: false };
+  if (!(await offerAlertTarget(result, inventory, context))) return false;
+  for (const line of await offerHeartbeat({ context, result }, await diagnoseSetup(context, undefined)))
+    context.log(line);
+  return true;
 }
 
 /** The nodes outside a stand-alone node that take its guests, or whose guests it takes: `pve2/pve2`. */

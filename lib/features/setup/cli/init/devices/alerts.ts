@@ -62,7 +62,7 @@ const TARGETS: Readonly<Record<string, AskTarget>> = {
 
 type Destination = Pick<InitResult, 'draft' | 'tokenFile' | 'file' | 'isNew'>;
 
-/** Asks until a target has accepted a test alert. The default is `proxmox` on a node. Returns whether one was added. */
+/** Asks until a target has accepted a test alert. On a node, `proxmox` is added too. Returns whether one was added. */
 export async function offerAlertTarget(
   result: Destination,
   inventory: Inventory,
@@ -81,7 +81,7 @@ export async function offerAlertTarget(
   log(`\nProxWarden alerts you when a guest or a node fails. Targets: ${kinds}.`);
   if (fallback === 'proxmox')
     log(
-      'The default uses the notifications of Proxmox VE. Choose ntfy to confirm a failover with buttons on your phone.',
+      'Alerts go through the notifications of Proxmox VE. Enter ntfy to also get them on your phone, with buttons that confirm a failover.',
     );
   for (;;) {
     const kind = (await asker.ask('Where should alerts go?', fallback)).toLowerCase();
@@ -91,6 +91,7 @@ export async function offerAlertTarget(
     if (entry === undefined) log(`Enter one of ${kinds}, or none.`);
     else if (await passesTest(entry, context)) {
       await addTarget(kind, entry, result, { ...context, asker });
+      useDefault();
       return true;
     }
   }
@@ -116,7 +117,7 @@ function addInNewFile(target: object, { draft }: Destination, { dir, log }: Init
     ? nextInventoryFile(name, dir)
     : join(dir, `${name}.yaml`);
   writeInventoryFile(file, dir, `${section([COMMENT], { notify: { to: [target] } })}\n`);
-  log(`wrote the notification target to ${file}`);
+  log(`wrote the notification target ${Object.keys(target).join()} to ${file}`);
 }
 
 async function passesTest(entry: DeviceEntry, { invocation, log }: InitContext): Promise<boolean> {

@@ -1,6 +1,7 @@
 /** Asks for a heartbeat if a node's failure would cut off all alerts, because the router or their server is a guest. */
 
 import { editInventory } from '../../../../../cli/edit-inventory.ts';
+import { mainTargets } from '../../../../../model/inventory/notify.ts';
 import { ping } from '../../../../../tell/heartbeat.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
 import { lossText } from '../../../../doctor/decide/dependencies/dependency-text.ts';
@@ -9,8 +10,12 @@ import { lossesWithNode } from '../../../../doctor/decide/predictions/node-failu
 import type { GuidedSetup, SetupDiagnosis } from '../guided/setup.ts';
 import { storeSecret } from './device-entry.ts';
 
+type Setup = Pick<GuidedSetup, 'context'> & {
+  readonly result: Pick<GuidedSetup['result'], 'draft' | 'tokenFile' | 'file'>;
+};
+
 /** Returns the lines for the summary, which name the nodes whose failure would still be silent. */
-export async function offerHeartbeat(setup: GuidedSetup, diagnosed: SetupDiagnosis): Promise<string[]> {
+export async function offerHeartbeat(setup: Setup, diagnosed: SetupDiagnosis): Promise<string[]> {
   const losses = diagnosed.inventory.heartbeat === null ? silentFailures(diagnosed) : [];
   const lines = losses.map(
     (loss) => `A failure of ${loss.machine.node} would be silent, because ${lossText(loss)}.`,
@@ -29,13 +34,13 @@ function silentFailures({ inventory, facts }: SetupDiagnosis): Loss[] {
       const lost = lossesWithNode(inventory, facts, { cluster, node }).filter(
         ({ kind }) => kind === 'notification',
       );
-      return lost.length === inventory.notify.to.length ? lost.slice(0, 1) : [];
+      return lost.length === mainTargets(inventory.notify.to).length ? lost.slice(0, 1) : [];
     }),
   );
 }
 
 /** Asks until a monitor has accepted a ping. Returns whether the heartbeat was added. */
-async function askForUrl({ context, result }: GuidedSetup, reasons: readonly string[]): Promise<boolean> {
+async function askForUrl({ context, result }: Setup, reasons: readonly string[]): Promise<boolean> {
   const { asker, flags, log, invocation } = context;
   if (asker === null || flags.yes) return false;
   log(
