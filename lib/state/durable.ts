@@ -139,7 +139,7 @@ export function readText(path: string): string | null {
 /** Enough for the state of 60,000 guests. Reading takes six times as much memory. */
 const MAX_BYTES = 64 * 1024 * 1024;
 
-function readBytes(path: string): Buffer | null {
+export function readBytes(path: string): Buffer | null {
   let bytes: Buffer;
   try {
     bytes = readRegularFile(path, { most: MAX_BYTES }).bytes;

@@ -41,7 +41,7 @@ export function replaceFile(path: string, text: string | Buffer, options: Replac
 }
 
 /** Up to this size, one write is one transaction of pmxcfs. */
-const IN_PLACE_MAX_BYTES = 64 * 1024;
+export const IN_PLACE_MAX_BYTES = 64 * 1024;
 
 /** What the readers of each format ignore at its end. */
 const PADDING: Readonly<Record<string, string>> = { '.gz': '\0', '.json': ' ', '.yaml': '\n', '.yml': '\n' };
