@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { HOLD_FILE, HOLD_TEXT } from '../model/cluster/boot-hold.ts';
 import type { ConfigFiles, LocalNode } from '../model/cluster/local-node.ts';
+import { withoutBlock } from '../model/cluster/notes-block.ts';
 import { fileFailure, readText, writeDurable } from '../state/durable.ts';
 import { execFile } from '../system/exec.ts';
 import { CLUSTER_FS, listFiles } from '../util/cluster-files.ts';
@@ -45,7 +46,7 @@ function readConfigs(pve: string): ConfigFiles {
       const name = hasGap ? entry.replace(/\.tmp\.\d+$/, '') : entry;
       if (!/^\w.*\.(?:conf|cfg|fw|ya?ml)$/.test(name)) continue;
       const text = read(name) ?? read(entry) ?? read(name);
-      if (text !== null) files[dir + name] = text;
+      if (text !== null) files[dir + name] = name === 'datacenter.cfg' ? withoutBlock(text) : text;
     }
   }
   return files;

@@ -24,6 +24,7 @@ import { thisProcess } from '../state/lock/owner.ts';
 import { openOperations } from '../state/operations.ts';
 import { openState } from '../state/store.ts';
 import { readablePath } from '../system/shared-files.ts';
+import { targetsWithLog } from '../tell/notify/cluster-log.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
@@ -271,7 +272,7 @@ export async function openSession(
   const own = ownNode(inventory);
   const notifier = createNotifier({
     host: own === null ? undefined : memberName(inventory, own.cluster),
-    targets: args.dryRun === true ? [] : inventory.notify.to,
+    targets: args.dryRun === true ? [] : targetsWithLog(inventory.notify),
     progress: () => ({ state: state.read(), running: operations.running(), now: runtime.clock.now() }),
     outbox: usableOutbox(state, runtime),
     runtime,

@@ -7,6 +7,7 @@ import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
 import { startDueDrill } from './drill/cli/due-drill.ts';
 import { servePhone } from './phone/cli/each-run.ts';
 import { endInterruptedRehearsals } from './rehearsal/act/teardown.ts';
+import { updateNotes } from './report/cli/update-notes.ts';
 import { cleanUpInterruptedRefreshes } from './standby/act/cleanup.ts';
 import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
 import { syncNotices } from './sync/tell/notices.ts';
@@ -38,4 +39,5 @@ export const HOUSEKEEPING: readonly HousekeepingTask[] = [
     // Only one restore runs at a time.
     run: async (session, run) => (await startDueStandbyRefresh(session, run)) ?? startDueDrill(session, run),
   },
+  { name: 'update the datacenter notes', needs: ['all guests'], run: updateNotes },
 ];

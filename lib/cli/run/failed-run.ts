@@ -19,6 +19,7 @@ import { readMembers } from '../../state/directory/members.ts';
 import { isSharedByNodes, recordDir } from '../../state/local-record.ts';
 import { createSpareDir, forgetFailedRun, readFailedRun, writeFailedRun } from '../../state/spare.ts';
 import { openState } from '../../state/store.ts';
+import { targetsWithLog } from '../../tell/notify/cluster-log.ts';
 import { failedRunAlert, failedRunDelayMs, failedRunKey } from '../../tell/notify/failed-run-alert.ts';
 import { createNotifier } from '../../tell/notify/notifier.ts';
 import { openOutbox } from '../../tell/notify/outbox.ts';
@@ -119,7 +120,7 @@ async function send(
 ): Promise<void> {
   const now = runtime.clock.now();
   const notifier = createNotifier({
-    targets: inventory.notify.to,
+    targets: targetsWithLog(inventory.notify),
     outbox: openOutbox(createSpareDir(local, 'run'), runtime),
     progress: () => ({ state: { ...emptyState(), lastRunAt: now, needs: ledger }, running: [], now }),
     runtime,

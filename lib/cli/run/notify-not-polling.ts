@@ -1,6 +1,7 @@
 import type { InventoryError } from '../../inventory/problems.ts';
 import { openState } from '../../state/store.ts';
 import { withdrawnAlert } from '../../tell/notify/broken-inventory.ts';
+import { targetsWithLog } from '../../tell/notify/cluster-log.ts';
 import { createNotifier } from '../../tell/notify/notifier.ts';
 import { openOutbox } from '../../tell/notify/outbox.ts';
 import { hostOf, sendInventoryAlerts } from '../../tell/notify/send-alerts.ts';
@@ -36,7 +37,7 @@ async function sendAlert(
   const { inventory } = last;
   const state = openState(folders.state, runtime);
   const outbox = openOutbox(state.dir, runtime);
-  const notifier = createNotifier({ targets: inventory.notify.to, outbox, runtime });
+  const notifier = createNotifier({ targets: targetsWithLog(inventory.notify), outbox, runtime });
   const host = hostOf(runtime);
   const alert = withdrawnAlert(
     host,

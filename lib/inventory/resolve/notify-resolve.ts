@@ -27,10 +27,15 @@ export function resolveNotify(parts: readonly ParsedFile[], context: ResolveCont
         );
       to.push({ ...target, ...link, via: resolveVia(target.via, part, path, context) });
     }
-  return { to, repeatMs: sharedSetting('repeat', parts, context) ?? null };
+  const showInProxmox = sharedSetting('showInProxmox', parts, context);
+  return {
+    to,
+    repeatMs: sharedSetting('repeat', parts, context) ?? null,
+    ...(showInProxmox === undefined ? {} : { showInProxmox }),
+  };
 }
 
-function sharedSetting<Key extends 'repeat' | 'statusPage'>(
+function sharedSetting<Key extends 'repeat' | 'statusPage' | 'showInProxmox'>(
   key: Key,
   parts: readonly ParsedFile[],
   { report }: ResolveContext,

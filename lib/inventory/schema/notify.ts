@@ -7,7 +7,7 @@ import { hook } from './checks.ts';
 import * as f from './fields.ts';
 import { serverTls, tlsForUrl } from './tls.ts';
 
-const TOPICS = [
+export const TOPICS = [
   'down',
   'up',
   'failover',
@@ -270,6 +270,12 @@ export const notify = f.strict({
     .optional()
     .describe('The URL that alerts link to, such as your published `proxwarden report`. Default: no link.')
     .meta({ written: ['https://status.example.org/'] }),
+  showInProxmox: z
+    .boolean()
+    .optional()
+    .describe(
+      'With ProxWarden on all nodes, shows the status in Datacenter > Notes, and the titles of notifications in the cluster log. Default false.',
+    ),
   repeat: f
     .duration({ minMs: 60_000 })
     .optional()

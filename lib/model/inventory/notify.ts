@@ -71,4 +71,6 @@ export interface NotifyConfig {
   readonly to: readonly NotifyTarget[];
   /** An alert is repeated at this interval while action is required; null: at increasing intervals. */
   readonly repeatMs: number | null;
+  /** Enables the block in the datacenter notes, and the cluster log. Absent: the owner has not decided. */
+  readonly showInProxmox?: boolean;
 }

@@ -10,6 +10,7 @@ import { plainText } from '../../util/text.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { atDelivery } from './at-delivery.ts';
 import { isEventOpen, type Progress } from './bundling.ts';
+import { CLUSTER_LOG, logTitle } from './cluster-log.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
 import { composeMessage, withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
@@ -116,7 +117,11 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
   ): Promise<void> {
     const mailedAt = entries[0]?.mailedAt?.[ownHost()];
     try {
-      if (mailedAt === undefined)
+      if (target === CLUSTER_LOG)
+        failures.push(
+          ...(await logTitle(composeMessage(asOfNow(entries), runtime.clock.now()), runtime, signal)),
+        );
+      else if (mailedAt === undefined)
         await waitingFor(
           `${target.name} to accept a notification`,
           deliver(target, messageFor(target, asOfNow(entries)), runtime, signal),

@@ -69,6 +69,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'three minutes for the API, ten seconds for quorum',
     'integration/all-nodes/two-nodes.test.ts',
   ),
+  'lib/state/datacenter-notes.ts': poll('1.5 s; 130 s in uninstall', 'integration/all-nodes/notes.test.ts'),
   'lib/pve/presence.ts': {
     limit: '600 ms',
     stop: 'the next request rejects',

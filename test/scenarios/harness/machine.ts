@@ -30,6 +30,7 @@ export interface Surroundings {
   readonly hooksRun: string[];
   /** The notifications that were sent. */
   readonly mails: { readonly at: number; readonly subject: string; readonly text: string }[];
+  readonly clusterLog?: string[];
   readonly ntfy: SimulatedNtfy;
   /** When the nodes' certificates expire (epoch ms); null: no certificate can be seen. */
   readonly certificatesEnd: number | null;
@@ -95,7 +96,8 @@ export function runtimeOf(
     httpDispatcher: (saved) => Promise.resolve(labDispatcher(its, clock, (origin) => plugsAt(origin, saved))),
     probe: (spec, signal) =>
       runner.alive(probeLab(spec, { labs: labs.all, network, clock, signal, from: runner.node })),
-    exec: async ({ file, env, signal }) => {
+    exec: async ({ file, args, stdin, env, signal }) => {
+      if (args.some((arg) => arg.includes('PVE::Cluster::log_msg'))) around.clusterLog?.push(stdin);
       // The lab's nodes have no notification matcher and no mail queue.
       if (file === '/usr/bin/perl') return { exitCode: 0, stdout: '', stderr: '' };
       const hook = file.slice(file.lastIndexOf('/') + 1);

@@ -52,6 +52,7 @@ export class Stage implements Surroundings {
   readonly hookCodes = new Map<string, number>();
   readonly hooksRun: string[] = [];
   readonly mails: { readonly at: number; readonly subject: string; readonly text: string }[] = [];
+  readonly clusterLog: string[] = [];
   readonly ntfy = new SimulatedNtfy();
   certificatesEnd: number | null = null;
   readonly hex: (bytes: number) => string;

@@ -130,7 +130,7 @@ function intervalMs({ inventory }: Session, { state, observation }: RunResult): 
 }
 
 /** Whether nothing is about to change. A guest or node that stays down must not suspend the check of the others. */
-function isSettled({ decisions, outcomes, observation, state }: RunResult, now: number): boolean {
+export function isSettled({ decisions, outcomes, observation, state }: RunResult, now: number): boolean {
   const isRecent = (at: number | null | undefined): boolean => at != null && Math.abs(now - at) < SETTLE_MS;
   const views = Object.values(observation.clusters);
   return (

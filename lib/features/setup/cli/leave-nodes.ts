@@ -9,6 +9,7 @@ import { settleWithoutSession } from '../../../cli/local-record.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { printErr, printWarnings } from '../../../cli/terminal/print.ts';
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
+import { removeBlock } from '../../../state/datacenter-notes.ts';
 import { hasQuorum } from '../../../state/directory/members.ts';
 import { installedNodes, unregisterNode } from '../../../state/installed-nodes.ts';
 import { removeMarker } from '../../../state/lone-record.ts';
@@ -21,6 +22,9 @@ import { localCluster } from '../install/nodes/local-cluster.ts';
 import { ownCluster } from '../install/nodes/own-cluster.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
 import { localHostName } from './init/connect/local-node.ts';
+
+/** Outlasts the lock of a process that was killed. */
+const NOTES_LOCK_MS = 130_000;
 
 /** The other members of the cluster that run ProxWarden with this state. */
 export function otherInstalledNodes(state: string, { runtime }: Invocation): string[] {
@@ -45,7 +49,7 @@ export function isLastNode(state: string, force: boolean, invocation: Invocation
  * so that one of two nodes that leave together is the last.
  */
 export async function leaveNodes(state: string, invocation: Invocation): Promise<boolean> {
-  const { io, runtime } = invocation;
+  const { io, runtime, signal } = invocation;
   await settleWithoutSession(state, invocation);
   // It contains copies of the secrets. Without it, the boot hold ignores a marker.
   rmSync(dirname(LOCAL_COPY), { recursive: true, force: true });
@@ -56,12 +60,17 @@ export async function leaveNodes(state: string, invocation: Invocation): Promise
     return false;
   }
   removeMarker(localHostName(runtime));
-  await unregisterNode(openState(state, runtime), localHostName(runtime));
+  const store = openState(state, runtime);
+  await unregisterNode(store, localHostName(runtime));
   const remaining = otherInstalledNodes(state, invocation);
   if (remaining.length > 0)
     printErr(
       io,
       `ProxWarden still protects the cluster from ${listed(remaining)}. This node keeps its boot hold.`,
+    );
+  else
+    await orWarn('remove the status from Datacenter > Notes, so delete it there', invocation, () =>
+      removeBlock(store.local, { clock: runtime.clock, signal, limitMs: NOTES_LOCK_MS }),
     );
   return remaining.length === 0;
 }

@@ -28,6 +28,7 @@ import { applyEdits, targetEdits } from './add-nodes.ts';
 import { askOrDecline } from './ask.ts';
 import { existingInventory, writeSchemaFile } from './inventory-file.ts';
 import { shellUseValues } from './obstacles/root-shell.ts';
+import { enableStatusBlock, STATUS_IN_PROXMOX } from './status-block.ts';
 import type { InitArgs, InitContext, InitResult } from './types.ts';
 
 /** A node that has not polled for this long may have been installed again. */
@@ -114,7 +115,10 @@ export async function extendToAllNodes(
     const files = applyEdits(targetEdits({ cluster, inventory, state }, local.members), context);
     context.log(`Updated the nodes in ${listed([...new Set([cluster.file, ...files])])}.`);
   }
-  return run(INSTALL_ON_ALL_NODES);
+  const code = await run(INSTALL_ON_ALL_NODES);
+  // That has upgraded the other nodes, so they accept the key.
+  enableStatusBlock(cluster.name, inventory, context);
+  return code;
 }
 
 function sharedFile(file: string): string {
@@ -148,7 +152,12 @@ async function isAccepted({ inventory, local }: Offer, context: InitContext): Pr
         state === null || (isOnline && runtime.clock.now() - (lastPollOn(state, name) ?? 0) > STOPPED_MS),
     )
     .map(({ name }) => name);
-  if (missing.length === 0) return flags.allNodes === true;
+  const { showInProxmox } = inventory.notify;
+  if (missing.length === 0) {
+    if (flags.allNodes !== true && showInProxmox === undefined)
+      log(`ProxWarden can show ${STATUS_IN_PROXMOX}. To enable that, run \`proxwarden init --all-nodes\`.`);
+    return flags.allNodes === true;
+  }
   if (flags.allNodes !== true && (context.asker === null || flags.yes)) {
     log('To protect the cluster from all of its nodes, run `proxwarden init --all-nodes`.');
     return false;
@@ -156,6 +165,7 @@ async function isAccepted({ inventory, local }: Offer, context: InitContext): Pr
   log(
     `\nProxWarden can run on every node, so that it survives the failure of any one. This installs the program, its service and the boot hold on ${listed(missing)}. The service runs as root, with the root shell. ${ROOT_SHELL_WARNING}`,
   );
+  if (showInProxmox === undefined) log(`ProxWarden then also shows ${STATUS_IN_PROXMOX}.`);
   return flags.allNodes === true || askOrDecline(context, 'Protect the cluster from all nodes?', true);
 }
 
@@ -178,8 +188,9 @@ async function moveToCluster({ inventory, cluster, local }: Offer, context: Init
   log(
     `The inventory and its secrets are now in ${SHARED_CONFIG}, and the state is in ${ALL_NODES_DIRS.state}.`,
   );
+  enableStatusBlock(cluster.name, inventory, sharedContext(context));
   if (remoteOf(inventory.dir) !== null)
     log(
-      `After this setup, run \`cp ${ALL_NODES_DIRS.inventory}/*.y*ml ${shellWord(inventory.dir)}\`, then commit and push there.`,
+      `After this setup, run \`cp ${ALL_NODES_DIRS.inventory}/*.y*ml ${shellWord(inventory.dir)}\`, then commit and push there. Upgrade ProxWarden in CI first.`,
     );
 }

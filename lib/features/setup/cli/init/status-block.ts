@@ -1,0 +1,37 @@
+/** Enables the status in Proxmox's web interface, as a part of the installation on all nodes. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
+import { mayWriteNewKey } from './new-keys.ts';
+
+export const STATUS_IN_PROXMOX = 'its status in Datacenter > Notes, and its alerts in the cluster log';
+
+const KEY = 'notify.showInProxmox';
+const TEXT = `# ProxWarden shows ${STATUS_IN_PROXMOX}.
+# false turns both off, and removes the block from the notes.
+notify:
+  showInProxmox: true
+`;
+
+/** Keeps a value that the owner has set. Uses a new file, since any other may have or get a `notify` key. */
+export function enableStatusBlock(
+  cluster: string,
+  inventory: Pick<Inventory, 'notify' | 'mutual' | 'checkout'>,
+  context: Parameters<typeof mayWriteNewKey>[2],
+): void {
+  const { dir, log } = context;
+  if (inventory.notify.showInProxmox !== undefined || !mayWriteNewKey(KEY, inventory, context)) return;
+  // The next sync would delete the file.
+  if (inventory.checkout !== undefined)
+    return log(
+      `ProxWarden can show ${STATUS_IN_PROXMOX}. Set \`${KEY}\` to true in your repository; CI then needs 0.2.0 too.`,
+    );
+  const name = `${cluster}-status`;
+  const file = existsSync(join(dir, `${name}.yaml`))
+    ? nextInventoryFile(name, dir)
+    : join(dir, `${name}.yaml`);
+  writeInventoryFile(file, dir, TEXT);
+  log(`The status appears in Datacenter > Notes once the service polls. To turn it off, edit ${file}.`);
+}

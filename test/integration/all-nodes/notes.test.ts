@@ -1,0 +1,137 @@
+/** The status in the datacenter notes and the cluster log, with ProxWarden on every node. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { enableStatusBlock } from '../../../lib/features/setup/cli/init/status-block.ts';
+import { leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
+import { loadInventory } from '../../../lib/inventory/load.ts';
+import { withoutBlock } from '../../../lib/model/cluster/notes-block.ts';
+import { lastPollAt } from '../../../lib/state/last-poll.ts';
+import { SERVICE_FLAGS } from '../../bench/measure.ts';
+import { systemError } from '../../scenarios/harness/cluster-fs.ts';
+import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
+import { runners } from '../../scenarios/harness/runner.ts';
+import { clusterOf } from './cluster.ts';
+
+const FILE = '/etc/pve/datacenter.cfg';
+const OWN = '## My rack \u00FF\r\nkeyboard: de\nha: unparsable\n';
+
+/** `init` has enabled the block, and no node has polled since. */
+async function enabled(t: TestContext, size: number) {
+  const play = await clusterOf(t, size);
+  const { stage } = play;
+  const fs = stage.machines.clusterFs ?? assert.fail();
+  const dir = join(stage.folder, 'inventory');
+  const real = (path: string): string => fs.real('pve2', path) ?? '';
+  const read = (path = FILE): string => readFileSync(real(path), 'latin1');
+  const write = (text: string): void => writeFileSync(real(FILE), text, 'latin1');
+  // Only a part of each command, since the rest would change the service of this machine.
+  const runOn = async (node: string, command: 'init' | 'uninstall'): Promise<void> => {
+    const { program } = stage;
+    stage.program = (invocation) =>
+      runners.run(invocation.runner, async () => {
+        const context = { dir, stateDir: ON_CLUSTER, invocation, log: () => undefined };
+        if (command === 'init') enableStatusBlock('home', loadInventory(dir), context);
+        else await leaveNodes(ON_CLUSTER, invocation);
+        return 0;
+      });
+    await play(`as ${node}`, `run ${command}`);
+    stage.program = program;
+  };
+  const rows = (): string[] =>
+    (decodeURIComponent(read()).match(/<td>.*<\/td>/g) ?? []).map((row) =>
+      row.replaceAll(/(?:\s*<[^>]*>\s*)+/g, '|').replace(/\d{4}-[^|]*/, 'TIME'),
+    );
+  assert.throws(read, { code: 'ENOENT' });
+  write(OWN);
+  await runOn('pve1', 'init');
+  return { play, stage, fs, dir, real, read, write, runOn, rows };
+}
+
+test('the block follows a failover of its writer’s node, without a rename, until it is turned off', async (t) => {
+  const { play, stage, fs, dir, read, write, runOn, rows } = await enabled(t, 3);
+  const renamed: string[] = [];
+  fs.duringRename = (_, path) => void renamed.push(path);
+  await play(1);
+  const first = read();
+  assert.deepEqual(rows().toSorted(), [
+    '|db|up|pve2|TIME|you confirm the failover|',
+    '|web|up|pve1|TIME|you confirm the failover|',
+  ]);
+  await play(2);
+  assert.equal(read(), first);
+  await play('kill pve1', 6);
+  assert.deepEqual(rows(), ['|web|down|pve1|', '|db|up|pve2|']);
+  assert.match(read(), /proxwarden failover /);
+  await play('as pve2', 'run failover web --confirm-off pve1 --to pve3', 'wait 15m', 3);
+  // The owner saves an editor that was opened before the outage.
+  write(first);
+  await play(1);
+  assert.match(rows().join(''), /\|web\|[^|]*\|pve3\|TIME/);
+  assert.equal(withoutBlock(read()), OWN);
+  assert.deepEqual(
+    stage.clusterLog.map((title) => `[ProxWarden] ${title}`),
+    stage.mails.map(({ subject }) => subject),
+  );
+  writeFileSync(join(dir, 'home-status.yaml'), 'notify: { showInProxmox: false }');
+  await runOn('pve2', 'init');
+  await play(1);
+  assert.deepEqual([read(), renamed.includes(FILE)], [OWN, false]);
+});
+
+test('an abandoned lock expires, the block is renewed hourly, and only the log works without quorum', async (t) => {
+  const { play, stage, fs, real, read } = await enabled(t, 2);
+  const lock = '/etc/pve/priv/lock/file-datacenter_cfg';
+  mkdirSync(real(lock));
+  fs.made(lock, { now: () => stage.clock.now(), block: () => undefined });
+  await play(1);
+  assert.equal(read(), OWN);
+  await play(2);
+  const first = read();
+  await play('wait 60m', 1);
+  const second = read();
+  assert.equal(new Set([OWN, first, second]).size, 3);
+  await play('kill pve1', 5);
+  assert.equal(read(), second);
+  assert.match(stage.clusterLog.at(-1) ?? '', /pve1/);
+});
+
+test('damaged markers and a full file are left alone, notified once, and fail no run', async (t) => {
+  const { play, stage, read, write } = await enabled(t, 2);
+  await play(1);
+  for (const text of [read().replace('ProxWarden end', ''), '#notes\n'.repeat(9300)]) {
+    write(text);
+    await play(2, 'as pve1', 'cron');
+    assert.deepEqual([read(), stage.exit, stage.mails.splice(0).length], [text, 0, 1]);
+  }
+});
+
+test('the last uninstall saves a copy and removes the block, also after an interrupted rename', async (t) => {
+  const { play, fs, read, write, runOn } = await enabled(t, 2);
+  // The block cannot follow an unfinished line.
+  write(OWN.trim());
+  await play(1);
+  const shown = read();
+  await runOn('pve1', 'uninstall');
+  assert.equal(read(), shown);
+  fs.duringRename = (_, path) => {
+    if (path === FILE) throw systemError('EIO', 'rename', path);
+  };
+  await runOn('pve2', 'uninstall');
+  assert.throws(read, { code: 'ENOENT' });
+  fs.duringRename = null;
+  await runOn('pve2', 'uninstall');
+  assert.deepEqual([read(), read('/var/lib/proxwarden/datacenter.cfg.bak')], [OWN.trim(), shown]);
+});
+
+test('the polls continue while the block waits for a slow storage', async (t) => {
+  const { play, stage, fs, read } = await enabled(t, 2);
+  await play('99 times /GET .*storage.nas.content/ waits 50s', 'as pve1');
+  await play(`run check-and-failover ${SERVICE_FLAGS} &`, 'wait 45s');
+  const polledAt = lastPollAt(fs.real('pve1', '/var/lib/proxwarden') ?? '', stage.state().lastRunAt ?? 0);
+  assert.deepEqual([read(), stage.clock.now() - polledAt <= 15_000], [OWN, true]);
+  await play('no faults', 'join');
+  assert.notEqual(read(), OWN);
+});
