@@ -39,7 +39,7 @@ const NOTIFY = `notify:
 `;
 
 /** Properties whose values programs compare with fixed words. */
-const ENUMS = /^(?:kind|gate|id|status|state|level|outcome|topic|urgency|mode|action|severity)$/;
+const ENUMS = /^(?:kind|gate|id|status|state|level|outcome|topic|urgency|mode|action|severity|condition)$/;
 /** Keys that are data: names of nodes, ids, addresses. */
 const DATA_KEY = /^pve\d+$|^\d|[^\w]/;
 
