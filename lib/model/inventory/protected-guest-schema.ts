@@ -62,8 +62,7 @@ const RETENTION_KEYS = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'
 
 const Hook = z.object({ path: z.string(), args: z.array(z.string()), timeoutMs: z.number() });
 
-/** Parses a `ProtectedGuest` that `JSON.stringify` wrote. Keys of a newer version are dropped. */
-export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
+const Guest = z.object({
   name: z.string(),
   file: z.string(),
   line: z.int(),
@@ -165,6 +164,24 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     .default({}),
   hooks: z.object({ before: z.array(Hook), after: z.array(Hook) }),
 });
+
+/** The path of each key at any depth, such as `backup.timeoutMs`. */
+type KeyPaths<T> = T extends readonly (infer Item)[]
+  ? KeyPaths<Item>
+  : T extends object
+    ? { [Key in keyof T & string]: `${Step<Key>}${'' | `.${KeyPaths<T[Key]>}`}` }[keyof T & string]
+    : never;
+type Step<Key extends string> = string extends Key ? '*' : Key;
+
+/** A schema that lacks an optional key would still be assignable, and every failover would lose that setting. */
+type ForgottenKeys = Exclude<KeyPaths<ProtectedGuest>, KeyPaths<z.output<typeof Guest>> | CanaryKey>;
+/** Checks and canaries share a type, but no check can be a UPS. */
+type CanaryKey = 'checks.ups';
+
+/** Parses a `ProtectedGuest` that `JSON.stringify` wrote. Keys of a newer version are dropped. */
+export const StoredGuest: z.ZodType<ProtectedGuest> = Guest satisfies [ForgottenKeys] extends [never]
+  ? unknown
+  : { forgotten: ForgottenKeys };
 
 /** The entry as a journal stores it. Earlier releases reject `restoreVia: auto`, and must not use the shell for it. */
 export function toStoredGuest(guest: ProtectedGuest): unknown {
