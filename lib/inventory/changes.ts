@@ -2,12 +2,13 @@
 
 import { nodeKey } from '../model/cluster/node-key.ts';
 import { vmidKey } from '../model/copies/identity-note.ts';
-import type { Cluster, ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { Cluster, ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
 import { withNames } from '../model/inventory/with-names.ts';
 import { getOwn } from '../util/lists.ts';
 import { formatDuration } from '../util/units.ts';
 import { differences } from './differences.ts';
 import { localPartOf } from './read/shared-inventory.ts';
+import { unknownTargets } from './resolve/node-typos.ts';
 
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
 
@@ -76,12 +77,37 @@ export function protectionChanges(earlier: InventoryVersion, after: InventoryVer
       from === to || old === undefined || now === undefined
         ? {}
         : { short: `${PROTECTION_LEVELS[from]} → ${PROTECTION_LEVELS[to]}` };
-    return [{ kind, subject: name, text, ...short, details: shown, risks: risksOf(old, now) } as const];
+    const change = { kind, subject: name, text, ...short, details: shown, risks: risksOf(old, now) } as const;
+    return [withUnknownTargets(change, before.inventory, after.inventory)];
   });
   const order: readonly ChangeKind[] = ['loses', 'everything', 'changes', 'gains'];
   return [...changes, ...globalChanges(before, after)].toSorted(
     (a, b) => order.indexOf(a.kind) - order.indexOf(b.kind),
   );
+}
+
+/** A mistyped target node is valid offline, but no failover can use it. */
+function withUnknownTargets(change: InventoryChange, before: Inventory, after: Inventory): InventoryChange {
+  const [old, now] = [getOwn(before.guests, change.subject), getOwn(after.guests, change.subject)];
+  const unknown = now?.mode === 'protect' ? unknownTargets(now, before, after) : [];
+  if (now === undefined || unknown.length === 0) return change;
+  const risks = [
+    ...unknown.map(
+      ({ node }) => `target node ${node} is unknown; correct the name, or list it under the top-level nodes`,
+    ),
+    ...change.risks,
+  ];
+  // Without `home`, the last of several targets is the home node by convention.
+  const home = now.home ?? now.nodes.slice(1).at(-1)?.node;
+  const isHome = ({ cluster, node }: Target): boolean => cluster === now.cluster && node === home;
+  if (now.nodes.some((target) => !unknown.includes(target) && !isHome(target))) return { ...change, risks };
+  return {
+    ...change,
+    kind: old?.mode === 'protect' ? 'loses' : 'changes',
+    text: `was ${PROTECTION_LEVELS[levelOf(old)]}, and will have no known node to fail over to`,
+    short: 'no known target node',
+    risks,
+  };
 }
 
 /** The new names, by the old ones. An entry that takes the name of a removed guest counts as a change of that guest. */

@@ -7,6 +7,7 @@ import { inventoryPrograms, programDigests } from '../../inventory/program-diges
 import { readInventoryVersion } from '../../inventory/read/git-version.ts';
 import { whyMalformedScript } from '../../inventory/read/script.ts';
 import { findUnreadFiles, unreadFileWarning } from '../../inventory/read/unread-files.ts';
+import { nodeTypoWarnings } from '../../inventory/resolve/node-typos.ts';
 import { inventoryJsonSchema } from '../../inventory/schema/file.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
@@ -46,7 +47,10 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
       signal,
       (folder) => side(loadInventory(folder, { env })),
     );
-    printWarnings(io, fileWarnings(inventory));
+    printWarnings(io, [
+      ...nodeTypoWarnings(inventory.clusters, inventory.guests),
+      ...fileWarnings(inventory),
+    ]);
     const changes = protectionChanges(before, side(inventory));
     if (args.json) io.out(toJson(changes));
     else if (args.markdown) io.out(changesMarkdown(changes));

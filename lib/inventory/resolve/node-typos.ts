@@ -3,7 +3,7 @@
  */
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Cluster, Inventory, ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { closestMatch } from '../problems.ts';
 
 /** Finds unlisted nodes that only one guest names, and whose names are close to that of a listed node. */
@@ -19,16 +19,35 @@ export function nodeTypoWarnings(
   // Names are counted first, since thousands of guests name the same few nodes.
   const mentionedOnce = targets.filter(({ key }) => mentions.get(key) === 1);
   return mentionedOnce.flatMap(({ guest: { name, file, line }, cluster, node }) => {
-    const listed = Object.keys(clusters[cluster]?.nodes ?? {});
-    // If there are pve1 to pve3, pve4 is just another node.
-    const sibling = listed.some((other) => shapeOf(other) === shapeOf(node));
-    const suggestion = sibling ? undefined : closestMatch(node, listed);
+    const suggestion = intendedNode(node, Object.keys(clusters[cluster]?.nodes ?? {}));
     return suggestion === undefined
       ? []
       : [
           `${file}:${line}: target node ${node} of ${name} appears nowhere else; did you mean ${suggestion}? (if ${node} exists, list it under the top-level nodes)`,
         ];
   });
+}
+
+/**
+ * The targets of a guest in `after` that neither its `nodes` sections nor `before` know. An inventory that has never
+ * listed all of its targets may name a new one, unless that resembles a known name.
+ */
+export function unknownTargets({ nodes }: ProtectedGuest, before: Inventory, after: Inventory): Target[] {
+  return nodes.filter(({ cluster, node }) => {
+    const listed = [before, after].flatMap(({ clusters }) => Object.keys(clusters[cluster]?.nodes ?? {}));
+    if (listed.includes(node)) return false;
+    const used = Object.values(before.guests).flatMap((guest) =>
+      guest.nodes.flatMap((target) => (target.cluster === cluster ? target.node : [])),
+    );
+    if (used.includes(node)) return false;
+    const listsAll = listed.length > 0 && used.every((name) => listed.includes(name));
+    return listsAll || intendedNode(node, [...new Set([...listed, ...used])]) !== undefined;
+  });
+}
+
+/** If there are pve1 to pve3, pve4 is just another node. */
+function intendedNode(node: string, known: readonly string[]): string | undefined {
+  return known.some((other) => shapeOf(other) === shapeOf(node)) ? undefined : closestMatch(node, known);
 }
 
 function shapeOf(name: string): string {

@@ -63,6 +63,23 @@ test('lists guests that lose protection first, with every changed setting', (t) 
   assert.equal(changesSummary(list), '2 lose protection, 1 gains protection, 1 has changed settings');
 });
 
+test('a guest whose only target is mistyped loses its protection', (t) => {
+  const LISTED = 'nodes: { pve1: { fence: [manual] }, pve2: { fence: [manual] } }\n';
+  for (const [top, nodes, kind, risks] of [
+    [LISTED, 'pvee2', 'loses', 1],
+    [LISTED, 'pve9', 'loses', 1],
+    [LISTED, 'pev2, pve1', 'loses', 1],
+    [LISTED, 'pve2, pev1', 'changes', 1],
+    [LISTED, 'pve1', 'changes', 0],
+    ['', 'pvee2', 'loses', 1],
+    ['', 'pve3', 'changes', 0],
+  ] as const) {
+    const list = changes(t, (yaml) => top + yaml.replace('nodes: [pve2]', `nodes: [${nodes}]`));
+    const web = list.find(({ subject }) => subject === 'web');
+    assert.deepEqual([web?.kind, web?.risks.length], [kind, risks], top + nodes);
+  }
+});
+
 test('groups identical changes, and lists weakened protection first', (t) => {
   const more = Array.from(
     { length: 8 },
