@@ -100,8 +100,9 @@ function recordAfterOutcome(
     record.error = { at: now, reason: text, operation: op.id, ...only };
     if (op.kind === 'failover' && whileAlive === undefined) record.lastFailoverAt = now;
   }
-  if (op.kind === 'failover' && op.data.onboot === true) record.onbootOwed = true;
   const copy = resultingCopy(op);
+  // A failover may have turned off the source's onboot. A restore leaves the source alone.
+  if (op.data.onboot === true && (copy !== null || op.kind === 'failover')) record.onbootOwed = true;
   Object.assign(record, recordForNewCopy(before, copy));
   if (copy !== null && status === 'done')
     Object.assign(record, {
@@ -136,11 +137,11 @@ function recordForNewCopy({ identity, current }: GuestState, copy: Copy | null):
   };
 }
 
-/** The guest's location after a failover: the last copy whose start was requested, or the copy that it reverted to. */
+/** The guest's location after a move: the last copy whose start was requested, or the copy that it reverted to. */
 export function resultingCopy(op: Operation): Copy | null {
-  const { kind, id, action, data, createdAt } = op;
+  const { id, action, data, createdAt } = op;
   const { target, live, back } = data;
-  if (kind !== 'failover' || action === null) return null;
+  if (action === null) return null;
   if (back !== null) return { ...back, operation: id };
   if (target === null || live === null || !hasTakenOver(op)) return null;
   return {

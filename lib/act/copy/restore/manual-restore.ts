@@ -16,11 +16,8 @@ import { FailedError, messageOf, rethrowIfResumable } from '../../../util/errors
 import { restoreWithRetry } from '../../backup/restore-with-retry.ts';
 import { claimSteps, releaseClaim } from '../../operation/claim.ts';
 import type { ActContext } from '../../operation/context.ts';
-import {
-  beginManualOperation,
-  endManualOperation,
-  leaveToNextRun,
-} from '../../operation/manual-operation.ts';
+import { finishOperation } from '../../operation/end.ts';
+import { beginManualOperation, leaveToNextRun, runningTaskText } from '../../operation/manual-operation.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../../operation/steps.ts';
 import { runTask } from '../../operation/task.ts';
 import { setOnboot } from '../final-steps.ts';
@@ -52,7 +49,6 @@ export interface ManualRestoreRequest {
 /** Restores, and starts if requested. Throws the failing step's error, after deleting a copy that was not started. */
 export async function restoreManually(context: ActContext, request: ManualRestoreRequest): Promise<string> {
   const { guest, backup, to, vmid, startAfter, epoch, sourceAlive, onboot = null } = request;
-  const { runtime, state } = context;
   const copy: AttemptCopy = { ...to, vmid, ...storedKind(backup), epoch };
   const action: FailoverAction | null =
     startAfter === null
@@ -107,39 +103,26 @@ export async function restoreManually(context: ActContext, request: ManualRestor
   try {
     for (const step of steps) await runStep(own, step);
   } catch (error) {
+    const isInterrupted = context.signal?.aborted === true;
+    if (isInterrupted && hasTakenOver(own.op) && runningTaskText(own) === null) {
+      const text = `${own.op.id} (${guest.name}) was interrupted; ${guestLabel(copy)} on ${to.node} is now the current copy`;
+      await finishOperation(own, { status: 'cancelled', text });
+      throw new FailedError(text, { hint: `run \`proxwarden check ${guest.name}\``, cause: error });
+    }
     // A running restore is not stopped, because what that would leave behind has not been measured.
-    if (context.signal?.aborted === true) leaveToNextRun(own);
+    if (isInterrupted) leaveToNextRun(own);
     rethrowIfResumable(error, context.signal);
     if (action !== null && !hasTakenOver(own.op))
       await runStep(own, { name: 'undo: copy', run: (c, r) => removeUnstarted(c, r, copy) });
-    endManualOperation(own, 'failed', messageOf(error));
+    await finishOperation(own, { status: 'failed', text: messageOf(error) });
     await releaseClaim(own);
     throw error;
   }
   const text = [
     `${backup.volid} restored on ${to.node} as ${guestLabel(request)}${action === null ? ', stopped' : ', started and verified'}`,
-    ...leftOutNotes(state.read().containers[guest.name], action === null ? null : copy),
+    ...leftOutNotes(context.state.read().containers[guest.name], action === null ? null : copy),
   ].join('; ');
-  if (action !== null)
-    await state.update((s) => {
-      const record = s.containers[guest.name];
-      if (record !== undefined)
-        s.containers[guest.name] = {
-          ...record,
-          current: {
-            ...copy,
-            phase: 'live',
-            since: runtime.clock.now(),
-            operation: own.op.id,
-            source: backup.volid,
-          },
-          failures: 0,
-          lastFailoverAt: runtime.clock.now(),
-          identity:
-            record.identity === null ? null : { ...record.identity, cluster: copy.cluster, vmid, readAt: 0 },
-        };
-    });
-  endManualOperation(own, 'done', text);
+  await finishOperation(own, { status: 'done', text });
   await releaseClaim(own);
   return text;
 }
