@@ -3,7 +3,7 @@
 import { storedGuests } from '../../decide/copies/removed-guests.ts';
 import { InventoryError } from '../../inventory/problems.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { openState } from '../../state/store.ts';
+import { openLatestState } from '../../state/local-record.ts';
 import { InputError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
@@ -34,7 +34,7 @@ export async function resolveGuestArgs(
     ? new Map<string, string>()
     : await openAliases({ ...args, dryRun: flags['dryRun'] === true }, invocation);
   if (!hasTrigger && !words.some((word) => isVmid(word) || aliases.has(word))) return {};
-  const state = openState(stateDir(args, invocation), invocation.runtime).read();
+  const state = openLatestState(stateDir(args, invocation), invocation.runtime).read();
   const guests: Record<string, ProtectedGuest> = Object.fromEntries(
     storedGuests({ guests: {} }, state).map((guest) => [guest.name, guest]),
   );

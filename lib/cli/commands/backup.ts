@@ -23,9 +23,10 @@ import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.
 import { formatSize } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
+import { forEachGuest } from '../each-guest.ts';
 import { guestsOfThisInstance } from '../instances.ts';
 import { requireGuest, withSession, type Session } from '../session.ts';
-import { printOut, printOutcome } from '../terminal/print.ts';
+import { printOut, printResult, printPreviews } from '../terminal/print.ts';
 
 const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];
 
@@ -51,7 +52,7 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
     if (action === 'list') return list(session, guests, args.all);
     const own = (): ProtectedGuest[] => (names.length === 0 ? guestsOfThisInstance(session, guests) : guests);
     if (action === 'prune') return prune(session, names.length > 0, own(), args);
-    if (action === 'create') return create(session, own(), args.dryRun);
+    if (action === 'create') return (args.dryRun ? preview : create)(session, own());
     const [guest] = guests;
     if (guest === undefined || guests.length !== 1 || args.volid === undefined)
       throw new InputError(
@@ -67,74 +68,100 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
     const api = await quorateApi(session, cluster);
     if (!args.dryRun)
       await setProtection(session, api, { node, storage, volid: args.volid }, action === 'protect');
-    printOut(
-      invocation.io,
-      args.dryRun ? `would ${action} ${args.volid}` : `${args.volid} is now ${action}ed`,
-    );
+    printResult(invocation.io, {
+      json: { container: guest.name, volid: args.volid, action, dryRun: args.dryRun },
+      text: args.dryRun ? `would ${action} ${args.volid}` : `${args.volid} is now ${action}ed`,
+    });
     return EXIT.ok;
   });
 }
 
-async function create(session: Session, guests: readonly ProtectedGuest[], dryRun: boolean) {
-  const made: { container: string; volid: string }[] = [];
-  for (const guest of guests) {
-    if (dryRun) printOut(session.invocation.io, await describeBackup(session, guest));
-    else made.push({ container: guest.name, volid: await backUpNow(session, guest) });
-  }
-  await session.reporter.end();
-  if (session.args.json) session.invocation.io.out(toJson(made));
-  else for (const { container, volid } of made) printOutcome(session.invocation.io, `${container}: ${volid}`);
-  return EXIT.ok;
+function preview(session: Session, guests: readonly ProtectedGuest[]): Promise<ExitCode> {
+  return forEachGuest(
+    session,
+    guests,
+    async (guest) => ({ container: guest.name, text: await describeBackup(session, guest) }),
+    (previews) => {
+      printPreviews(session.invocation.io, previews);
+      return EXIT.ok;
+    },
+  );
 }
 
-async function list(session: Session, guests: readonly ProtectedGuest[], all: boolean) {
+function create(session: Session, guests: readonly ProtectedGuest[]): Promise<ExitCode> {
+  const { io } = session.invocation;
+  return forEachGuest(
+    session,
+    guests,
+    async (guest) => ({ container: guest.name, volid: await backUpNow(session, guest) }),
+    (made) => {
+      // A terminal has already shown each result.
+      printResult(io, {
+        json: made,
+        text: io.tty ? [] : made.map(({ container, volid }) => `${container}: ${volid}`),
+      });
+      return EXIT.ok;
+    },
+  );
+}
+
+function list(session: Session, guests: readonly ProtectedGuest[], all: boolean): Promise<ExitCode> {
+  const { io } = session.invocation;
   const now = session.runtime.clock.now();
-  const rows: BackupRow[] = [];
-  for (const guest of guests) {
+  const rowsOf = async (guest: ProtectedGuest): Promise<BackupRow[]> => {
     const { backups, current, macs } = await listGuestBackups(session, guest, { despiteOutage: true, all });
     const rules = { guest, current, macs };
     const choice = chooseBackup(backups, { ...rules, now });
-    rows.push(...backups.map((b) => backupRow(b, rules, choice)));
-  }
-  const { io } = session.invocation;
-  const shown = all ? rows : recentRows(rows, (row) => row.use || row.protected);
-  await session.reporter.end();
-  io.out(session.args.json ? toJson(rows) : backupTable(shown, now, io.columns));
-  if (!session.args.json && shown.length < rows.length)
-    printOut(io, `Showing ${shown.length} of ${rows.length} backups. Add --all to show the older ones.`);
-  return EXIT.ok;
+    return backups.map((b) => backupRow(b, rules, choice));
+  };
+  return forEachGuest(session, guests, rowsOf, (results) => {
+    const rows = results.flat();
+    const shown = all ? rows : recentRows(rows, (row) => row.use || row.protected);
+    io.out(session.args.json ? toJson(rows) : backupTable(shown, now, io.columns));
+    if (!session.args.json && shown.length < rows.length)
+      printOut(io, `Showing ${shown.length} of ${rows.length} backups. Add --all to show the older ones.`);
+    return EXIT.ok;
+  });
 }
 
-async function prune(
+interface Pruned {
+  readonly rows: readonly PruneRow[];
+  readonly removed: readonly string[];
+  readonly failures: readonly string[];
+}
+
+function prune(
   session: Session,
   named: boolean,
   guests: readonly ProtectedGuest[],
-  { all, dryRun, json }: { all: boolean; dryRun: boolean; json: boolean },
+  { all, dryRun }: BackupArgs,
 ): Promise<ExitCode> {
   const without = guests.filter((c) => c.backup.keep === null).map((c) => c.name);
   if (without.length > 0 && (named || without.length === guests.length))
     throw new InputError(`nothing was pruned because backup.keep is not set for ${without.join(', ')}`, {
       hint: 'add backup: { keep: 3 } or { keep: { last: 3, daily: 7, weekly: 4 } }',
     });
-  const { io } = session.invocation;
-  const rows: PruneRow[] = [];
-  const removed: string[] = [];
-  const failures: string[] = [];
-  for (const guest of guests) {
+  const pruneGuest = async (guest: ProtectedGuest): Promise<Pruned> => {
     const { keep } = guest.backup;
-    if (keep === null) continue;
     const found = await listGuestBackups(session, guest, { all, own: true });
-    const entries = planPrune(session, guest, found, { keep, all });
-    rows.push(...entries.map((entry) => pruneRow(guest.name, entry)));
-    if (dryRun) continue;
-    const result = await pruneNow(session, guest, found, entries);
-    removed.push(...result.removed);
-    failures.push(...result.failures);
-  }
-  await session.reporter.end();
+    const entries = keep === null ? [] : planPrune(session, guest, found, { keep, all });
+    const result = dryRun ? { removed: [], failures: [] } : await pruneNow(session, guest, found, entries);
+    return { ...result, rows: entries.map((entry) => pruneRow(guest.name, entry)) };
+  };
+  const withRetention = guests.filter(({ name }) => !without.includes(name));
+  return forEachGuest(session, withRetention, pruneGuest, (results) =>
+    printPruned(session.invocation, results, dryRun),
+  );
+}
+
+/** Throws FailedError if a backup could not be removed. */
+function printPruned({ io }: Invocation, results: readonly Pruned[], dryRun: boolean): ExitCode {
+  const rows = results.flatMap((result) => result.rows);
+  const removed = results.flatMap((result) => result.removed);
+  const failures = results.flatMap((result) => result.failures);
   const marked = rows.filter((r) => r.remove);
   const sum = formatSize(marked.reduce((total, r) => total + r.size, 0));
-  if (json) io.out(toJson(rows.map((r) => ({ ...r, removed: removed.includes(r.volid) }))));
+  if (io.json === true) io.out(toJson(rows.map((r) => ({ ...r, removed: removed.includes(r.volid) }))));
   else {
     const shown = recentRows(rows, (row) => row.remove);
     io.out(pruneTable(shown, io.columns));

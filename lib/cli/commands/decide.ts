@@ -8,10 +8,10 @@ import { makePlan, planHasActions } from '../../decide/plan.ts';
 import { viewProblems } from '../../decide/view-problems.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';
+import { openLatestState } from '../../state/local-record.ts';
 import { freshObservations, RUN_CHECK_HINT } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { savePlan } from '../../state/plans.ts';
-import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { decisionText, explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
@@ -33,9 +33,8 @@ interface DecideArgs extends CommonArgs {
 export async function runDecide(args: DecideArgs, invocation: Invocation): Promise<ExitCode> {
   const { runtime, io } = invocation;
   const inventory = await openInventory(args, invocation);
-  const dir = stateDir(args, invocation);
-  const state = openState(dir, { clock: runtime.clock });
-  const operations = openOperations(dir, { clock: runtime.clock });
+  const state = openLatestState(stateDir(args, invocation), runtime);
+  const operations = openOperations(state.dir, { clock: runtime.clock });
   const now = runtime.clock.now();
   const only = selectGuests(inventory, args.names, args.cluster);
   const polls = freshObservations(state.local, inventory, now);

@@ -4,9 +4,9 @@ import { busyGuests } from '../../act/operation/running.ts';
 import { displacedGuests, whyOriginalIsNotCurrent, type DisplacedGuest } from '../../decide/copies/home.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import { openLatestState } from '../../state/local-record.ts';
 import { freshObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
-import { openState } from '../../state/store.ts';
 import { copyKeyName } from '../../tell/formats/copy-key.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { EXIT, InconclusiveError, InputError, type ExitCode } from '../../util/errors.ts';
@@ -27,9 +27,8 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
   const { runtime, io } = invocation;
   if (args.originals && args.write) throw new InputError('--originals cannot be combined with --write');
   const inventory = await openInventory(args, invocation);
-  const dir = stateDir(args, invocation);
-  const store = openState(dir, { clock: runtime.clock });
-  const operations = openOperations(dir, { clock: runtime.clock });
+  const store = openLatestState(stateDir(args, invocation), runtime);
+  const operations = openOperations(store.dir, { clock: runtime.clock });
   const only = selectGuests(inventory, args.names, args.cluster);
   const observation = freshObservation(store.local, inventory, runtime.clock.now());
   // A guest with a running operation is not at its final location yet.

@@ -11,7 +11,6 @@ import { hasRebooted } from '../../decide/lone-node.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { FailoverRequest } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { toJson } from '../../tell/formats/json.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
@@ -24,7 +23,7 @@ import { moveSeveral } from '../move/move-several.ts';
 import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
 import { brokenInventoryText, requireGuest, withSession, type Session } from '../session.ts';
-import { printErr, printOut, printWarnings } from '../terminal/print.ts';
+import { printErr, printOut, printWarnings, printResult } from '../terminal/print.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
 
 interface FailoverArgs extends CommonArgs, RequesterArgs {
@@ -100,6 +99,13 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
       if (op.container !== guest.name)
         throw new InputError(`${op.id} is an operation of ${op.container}, not of ${guest.name}`);
       if (op.status !== 'running') throw new InputError(`${op.id} has already ended (${op.status})`);
+      if (args.dryRun) {
+        printResult(invocation.io, {
+          json: { operation: op.id, dryRun: true },
+          text: `would resume ${op.id}`,
+        });
+        return EXIT.unhealthy;
+      }
       await takeOverOperation(session, op);
       return finishAndPrint(session, op, args.json);
     }
@@ -149,7 +155,7 @@ async function several(
   }
   await session.reporter.end();
   const said = `nothing to fail over: no ${skipped.length > 0 ? 'other' : 'protected'} guest is down on ${place ?? ''}`;
-  printOut(session.invocation.io, args.json ? toJson({ operations: [], left: [] }) : said);
+  printResult(session.invocation.io, { json: { operations: [], left: [] }, text: said });
   return EXIT.ok;
 }
 

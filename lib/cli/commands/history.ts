@@ -22,6 +22,7 @@ export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<E
   const { runtime, io } = invocation;
   if (!Number.isInteger(args.limit) || args.limit < 1)
     throw new InputError('--limit must be a positive integer');
+  // The local record has no journals.
   const { dir } = openState(stateDir(args, invocation), { clock: runtime.clock });
   const operations = openOperations(dir, { clock: runtime.clock });
   const tests = (['drills', 'rehearsals', 'standbys'] as const).map((folder) =>

@@ -6,6 +6,7 @@ import { disarmWithoutSpareVote } from '../../decide/remedies/watchdog.ts';
 import { endMaintenance } from '../../decide/suspensions.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
+import { openLatestState } from '../../state/local-record.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
@@ -42,12 +43,12 @@ interface MaintenanceArgs extends CommonArgs {
 export async function runMaintenance(args: MaintenanceArgs, invocation: Invocation): Promise<ExitCode> {
   const isAction = ACTIONS.includes(args.action);
   const names = isAction || args.action === '' ? args.names : [args.action, ...args.names];
-  const work = await open(args, invocation);
   const nothing = names.length === 0 && args.node === undefined;
   if (args.action === 'list' || (args.action === '' && nothing)) {
     if (!nothing) throw new InputError('`maintenance list` takes no names');
-    return list(work);
+    return list(args, invocation);
   }
+  const work = await open(args, invocation);
   const keys = keysOf(work, names, args.node);
   const code = await (args.action === 'end' ? end(work, keys) : begin(work, keys, args));
   await warnThatStateIsLocal(args, invocation);
@@ -173,7 +174,12 @@ async function end(work: Work, keys: readonly string[]) {
   return EXIT.ok;
 }
 
-function list({ store, now, io, args }: Work) {
+async function list(args: CommonArgs, invocation: Invocation): Promise<ExitCode> {
+  const { io, runtime } = invocation;
+  // In a wrong directory, an empty list would be misleading.
+  await openInventoryOrFallback(args, invocation);
+  const store = openLatestState(stateDir(args, invocation), runtime);
+  const now = runtime.clock.now();
   const rows = maintenanceRows(store.read(), lastObservation(store.local, now));
   if (args.json) io.out(toJson(rows));
   else if (rows.length === 0) printOut(io, 'no guest or node is in maintenance');

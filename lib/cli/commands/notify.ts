@@ -1,6 +1,7 @@
 /** `proxwarden notify`: sends a test message, or lists the queued messages. */
 
 import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
+import { isSharedByNodes, openLatestState, recordDir } from '../../state/local-record.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
@@ -63,8 +64,11 @@ export async function runNotify(
   function status() {
     const { runtime, io } = invocation;
     const { clock } = runtime;
-    const waiting = openOutbox(openState(stateDir(args, invocation), { clock }).dir, { clock })
-      .waiting()
+    const state = openLatestState(stateDir(args, invocation), { clock });
+    // An isolated node queues its alerts in its local record.
+    const dirs = new Set([state.dir, ...(isSharedByNodes(state) ? [recordDir(state.local)] : [])]);
+    const waiting = [...dirs]
+      .flatMap((dir) => openOutbox(dir, { clock }).waiting())
       .filter((entry) => targets.some((target) => target.name === entry.target));
     const now = clock.now();
     if (args.json) io.out(toJson(waiting));

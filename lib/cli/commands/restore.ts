@@ -3,12 +3,11 @@
 import { restoreManually } from '../../act/copy/restore/manual-restore.ts';
 import { planRestore } from '../../act/copy/restore/plan-manual-restore.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { toJson } from '../../tell/formats/json.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
 import { requireGuest, withSession } from '../session.ts';
-import { printOut } from '../terminal/print.ts';
+import { printResult } from '../terminal/print.ts';
 
 interface RestoreArgs extends CommonArgs {
   readonly dryRun: boolean;
@@ -32,21 +31,20 @@ export async function runRestore(args: RestoreArgs, invocation: Invocation): Pro
         container: guest.name,
         text: `${what}${fix === null ? '' : ` (${fix})`}`,
       });
-    if (args.dryRun) {
-      printOut(
-        invocation.io,
-        `would restore ${backup.volid} on ${to.node} as ${guestLabel({ ...backup, vmid })}${args.start ? ', and start it' : ''}`,
-      );
-      return EXIT.unhealthy;
-    }
-    const text = await restoreManually(session, plan);
+    const { dryRun, start } = args;
+    const text = dryRun
+      ? `would restore ${backup.volid} on ${to.node} as ${guestLabel({ ...backup, vmid })}${start ? ', and start it' : ''}`
+      : await restoreManually(session, plan);
     await session.reporter.end();
-    printOut(
-      invocation.io,
-      args.json
-        ? toJson({ container: guest.name, volid: backup.volid, ...to, vmid, started: args.start }, 0)
-        : text,
-    );
-    return EXIT.ok;
+    const json = {
+      container: guest.name,
+      volid: backup.volid,
+      ...to,
+      vmid,
+      started: start && !dryRun,
+      dryRun,
+    };
+    printResult(invocation.io, { json, text });
+    return dryRun ? EXIT.unhealthy : EXIT.ok;
   });
 }

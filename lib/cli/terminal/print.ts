@@ -1,5 +1,6 @@
 import { InventoryError } from '../../inventory/problems.ts';
 import type { Event } from '../../model/events.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import type { ExitCode, ProxwardenError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
@@ -15,6 +16,23 @@ export function printErr(io: Io, text: string): void {
 /** Prints a result on stdout, word-wrapped on a terminal unless it is JSON. Tables go to `io.out` directly. */
 export function printOut(io: Io, text: string): void {
   io.out(io.tty && io.json !== true ? wrapLines(text, io.columns, true) : text);
+}
+
+/** Prints a command's result in the form that was requested. Both are required, so that neither can be forgotten. */
+export function printResult(
+  io: Io,
+  { json, text }: { readonly json: object; readonly text: string | readonly string[] },
+): void {
+  if (io.json === true) io.out(toJson(json));
+  else for (const line of [text].flat()) printOut(io, line);
+}
+
+/** Prints what a dry run would do for each guest. */
+export function printPreviews(
+  io: Io,
+  previews: readonly { readonly container: string; readonly text: string }[],
+): void {
+  printResult(io, { json: previews, text: previews.map(({ text }) => text) });
 }
 
 /** Prints an operation's result for pipes and programs. A terminal has already shown it. */

@@ -5,7 +5,7 @@ import { openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
 import { inventoryDir, type CommonArgs } from '../../cli/directories.ts';
-import { printOut } from '../../cli/terminal/print.ts';
+import { printResult } from '../../cli/terminal/print.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
 import { createDirectory } from '../../util/directory.ts';
@@ -53,7 +53,8 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
       pve: args.pve,
       startSeconds: args.startSeconds,
     });
-    io.out(
+    printText(
+      io,
       greeting(ground, {
         pve: args.pve,
         pid: process.pid,
@@ -75,7 +76,7 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
   }
   const client = await connectLab(dir, { signal });
   if (args.action === 'down') {
-    io.out(await client.down());
+    printText(io, await client.down());
     return EXIT.ok;
   }
   if (args.action === 'status') {
@@ -85,8 +86,14 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
   }
   if (args.name === undefined)
     throw new InputError(`\`lab ${args.action}\` needs the name of a node, a guest or a storage`);
-  printOut(io, await client.perform(args.action, args.name));
+  const text = await client.perform(args.action, args.name);
+  printResult(io, { json: { text }, text });
   return EXIT.ok;
+}
+
+/** Does not wrap the text, which may have commands to copy. */
+function printText(io: Invocation['io'], text: string): void {
+  io.out(io.json === true ? toJson({ text }) : text);
 }
 
 const START_WITHIN_MS = 15_000;
@@ -122,7 +129,7 @@ async function upInBackground(
   }
   if (isUp) {
     child.unref();
-    io.out(greeting(ground, { pve, pid: child.pid ?? 0, cwd, env: runtime.env }));
+    printText(io, greeting(ground, { pve, pid: child.pid ?? 0, cwd, env: runtime.env }));
     return EXIT.ok;
   }
   throw new FailedError(

@@ -11,11 +11,11 @@ export const PHONE = 'ntfy: { url: env:NTFY_URL, confirm: true }';
 /** Carries out scenario steps. A number stands for that many minutes of polls on all nodes. */
 export type Play = ((...steps: (string | number)[]) => Promise<void>) & { readonly stage: Stage };
 
-/** web runs on pve1, and db on pve2. `more`: further lines of the inventory. `votes`: of pve1. */
+/** web runs on pve1, and db on pve2. `more`: further lines of the inventory, `backup`: further keys. `votes`: of pve1. */
 export async function clusterOf(
   t: TestContext,
   size: number,
-  { to = MAIL, more = '', twoNode = false, votes = 1 } = {},
+  { to = MAIL, more = '', backup = '', twoNode = false, votes = 1 } = {},
 ): Promise<Play> {
   const nodes = ['pve1', 'pve2', 'pve3'].slice(0, size);
   const world = WorldFile.parse({
@@ -40,7 +40,7 @@ canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes: { ${nodes.map((node) => `${node}: { fence: [manual] }`).join(', ')} }
 defaults:
   nodes: [${nodes.join(', ')}]
-  backup: { storage: nas, maxAge: 48h }
+  backup: { storage: nas, maxAge: 48h${backup} }
   failover: { restoreStorage: local }
 guests:
   web: { vmid: 101, checks: [http: 'http://10.0.0.101/'] }

@@ -8,6 +8,7 @@ import { dataOf } from '../../../model/operation.ts';
 import { emptyState } from '../../../model/state/empty-state.ts';
 import { withPresentNames } from '../../../observe/present-names.ts';
 import { readDrillResults } from '../../../state/drill-results.ts';
+import { openLatestState } from '../../../state/local-record.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { readStandbys } from '../../../state/standbys.ts';
 import { openState } from '../../../state/store.ts';
@@ -54,8 +55,8 @@ export async function runDiagnosis(
   let journals: DoctorFacts['journals'];
   let standbys: DoctorFacts['standbys'];
   try {
-    const store = openState(stateDir, { clock: runtime.clock });
-    state = store.read();
+    state = openLatestState(stateDir, runtime).read();
+    const store = openState(stateDir, runtime);
     drilled = readDrillResults(stateDir);
     standbys = readStandbys(stateDir);
     const [operations = [], refreshes = [], drills = [], rehearsals = []] = (

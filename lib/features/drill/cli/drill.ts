@@ -3,9 +3,10 @@
 import { parseDurationFlag, parseEndTime } from '../../../cli/arguments/end-time.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
+import { forEachGuest } from '../../../cli/each-guest.ts';
 import { guestsOfThisInstance } from '../../../cli/instances.ts';
 import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
-import { printOut, printOutcome, printWarnings } from '../../../cli/terminal/print.ts';
+import { printOut, printOutcome, printWarnings, printPreviews } from '../../../cli/terminal/print.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { drillResultText, lacksDrillShell } from '../../../model/copies/drill-text.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -35,10 +36,19 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
   const keepMs = args.keep === undefined ? 0 : parseDurationFlag('--keep', args.keep);
   return withSession(args, invocation, { steps: true }, async (session) => {
     const guests = chosen(session, args);
-    if (args.dryRun) {
-      for (const guest of guests) printOut(io, await preview(session, guest, { ...args, keepMs }));
-      return EXIT.unhealthy;
-    }
+    if (args.dryRun)
+      return forEachGuest(
+        session,
+        guests,
+        async (guest) => ({
+          container: guest.name,
+          text: await preview(session, guest, { ...args, keepMs }),
+        }),
+        (previews) => {
+          printPreviews(io, previews);
+          return EXIT.unhealthy;
+        },
+      );
     await cleanUpInterruptedDrills(session);
     const { tested, problems, left } = await drillSeries(session, guests, { ...args, until, keepMs });
     // A single problem is reported in the usual way.

@@ -63,7 +63,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
       'choose another file with --out, or omit --out to print the report',
     );
     // Cron would mail it every time.
-    if (io.tty) printOut(io, `wrote ${args.out}`);
+    if (io.tty && !args.json) printOut(io, `wrote ${args.out}`);
   };
   if (args.drills) {
     if (format !== 'md') throw new InputError('--drills supports only Markdown', { hint: 'omit --format' });

@@ -50,7 +50,9 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   const why = `the service would not see ${hidden ?? ''}, because it has a private /tmp`;
   if (args.print) {
     if (hidden !== null) printWarnings(io, [`${why}; these files cannot be installed`]);
-    for (const { name, text } of files) io.out(`# ${dir}/${name}\n${withManagedHeader(text)}`);
+    const shown = files.map(({ name, text }) => ({ name, text: withManagedHeader(text) }));
+    if (args.json) io.out(toJson({ kind, dir, files: shown }));
+    else for (const { name, text } of shown) io.out(`# ${dir}/${name}\n${text}`);
     return EXIT.ok;
   }
   if (hidden !== null)

@@ -2,8 +2,9 @@
 
 import type { Invocation } from '../../../cli/command.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
+import { forEachGuest } from '../../../cli/each-guest.ts';
 import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
-import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
+import { printOut, printWarnings, printPreviews } from '../../../cli/terminal/print.ts';
 import { blockerFromLocks, standbyOverview } from '../../../decide/standby/overview.ts';
 import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -78,11 +79,16 @@ async function refresh(
   const { inventory } = session;
   const all = Object.values(inventory.guests).filter((guest) => guest.standby !== undefined);
   const guests = named.length > 0 ? named : all;
-  if (dryRun) {
-    const previews = await Promise.all(guests.map((guest) => preview(session, guest)));
-    for (const { text } of previews) printOut(session.invocation.io, text);
-    return previews.some(({ changes }) => changes) ? EXIT.unhealthy : EXIT.ok;
-  }
+  if (dryRun)
+    return forEachGuest(
+      session,
+      guests,
+      async (guest) => ({ container: guest.name, ...(await preview(session, guest)) }),
+      (previews) => {
+        printPreviews(session.invocation.io, previews);
+        return previews.some(({ changes }) => changes) ? EXIT.unhealthy : EXIT.ok;
+      },
+    );
   await cleanUpInterruptedRefreshes(session);
   const refreshed = await refreshStandbys(session, guests);
   const { standbys } = await findStandbys(session);
@@ -123,13 +129,13 @@ async function preview(
 async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolean): Promise<ExitCode> {
   const { io } = session.invocation;
   if (names.size === 0) throw new InputError('specify a guest: `proxwarden standby drop NAME`');
-  await cleanUpInterruptedRefreshes(session);
+  if (!dryRun) await cleanUpInterruptedRefreshes(session);
   const { standbys } = await findStandbys(session);
   const own = standbys.filter(({ container }) => names.has(container));
   for (const name of names)
     if (!own.some(({ container }) => container === name)) {
       if (session.inventory.guests[name] === undefined) requireGuest(session.inventory, name);
-      printOut(io, `${name} has no standby`);
+      if (!session.args.json) printOut(io, `${name} has no standby`);
     }
   const kept = own.filter((standby) => standby.kept !== null);
   printWarnings(
@@ -141,8 +147,13 @@ async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolea
   );
   const going = own.filter((standby) => standby.kept === null);
   if (dryRun) {
-    for (const { container, node, ...standby } of going)
-      printOut(io, `${container}: would delete ${guestLabel(standby)} on ${node}`);
+    printPreviews(
+      io,
+      going.map(({ container, node, ...standby }) => ({
+        container,
+        text: `${container}: would delete ${guestLabel(standby)} on ${node}`,
+      })),
+    );
     return going.length > 0 ? EXIT.unhealthy : EXIT.ok;
   }
   const code = await told(session, await removeStandbys(session, going));
