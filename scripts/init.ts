@@ -2,6 +2,7 @@ import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { withForeignProgramsUnprivileged } from '../lib/cli/foreign-programs.ts';
 import { connectionFlags } from '../lib/features/setup/cli/connection-flags.ts';
+import { flagGroups } from '../lib/features/setup/cli/flag-groups.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
 import { obstacleFlags } from '../lib/features/setup/cli/obstacle-flags.ts';
 import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
@@ -9,7 +10,7 @@ import { watchdogFlags } from '../lib/features/setup/cli/watchdog-flags.ts';
 
 export const init = defineCommand({
   flags: (y) =>
-    obstacleFlags(peerFlags(watchdogFlags(connectionFlags(commonFlags(y)))))
+    obstacleFlags(peerFlags(watchdogFlags(connectionFlags(flagGroups(commonFlags(y))))))
       .option('cluster', {
         type: 'string',
         requiresArg: true,

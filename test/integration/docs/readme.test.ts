@@ -39,6 +39,13 @@ async function helpOf(command: string): Promise<string> {
   return text;
 }
 
+test('init --help describes each flag under a task', async () => {
+  const help = await helpOf('init');
+  assert.doesNotMatch(help, /^Options:/m, 'add the flag to a group in flag-groups.ts');
+  assert.doesNotMatch(help, /^ +--[a-z-]+$/m, 'a group names a flag that does not exist');
+  assert.match(help, /^Watchdog fencing:\n +--watchdog /m);
+});
+
 for (const document of DOCUMENTS) {
   test(`${document}: every command line names a command and flags that exist`, async () => {
     const lines = commandLines(readFileSync(document, 'utf8'));
