@@ -14,7 +14,7 @@ test("in the lab's mutual pair, each node has its own instance, which fails with
   const up = await on('', `lab up --background --mutual --speed 20 --port-base ${await freeBase()}`);
   assert.match(up.stdout, /export PROXWARDEN_LAB_NODE=pve2/, told(up));
   assert.equal((await on('pve1', 'check-and-failover')).code, 0);
-  const doctor = await on('pve2', 'doctor');
+  const doctor = await on('pve2', 'doctor --verbose');
   assert.equal(doctor.code, 0, told(doctor));
   assert.match(doctor.stdout, /state\/pve2/);
   assert.equal((await on('pve2', 'check-and-failover')).code, 0);

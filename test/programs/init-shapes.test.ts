@@ -63,7 +63,10 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       // Follows the advice in the generated file.
       const file = join(mine, 'pve1.yaml');
       writeFileSync(file, readFileSync(file, 'utf8').replace(/^ +mode: observe/gm, '    nodes: [pve2/pve2]'));
-      assert.match((await run('doctor')).stdout, /CT 101 on pve1, manual failover, can move to pve2\/pve2,/);
+      assert.match(
+        (await run('doctor', '--verbose')).stdout,
+        /CT 101 on pve1, manual failover, can move to pve2\/pve2,/,
+      );
     });
   }
 });

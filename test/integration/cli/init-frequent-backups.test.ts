@@ -139,7 +139,7 @@ test("the guided setup of two nodes creates a job on each, to the other node's s
     'pbs-pve1-frequent',
     'pbs-pve2-frequent',
   ]);
-  assert.doesNotMatch((await run('doctor')).output, /every 5 minutes|frequent.*(?:missing|not)/);
+  assert.doesNotMatch((await run('doctor --verbose')).output, /every 5 minutes|frequent.*(?:missing|not)/);
 });
 
 test('storages with other IDs in the second cluster are listed there too, and an invalid result is reverted', (t) => {

@@ -123,7 +123,7 @@ test('on a third machine, the same run sets up an automatic pair', async (t) => 
   assert.equal(inventory().clusters['pve1']?.pair?.peer.node, 'pve2');
   assert.doesNotMatch(output, /scp/);
   assert.doesNotMatch(
-    (await run('doctor')).output,
+    (await run('doctor --verbose')).output,
     /Sys\.AccessNetwork|pair-no-delay|backup-job-|backup-storage-local/,
   );
 });

@@ -5,6 +5,8 @@ import { describe, test } from 'node:test';
 import { BOOT_RISKS } from '../../../lib/features/doctor/decide/cluster/boot-hold.ts';
 import { BOOT_PRICES } from '../../../lib/features/doctor/decide/cluster/mutual-boot.ts';
 import { FINDINGS, type FindingId } from '../../../lib/features/doctor/decide/facts.ts';
+import { blockReason } from '../../../lib/features/doctor/decide/predictions/block-reason.ts';
+import { briefReport } from '../../../lib/features/doctor/tell/brief.ts';
 import { doctorReport } from '../../../lib/features/doctor/tell/doctor.ts';
 import { visit, type Visit } from './clinic.ts';
 import { FAULTS } from './faults.ts';
@@ -21,6 +23,20 @@ function all({ diagnosis }: Visit): FindingId[] {
   return [...new Set(diagnosis.findings.map((f) => f.id))]
     .filter((id) => !BOOT_RISKS.includes(id))
     .toSorted();
+}
+
+/** The default output names every finding, and has the full text of every problem, split-brain risk and obstacle. */
+function assertNothingHidden({ diagnosis, facts }: Awaited<ReturnType<typeof visit>>): void {
+  const { findings, consequences, notVerified } = diagnosis;
+  const report = briefReport(diagnosis, Infinity, facts.at).replaceAll(/\s+/g, ' ');
+  const serious = findings.filter(({ level, text }) => level !== 'note' || text.includes('split-brain'));
+  for (const part of [
+    ...findings.map(({ id }) => `${id}: `),
+    ...serious.flatMap(({ text, fix }) => [text, fix ?? '']),
+    ...consequences.filter(({ outcome }) => outcome === 'blocked').map(blockReason),
+    ...notVerified.map(({ text }) => text),
+  ])
+    assert.ok(report.includes(part.replaceAll(/\s+/g, ' ')), `"${part}" is not in: ${report}`);
 }
 
 test('doctor finds nothing and writes nothing in a healthy lab', async () => {
@@ -45,6 +61,7 @@ describe('doctor reports a single fault, and nothing else', () => {
         doctorReport(seen.diagnosis, 120, seen.facts.at),
       );
       assert.deepEqual(seen.writes, []);
+      assertNothingHidden(seen);
       for (const finding of seen.diagnosis.findings)
         assert.ok(finding.text.length > 10 && finding.id in FINDINGS);
     });
@@ -55,6 +72,7 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
     test(id, async () => {
       const seen = await visit(plant);
       assert.deepEqual(all(seen), [id, ...also].toSorted(), doctorReport(seen.diagnosis, 120, seen.facts.at));
+      assertNothingHidden(seen);
     });
 
   test('two nodes with a QDevice have no findings', async () => {

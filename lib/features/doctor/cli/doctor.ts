@@ -6,6 +6,7 @@ import { selectGuests, openInventory } from '../../../cli/session.ts';
 import { printWarnings } from '../../../cli/terminal/print.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, type ExitCode } from '../../../util/errors.ts';
+import { briefReport } from '../tell/brief.ts';
 import { doctorJson, doctorReport } from '../tell/doctor.ts';
 import { runDiagnosis } from './diagnose.ts';
 import { endRepairedWarnings } from './end-warnings.ts';
@@ -29,11 +30,11 @@ export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promi
   );
   printWarnings(io, inventory.warnings);
   // Naming guests asks for their details.
-  const brief = io.verbose !== true && args.names.length === 0;
+  const report = io.verbose === true || args.names.length > 0 ? doctorReport : briefReport;
   io.out(
     args.json
       ? toJson(doctorJson(diagnosis, facts.at))
-      : doctorReport(diagnosis, io.tty ? io.columns : Infinity, facts.at, brief),
+      : report(diagnosis, io.tty ? io.columns : Infinity, facts.at),
   );
   if (diagnosis.blind) return EXIT.failed;
   if (args.names.length === 0 && args.cluster === undefined && args.dryRun !== true)

@@ -1,6 +1,5 @@
 /** Renders `doctor`'s predictions as a table. Pure. */
 
-import { targetLabel } from '../../../decide/copies/clusters-and-vmids.ts';
 import { stoppingGate } from '../../../decide/gate.ts';
 import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
 import { reasonOf } from '../../../decide/refusal.ts';
@@ -14,9 +13,12 @@ import { groupBy } from '../../../util/lists.ts';
 import { formatAgo, formatDuration, formatSpan } from '../../../util/units.ts';
 import { blockReason, remedy } from '../decide/predictions/block-reason.ts';
 import type { Consequence } from '../decide/predictions/consequence.ts';
+import { isRoutine, isUnremarkable, routineText, targetsText } from './routine.ts';
 
 export interface PredictionRow {
   readonly event: string;
+  /** Only in brief rows: the event has already happened. */
+  readonly isDown?: boolean;
   readonly containers: readonly string[];
   /** Absent: all of them are containers. */
   readonly type?: 'qemu';
@@ -32,8 +34,15 @@ export interface PredictionRow {
   readonly loss: string | null;
 }
 
-/** The rows of one cluster's table, by event. Guests with the same outcome share a row. `now`: epoch ms. */
-export function predictionRows(consequences: readonly Consequence[], now: number): PredictionRow[] {
+/**
+ * The rows of one cluster's table, by event. Guests with the same outcome share a row. `now`: epoch ms. `isBrief`
+ * shortens or omits the outcomes that are as expected.
+ */
+export function predictionRows(
+  consequences: readonly Consequence[],
+  now: number,
+  { isBrief = false } = {},
+): PredictionRow[] {
   const all = [...new Set(consequences.map((consequence) => consequence.container))];
   const isCut = ({ event }: Consequence): boolean => event === 'node-cut-off';
   const remedyOf = (consequence: Consequence): string | null =>
@@ -55,10 +64,12 @@ export function predictionRows(consequences: readonly Consequence[], now: number
   const nodes = new Set(consequences.map((consequence) => consequence.node)).size;
   return [...groups.values()].flatMap((group) => {
     const [first] = group;
-    if (first === undefined) return [];
+    if (first === undefined || (isBrief && group.every(isUnremarkable))) return [];
+    const outcome = isBrief && group.every(isRoutine) ? routineText(first, group) : outcomeText(group, now);
     const guests = [...new Set(group.map((consequence) => consequence.container))];
     return {
-      text: isCut(first) ? partitionText(first, consequences) : outcomeText(group, now),
+      text: isCut(first) ? partitionText(first, consequences) : outcome,
+      ...(isBrief ? { isDown: first.isDown && first.event === 'node-dies' } : {}),
       // The commands are the same as for a failed node, and are shown in that row.
       commands: isCut(first)
         ? []
@@ -186,10 +197,7 @@ function actionText(actions: readonly FailoverAction[], now: number): string {
   const [action] = actions;
   if (action === undefined) return 'no action would be taken';
   const { fence, sourceAlive, retire, standby } = action;
-  const targets = [
-    ...new Set(actions.map(({ target, from }) => targetLabel(target, from.cluster))),
-  ].toSorted();
-  const to = [targets.slice(0, -1).join(', '), targets.at(-1)].filter(Boolean).join(' or ');
+  const to = targetsText(actions);
   const nodes = fence.map((key) => parseNodeKey(key).node);
   const off = nodes.length === 0 ? '' : `${nodes.join(' and ')} would be fenced, and `;
   if (sourceAlive) return `the guest would be stopped, backed up and moved to ${to}`;

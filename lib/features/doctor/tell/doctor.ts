@@ -1,4 +1,4 @@
-/** Writes the output of `doctor`: findings first, then a line for every checked subject, then the predictions. Pure. */
+/** The full output of `doctor`: findings first, then a line for every checked subject, then the predictions. Pure. */
 
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
@@ -17,7 +17,7 @@ const LABEL: Readonly<Record<SubjectLine['level'], string>> = {
   ok: 'ok',
   unknown: '?',
 };
-const INDENT = ' '.repeat(6);
+export const INDENT = ' '.repeat(6);
 /** If there are more names than this, they are only counted. */
 const MAX_NAMED = 6;
 /** The higher limit for names that appear nowhere else in the output. */
@@ -25,16 +25,14 @@ const MAX_LISTED = 20;
 /** The widest name column in a terminal of fewer than 100 columns. */
 const NARROW_NAME = 16;
 
-/** `columns`: Infinity disables line wrapping. `now`: epoch ms. `brief`: omits the subjects that are ok. */
-export function doctorReport(diagnosis: Diagnosis, columns: number, now: number, brief = false): string {
+/** `columns`: Infinity disables line wrapping. `now`: epoch ms. */
+export function doctorReport(diagnosis: Diagnosis, columns: number, now: number): string {
   const blocks: string[] = [];
   for (const group of groupedFindings(diagnosis.findings)) blocks.push(findingBlock(group, columns));
   const clusters = [...new Set(diagnosis.lines.map((line) => line.cluster))];
   for (const cluster of clusters) {
-    const lines = diagnosis.lines.filter(
-      (line) => line.cluster === cluster && !(brief && line.level === 'ok'),
-    );
-    if (lines.length > 0) blocks.push(subjectBlock(cluster, lines, columns));
+    const lines = diagnosis.lines.filter((line) => line.cluster === cluster);
+    blocks.push(subjectBlock(cluster, lines, columns));
   }
   for (const cluster of clusters) {
     const those = diagnosis.consequences.filter((c) => c.cluster === cluster);
@@ -48,7 +46,7 @@ export function doctorReport(diagnosis: Diagnosis, columns: number, now: number,
   return blocks.join('\n\n');
 }
 
-function summaryLine({ findings, blind }: Diagnosis): string {
+export function summaryLine({ findings, blind }: Diagnosis): string {
   // Counts the blocks that the report shows, each of which may name several subjects.
   const count = (level: FindingLevel): number =>
     groupedFindings(findings.filter((f) => f.level === level)).length;
