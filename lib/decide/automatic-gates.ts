@@ -140,7 +140,7 @@ export function hiddenClusterGates(guestCase: GuestCase): Gate[] {
 }
 
 /**
- * Blocks the failover of a running guest that responds on an online node (rule 11), if another node would not fix the
+ * Blocks the failover of a running guest that responds on an online node, if another node would not fix the
  * failure.
  */
 export function respondingGuestGate(guestCase: GuestCase): Gate | null {

@@ -18,7 +18,7 @@ export interface PowerRead {
   readonly detail: string;
 }
 
-/** A driver with the functions that only operators use: a node is never powered on automatically (rule 5). */
+/** A driver with the functions that only operators use: a node is never powered on automatically. */
 export interface PowerSwitch extends FenceDriver {
   /** Null if the device can't power on. Throws FailedError when the device does not accept the command. */
   readonly on: ((signal?: AbortSignal) => Promise<void>) | null;

@@ -246,7 +246,7 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   if (overtaken !== null) return { status: 'cancelled', text: overtaken };
   const outdated = op.kind === 'failover' ? await endOnOutdatedView(context, actionOf(op)) : null;
   if (outdated !== null) return outdated;
-  // A copy that passed its checks is a success, however late the remaining steps run (rule 8). None of them starts a
+  // A copy that passed its checks is a success, however late the remaining steps run. None of them starts a
   // guest.
   const succeeded = op.kind === 'failover' && phaseOf(op) === 'verified';
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {

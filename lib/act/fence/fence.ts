@@ -1,4 +1,4 @@
-/** Powers a node off, and trusts the result only once a status read confirms it. Checks rule 5 just beforehand. */
+/** Powers a node off, and trusts the result only once a status read confirms it. Checks `whyNotFence` first. */
 
 import { whyNotFence } from '../../decide/nodes/may-fence.ts';
 import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
@@ -28,7 +28,7 @@ interface FenceTarget extends Target {
 /**
  * Powers `node` off with the first driver that then reports "off" and that no other driver contradicts. Idempotent: a
  * node that already reports off is left alone, and only one of several failovers from the node sends the command.
- * Throws BlockedError if rule 5 forbids the fence, or if no driver powers the node off.
+ * Throws BlockedError if `whyNotFence` forbids the fence, or if no driver powers the node off.
  */
 export async function fenceNode(
   context: ActContext,
@@ -130,8 +130,8 @@ async function recordPoweredOff({ state, runtime }: ActContext, place: string): 
 }
 
 /**
- * Checks that rule 5 allows the fence now and that the node is not in maintenance. Returns the other online nodes.
- * Throws BlockedError.
+ * Checks that `whyNotFence` allows the fence now and that the node is not in maintenance. Returns the other online
+ * nodes. Throws BlockedError.
  */
 async function assertMayFence(
   context: ActContext,

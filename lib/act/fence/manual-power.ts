@@ -1,5 +1,5 @@
 /**
- * Lets an operator power a node off or on. No automatic action uses this, and no other code powers a node on (rule 5).
+ * Lets an operator power a node off or on. No automatic action uses this, and no other code powers a node on.
  */
 
 import { isPaired, peerKey, type PairedCluster, witnessUrl } from '../../decide/nodes/pair.ts';

@@ -1,7 +1,7 @@
 /**
- * Shuts a responding node down cleanly through its own API. Only operators use this driver, because rule 5 forbids
- * automatically fencing a node that responds. It never proves "off": the machine behind an unresponsive API may still
- * be running.
+ * Shuts a responding node down cleanly through its own API. Only operators use this driver, because the invariant
+ * "limited damage" forbids automatically fencing a node that responds. It never proves "off": the machine behind an
+ * unresponsive API may still be running.
  */
 
 import type { PowerSwitch } from '../../fence/switch.ts';

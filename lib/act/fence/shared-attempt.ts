@@ -25,14 +25,14 @@ interface FenceAttempt {
   readonly drivers: number;
   /** Returns a message if the node's fence reports off. */
   readonly isOff: () => Promise<string | null>;
-  /** Returns the other nodes that are online. Throws when rule 5 forbids the fence. */
+  /** Returns the other nodes that are online. Throws when `whyNotFence` forbids the fence. */
   readonly allowed: () => Promise<readonly string[]>;
 }
 
 /**
  * Resolves to null if this failover must send the power-off command (the state records that, and the caller must call
- * `endFenceAttempt`), or to a message if the node is off. Throws BlockedError if rule 5 forbids the fence, or if the
- * failover that this one waited for failed to power the node off.
+ * `endFenceAttempt`), or to a message if the node is off. Throws BlockedError if `whyNotFence` forbids the fence, or if
+ * the failover that this one waited for failed to power the node off.
  */
 export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string | null> {
   const { context, guest, place } = attempt;
@@ -77,7 +77,7 @@ export async function endFenceAttempt(
 }
 
 /**
- * Records the attempt, unless another failover has just started one. `fencedBefore`: the records before rule 5 was
+ * Records the attempt, unless another failover has just started one. `fencedBefore`: the records before `allowed` was
  * checked.
  */
 async function claim(

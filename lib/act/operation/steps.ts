@@ -102,7 +102,7 @@ export class NoQuorumError extends FailedError {
   }
 }
 
-/** The API of the cluster, with writes going to an endpoint whose view is quorate now (rule 4). */
+/** The API of the cluster, with writes going to an endpoint whose view is quorate now (no change without quorum). */
 export async function quorateApi(context: ActContext, cluster: string): Promise<PveApi> {
   const api = context.apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);

@@ -15,6 +15,6 @@ export interface ReconcileFinding {
   readonly isHarmless?: boolean;
   /** Identifies a problem that is notified even if the guest already has an alert. */
   readonly part?: string;
-  /** The fix prevents a second running copy (rule 1), so it applies even during a pause or maintenance. */
+  /** The fix prevents a second running copy (split-brain), so it applies even during a pause or maintenance. */
   readonly neverTwo?: boolean | undefined;
 }

@@ -191,7 +191,7 @@ export async function backUpSource(
   return `${op.data.volid}, no data loss${but}`;
 }
 
-/** Reverts the source's retirement, and restarts it if ProxWarden stopped it. Rule 1 applies here too. */
+/** Reverts the source's retirement, and restarts it if ProxWarden stopped it. The split-brain checks apply here too. */
 export async function restartSource(
   context: OperationContext,
   record: StepRecord,
@@ -226,8 +226,8 @@ function mayHaveRival(context: OperationContext, refusal: unknown): boolean {
 }
 
 /**
- * Starts the current copy on its node unless it is running. Rule 1 applies here too. `ranHere`: it ran there until this
- * operation stopped it.
+ * Starts the current copy on its node unless it is running. The split-brain checks apply here too. `ranHere`: it ran
+ * there until this operation stopped it.
  */
 export async function startCurrentCopy(
   context: OperationContext,

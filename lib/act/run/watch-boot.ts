@@ -1,7 +1,7 @@
 /**
  * Watches the boot of a pair's node after `fence on`. Its failed-over originals still have onboot=1, and only the
  * node's start delay leaves time to turn that off. If that fails, the power is cut again before `startall` begins. No
- * run uses this (rule 5).
+ * run uses this (the invariant "limited damage").
  */
 
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';

@@ -1,4 +1,4 @@
-/** Chooses the backup to restore, and explains why the others are rejected. Pure. Rule 7: the right backup. */
+/** Chooses the backup to restore, and explains why the others are rejected. Pure. */
 
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';

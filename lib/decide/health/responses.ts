@@ -1,4 +1,4 @@
-/** Interprets the responses of a service that fails its checks. Rule 11: a wrong response is a sign of life. Pure. */
+/** Interprets the responses of a service that fails its checks. A wrong response is a sign of life. Pure. */
 
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';

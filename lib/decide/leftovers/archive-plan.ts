@@ -1,4 +1,4 @@
-/** Decides whether an archive can take the place of an original that may contain unique data (rule 2). Pure. */
+/** Decides whether an archive can take the place of an original that may contain unique data. Pure. */
 
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { diskContent, guestLabel } from '../../model/cluster/guest-kind.ts';

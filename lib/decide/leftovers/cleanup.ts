@@ -1,5 +1,5 @@
 /**
- * Decides which superseded copies an operator may delete, and explains why the others stay (rule 2). Pure. Nothing is
+ * Decides which superseded copies an operator may delete, and explains why the others stay. Pure. Nothing is
  * deleted unless the current copy is healthy, has its own usable backup, and has been in service for seven days (unless
  * the operator skips that wait).
  */

@@ -1,5 +1,5 @@
 /**
- * The rule before any deletion or overwrite (rule 2): list what exists only on the copy. The copy is destroyed only if
+ * The rule before any deletion or overwrite: list what exists only on the copy. The copy is destroyed only if
  * each entry is in a verified archive, or an operator has accepted its loss. Pure.
  */
 

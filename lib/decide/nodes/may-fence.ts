@@ -1,4 +1,4 @@
-/** Decides when a node may be powered off, and when a failed fence is retried (rule 5). Pure. */
+/** Decides when a node may be powered off, and when a failed fence is retried. Pure. */
 
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';

@@ -1,4 +1,4 @@
-/** Decides whether a stand-alone node may be powered off on its peer's report (rule 5's second observer). Pure. */
+/** Decides whether a stand-alone node may be powered off with its peer as the second observer. Pure. */
 
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';

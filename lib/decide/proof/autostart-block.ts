@@ -1,4 +1,4 @@
-/** Decides whether and how an original can be prevented from starting automatically later (rule 1, last gate). Pure. */
+/** Decides whether and how an original can be prevented from starting automatically later, beside its copy. Pure. */
 
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';

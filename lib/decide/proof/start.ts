@@ -1,5 +1,5 @@
 /**
- * Applies rule 1 to fresh readings immediately before a start: every other copy is proven not to run, none of the
+ * Rules out split-brain by fresh readings immediately before a start: every other copy is proven not to run, none of the
  * guest's addresses responds, and no original can start automatically later. Pure.
  */
 

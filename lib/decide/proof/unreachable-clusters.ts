@@ -1,5 +1,5 @@
 /**
- * Applies rule 1 across clusters: an unreachable cluster that can host a guest's copies may contain a newer copy,
+ * Prevents split-brain across clusters: an unreachable cluster that can host a guest's copies may contain a newer copy,
  * created by another ProxWarden host. Pure.
  */
 

@@ -1,4 +1,4 @@
-/** Compares queued alerts with the present, so that a late message is true when it arrives (invariant 18). Pure. */
+/** Compares queued alerts with the present, so that a late message is true when it arrives. Pure. */
 
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';

@@ -1,7 +1,7 @@
 /**
  * Restores a backup manually. Without `start`, the result is a stopped, unmanaged guest with no lineage line. With
- * `start`, it is the next copy, which starts only if rule 1 is already satisfied: nothing is stopped, fenced or retired
- * here.
+ * `start`, it is the next copy, which starts only if split-brain is already ruled out: nothing is stopped, fenced or
+ * retired here.
  */
 
 import { leftOutNotes } from '../../../decide/target/left-out.ts';

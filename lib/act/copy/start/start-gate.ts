@@ -1,6 +1,6 @@
 /**
- * Enforces rule 1 at the moment of a start. Reads less than ten seconds old must prove that no other copy is running,
- * that none of the guest's addresses responds, and that no original can start automatically later.
+ * Prevents split-brain at the moment of a start. Reads less than ten seconds old must prove that no other copy is
+ * running, that none of the guest's addresses responds, and that no original can start automatically later.
  */
 
 import { copiesOf } from '../../../decide/copies/find-copies.ts';

@@ -33,8 +33,8 @@ import { retryUntilEvidence } from './wait-for-evidence.ts';
 const SOURCE_TIMEOUT_MS = 3_000;
 
 /**
- * Starts the copy. Fresh reads prove rule 1, and the lineage line is set to `live` before the start is requested: from
- * then on the copy takes precedence over a recovered original. Retries if evidence is missing or stale.
+ * Starts the copy. Fresh reads rule out split-brain, and the lineage line is set to `live` before the start is
+ * requested: from then on the copy takes precedence over a recovered original. Retries if evidence is missing or stale.
  */
 export async function startCopy(
   context: OperationContext,
