@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
@@ -9,6 +9,7 @@ import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import type { WorldFile } from '../../scenarios/harness/world.ts';
 import { password } from '../../secrets.ts';
+import { identity } from '../observe/probe-helpers.ts';
 
 process.umask(0o077);
 const HOST = 'mail.example.org';
@@ -36,7 +37,7 @@ function owner(t: TestContext, network: Partial<WorldFile>) {
     return output.replaceAll(/\s+/g, ' ');
   };
   const init = `init --token-file ${join(stage.folder, 'home.token')}`;
-  return { run, init, inventory: () => loadInventory(join(stage.folder, 'inventory')) };
+  return { stage, run, init, inventory: () => loadInventory(join(stage.folder, 'inventory')) };
 }
 
 test('the default target counts only once it is tested, and until then init asks again', async (t) => {
@@ -55,6 +56,16 @@ test('the default target counts only once it is tested, and until then init asks
     ['email', 'proxmox'],
   );
   assert.doesNotMatch(await run('status'), /alert/);
+});
+
+test("a CA in /etc/pve is copied to where the service's user can read it", async (t) => {
+  const { stage, run, init, inventory } = owner(t, {});
+  const [ca, { cert }] = ['/etc/pve/pve-root-ca.pem', await identity({ isCa: true })];
+  writeFileSync(stage.machines.clusterFs?.real('pve2', ca) ?? '', cert);
+  await run(`${init} --ca ${ca}`);
+  const path = join(stage.folder, 'inventory/home-ca.pem');
+  assert.deepEqual(inventory().clusters['home']?.tls, { kind: 'ca', path });
+  assert.equal(readFileSync(path, 'utf8'), cert);
 });
 
 for (const [guest, network, heartbeat] of [

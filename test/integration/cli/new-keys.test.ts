@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { hostname } from 'node:os';
 import { test } from 'node:test';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
-import { mayWriteNewKey } from '../../../lib/features/setup/cli/init/new-keys.ts';
+import { ciNotes, mayWriteNewKey } from '../../../lib/features/setup/cli/init/new-keys.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 
@@ -26,3 +26,12 @@ for (const { name, stored = {}, hasRemote = false, may, said } of [
     assert.equal(mayWriteNewKey('notes', {}, { dir, stateDir: dir, invocation: { runtime }, log }), may);
     assert.match(lines.join(''), said);
   });
+
+test('a new repository is told which keys need an upgrade in CI', () => {
+  const to = [{ name: 'proxmox', topics: [], via: { kind: 'proxmox' } }] as const;
+  assert.deepEqual(ciNotes({ to: [], repeatMs: null }), []);
+  assert.match(
+    ciNotes({ to, repeatMs: null, showInProxmox: true }).join(),
+    /`proxmox`.*showInProxmox.*in CI/,
+  );
+});

@@ -26,6 +26,7 @@ import { SERVICE_USER } from '../../install/users.ts';
 import { ROOT_SHELL_WARNING } from '../root-shell-warning.ts';
 import { applyEdits, targetEdits } from './add-nodes.ts';
 import { askOrDecline } from './ask.ts';
+import { copyClusterCa } from './connect/trust.ts';
 import { existingInventory, writeSchemaFile } from './inventory-file.ts';
 import { shellUseValues } from './obstacles/root-shell.ts';
 import { enableStatusBlock, STATUS_IN_PROXMOX } from './status-block.ts';
@@ -78,7 +79,10 @@ export async function offerAllNodes(result: InitResult, context: InitContext): P
     throw new InputError(`${result.file} was written, but not shared with the other nodes`, {
       hint: 'on a node of that cluster, run `proxwarden init --all-nodes`',
     });
-  if (offer === null || !(await isAccepted(offer, context))) return null;
+  if (offer === null || !(await isAccepted(offer, context))) {
+    copyClusterCa(result, context);
+    return null;
+  }
   await moveToCluster(offer, context);
   retireOldFiles(offer.inventory);
   useShell(offer);

@@ -38,7 +38,18 @@ export function mayWriteNewKey(
     log(
       `\`${key}\` was not added, because ProxWarden on ${listed(unknown)} may be older than 0.2.0. ${upgrade}`,
     );
-  else if (remoteOf(dir) !== null)
-    log(`\`${key}\` needs ProxWarden 0.2.0, also in CI. Upgrade it there before you push the inventory.`);
+  else if (remoteOf(dir) !== null) log(ciNote(key));
   return unknown.length === 0;
+}
+
+/** For an inventory that got such keys before it had a repository. */
+export function ciNotes({ to, showInProxmox }: Inventory['notify']): string[] {
+  return [
+    ...(to.some(({ via }) => via.kind === 'proxmox') ? ['proxmox'] : []),
+    ...(showInProxmox === undefined ? [] : ['notify.showInProxmox']),
+  ].map(ciNote);
+}
+
+function ciNote(key: string): string {
+  return `\`${key}\` needs ProxWarden 0.2.0, also in CI. Upgrade it there if it is older.`;
 }

@@ -1,13 +1,16 @@
 /** Verifies an endpoint's identity before any request is sent. A missing answer never counts as confirmation. */
 
 import { X509Certificate } from 'node:crypto';
-import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { editInventory } from '../../../../../cli/edit-inventory.ts';
+import { writeOutputFile } from '../../../../../cli/terminal/output-file.ts';
 import { parseFingerprint } from '../../../../../inventory/addresses.ts';
 import type { Tls } from '../../../../../model/inventory/inventory.ts';
 import type { PeerCertificateInfo } from '../../../../../model/runtime.ts';
+import { isOnClusterFs } from '../../../../../util/cluster-files.ts';
 import { FailedError, InputError, messageOf } from '../../../../../util/errors.ts';
 import { readRegularText } from '../../../../../util/read-file.ts';
-import type { InitContext } from '../types.ts';
+import type { InitContext, InitResult } from '../types.ts';
 import { isLocalCertificate } from './local-node.ts';
 
 export interface EndpointTrust {
@@ -88,6 +91,18 @@ async function trustByCa(endpoint: string, given: string, context: InitContext):
   const isInside = inside !== '' && inside !== '..' && !inside.startsWith(`..${sep}`) && !isAbsolute(inside);
   const written: Tls = { kind: 'ca', path: isInside ? inside : path };
   return { tls: { kind: 'ca', path }, written, ca, shown, how: `signed by ${given}` };
+}
+
+/** Only root can read /etc/pve, so a new inventory outside of it gets a copy of its CA for the service's user. */
+export function copyClusterCa(
+  { draft: { cluster, tls }, file, isNew }: InitResult,
+  { dir, flags, log }: InitContext,
+): void {
+  if (!isNew || flags.dryRun || tls.kind !== 'ca' || !isOnClusterFs(tls.path) || isOnClusterFs(dir)) return;
+  const name = `${cluster}-ca.pem`;
+  writeOutputFile(join(dir, name), readCa(tls.path), `copy ${tls.path} there, and set api.tls.ca in ${file}`);
+  editInventory([{ file, path: ['api', 'tls', 'ca'], set: name }]);
+  log(`copied the CA to ${join(dir, name)}`);
 }
 
 function readCa(path: string): string {
