@@ -79,12 +79,13 @@ function settingsOfAction(
   search: PlacementInput,
   target: Target,
 ): Pick<FailoverAction, 'hostSettings' | 'lacks' | 'rootSettings'> {
-  const { guest, config, settings = [] } = search;
+  const { config, settings = [] } = search;
+  const rootSettings = config === null ? [] : rootDigests(config);
   const lacks = lossLabels(fitOn(target, search).flatMap(({ setting, isKept }) => (isKept ? [] : [setting])));
   return {
     ...(settings.length === 0 ? {} : { hostSettings: [...settings] }),
     ...(lacks.length === 0 ? {} : { lacks }),
-    ...(config === null || guest.failover.restoreVia === 'api' ? {} : { rootSettings: rootDigests(config) }),
+    ...(rootSettings.length === 0 ? {} : { rootSettings }),
   };
 }
 

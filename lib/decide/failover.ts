@@ -189,12 +189,13 @@ function configIssues(input: GuestCase, { view, current, failedNode, backup, con
   const targets = request?.to === undefined ? guest.nodes : [request.to];
   const mayStayInCluster = targets.some(({ cluster }) => cluster === current.cluster);
   const trust = {
-    ...savedRootSettings(guest, record, detailOf(view, current)?.config),
+    ...savedRootSettings(record, detailOf(view, current)?.config),
     approval: request?.approveSettings,
   };
   const earlierBackup = failedNode && earlierBackupAdvice(input, backup, failedNode);
+  const command = input.isPrediction === true ? undefined : failoverCommand(guest, request);
   return [
-    ...rootSettingIssues(guest, config, trust, failoverCommand(guest, request), earlierBackup),
+    ...rootSettingIssues(guest, config, trust, command, earlierBackup),
     ...guestIssues({ ...guest, vmid: current.vmid }, config, mayStayInCluster ? view : UNKNOWN_PRIVILEGES),
   ];
 }

@@ -16,7 +16,6 @@ export function assertRootSettings(
   config: ArchivedConfig,
   accepted: readonly string[] | undefined,
 ): void {
-  if (guest.failover.restoreVia === 'api') return;
   const { rootSettings } = state.read().containers[guest.name] ?? {};
   const [issue] = rootSettingIssues(guest, config, { rootSettings, accepted });
   if (issue !== undefined)

@@ -143,7 +143,7 @@ function withCurrentCopyFacts(
     detail === undefined
       ? {}
       : {
-          ...savedRootSettings(guest, record, detail.config),
+          ...savedRootSettings(record, detail.config),
           ...withoutSettled(record, guest, current, detail),
         };
   return { ...record, ...settings, current, identity, onbootOwed };

@@ -9,7 +9,7 @@ import { mountValue } from './mounts.ts';
 import { isDiskDevice, mountEntryDataSource, mountEntrySource } from './omissions.ts';
 
 /** Every node has these. */
-const KERNEL_DEVICES = /^\/dev\/(net(\/tun)?|fuse|kmsg|null|zero|u?random)\/?$/;
+export const KERNEL_DEVICES = /^\/dev\/(net(\/tun)?|fuse|kmsg|null|zero|u?random)\/?$/;
 
 const CORE_KEYS: readonly string[] = ['sockets', 'cores', 'vcpus'];
 

@@ -9,7 +9,7 @@ import { mappingPath } from '../../model/cluster/resource-mappings.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { printable } from '../../util/text.ts';
-import { restoresAsRoot } from './host-settings.ts';
+import { KERNEL_DEVICES, keysDroppedByToken, restoresAsRoot } from './host-settings.ts';
 import { blockingIssue, type RestoreIssue } from './issue.ts';
 import { mountValue } from './mounts.ts';
 
@@ -70,22 +70,31 @@ export function approvalCode(digests: readonly string[]): string {
 
 /** The saved settings, completed with those of the live guest if its config was read. */
 export function savedRootSettings(
-  { failover }: Guest,
   record: Pick<GuestState, 'rootSettings'> | undefined,
   live: ArchivedConfig | undefined,
 ): Pick<GuestState, 'rootSettings'> {
   const saved = record?.rootSettings;
   const now = live === undefined ? [] : rootDigests(live);
-  if (saved === undefined && (live === undefined || (now.length === 0 && failover.restoreVia === 'api')))
-    return {};
+  if (saved === undefined && live === undefined) return {};
   return { rootSettings: [...new Set([...now, ...(saved ?? [])])].slice(0, now.length + FORMER_MAX) };
 }
 
 export interface Trust extends Pick<GuestState, 'rootSettings'> {
   /** The digests that the decision on this operation has accepted. */
   readonly accepted?: readonly string[] | undefined;
-  /** The operator's `--approve-settings`. It counts only if no settings are saved. */
+  /** The operator's `--approve-settings`. With a root shell, it counts only if no settings are saved. */
   readonly approval?: string | undefined;
+}
+
+/** What a token's restore drops, and what owners often add and gives no access to the node. */
+function harmlessWithToken(config: ArchivedConfig): string[] {
+  const keys = [
+    ...keysDroppedByToken(config),
+    ...config.devices.filter(({ path }) => KERNEL_DEVICES.test(path)).map(({ key }) => key),
+  ];
+  return rootLines(config)
+    .filter(({ key, value }) => keys.includes(key) || (key === 'features' && /^(keyctl|fuse)=/.test(value)))
+    .map(lineDigest);
 }
 
 /**
@@ -96,25 +105,28 @@ export function rootSettingIssues(
   { name, failover }: Guest,
   config: ArchivedConfig,
   { rootSettings: saved, accepted = [], approval }: Trust,
-  command = `proxwarden failover ${name}`,
+  command?: string,
   instead = `then create a new one, or choose one from \`proxwarden backup list ${name}\` for --backup`,
 ): RestoreIssue[] {
-  if (failover.restoreVia === 'api') return [];
-  const shown = unknownRootSettings(config, [...(saved ?? []), ...accepted]);
+  const isByToken = failover.restoreVia === 'api';
+  const harmless = isByToken ? harmlessWithToken(config) : [];
+  const shown = unknownRootSettings(config, [...(saved ?? []), ...accepted, ...harmless]);
   if (shown === null) return [];
+  const code = approvalCode(rootDigests(config));
+  if (approval === code && (isByToken || saved === undefined)) return [];
+  const approve = `if ${name} had all of them, run \`${command ?? `proxwarden failover ${name}`} --approve-settings ${code}\``;
   if (saved !== undefined)
     return [
       blockingIssue(
         `the backup has root-only settings that ${name} was never seen with (${shown})`,
-        `find out who wrote that backup; ${instead}`,
+        `find out who wrote that backup; ${instead}${isByToken && command !== undefined ? `; or, ${approve}` : ''}`,
       ),
     ];
-  const code = approvalCode(rootDigests(config));
-  if (approval === code || !restoresAsRoot(failover, config)) return [];
+  if (!restoresAsRoot(failover, config)) return [];
   return [
     blockingIssue(
       `no config of ${name} is saved, so the backup's root-only settings need your approval (${shown})`,
-      `if ${name} had all of them, run \`${command} --approve-settings ${code}\``,
+      approve,
     ),
   ];
 }

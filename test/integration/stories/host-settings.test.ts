@@ -324,6 +324,33 @@ test('a backup with a root-only setting that the guest never had is not restored
     ]);
 });
 
+test('a token restores a device that the guest never had only with an approval', () =>
+  playHome(homeOf({ via: 'api', rules: 'acceptLoss: [dev0]', target: { paths: ['/dev/sda'] } }), [
+    alterNewestBackup('dev0: /dev/sda'),
+    'run drill web',
+    'expect said /never seen with ."dev0/',
+    'expect not said /--approve-settings/',
+    ...DOWN,
+    FAIL_OVER,
+    'expect said /never seen with ."dev0/',
+    'expect copies web 1',
+    (stage) => carryOut(stage, `${FAIL_OVER} ${/--approve-settings \w{32}/.exec(stage.log.recent())?.[0]}`),
+    runsWith('pve2/1000101', { dev0: '/dev/sda' }),
+  ]));
+
+test('a token restores a guest whose owner has changed it since its backup, or just before a move', () =>
+  playHome(homeOf({ via: 'api', config: { features: 'mknod=1' } }), [
+    'cron',
+    ({ lab }) => lab.editConfig(101, (text) => text.replace('mknod=1', 'mount=nfs')),
+    'wait 11m',
+    ...DOWN,
+    FAIL_OVER,
+    runsWith('pve2/1000101', { features: 'mknod=1' }),
+    ({ lab }) => lab.editConfig(1_000_101, (text) => text.replace('mknod=1', 'mount=cifs')),
+    'run failover web --planned --to pve3 --yes',
+    runsWith('pve3/2000101', { features: 'mount=cifs' }),
+  ]));
+
 test('an older backup recovers a guest whose newest one has an unknown setting', () => {
   const home = homeOf({ config: TUNNEL });
   const backups = ['4h', '1h'].map((age) => ({ vmid: 101, age }));

@@ -90,7 +90,7 @@ export async function planRestore(
   );
   const { to, losses } = place;
   const trust = {
-    ...savedRootSettings(guest, state.containers[name], detailOfCopy(observation, current)?.config),
+    ...savedRootSettings(state.containers[name], detailOfCopy(observation, current)?.config),
     approval: options.approveSettings,
   };
   const command = `proxwarden restore ${name} ${start ? '--start' : `--vmid ${options.vmid}`} --backup ${shellWord(chosen.volid)}${options.to === undefined ? '' : ` --to ${options.to}`}`;
@@ -114,7 +114,7 @@ export async function planRestore(
     sourceAlive,
     // An operator had to set onboot=0 on a reachable original for this command, so that value says nothing.
     onboot: start && !sourceAlive ? newestOnboot(guest, current, observation, state.containers[name]) : null,
-    rootSettings: config === null || guest.failover.restoreVia === 'api' ? undefined : rootDigests(config),
+    rootSettings: config === null ? undefined : rootDigests(config),
     losses,
   };
   if (start) await assertCouldStart(context, plan, current, options);

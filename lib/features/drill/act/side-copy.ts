@@ -59,7 +59,7 @@ export async function observeSideCopySource(
     throw new FailedError(...withSubject(name, `cannot read the config in ${backup.volid}`));
   const { config } = backup.archived;
   const live = detailOfCopy(observation, current)?.config;
-  const saved = savedRootSettings(guest, context.state.read().containers[name], live);
+  const saved = savedRootSettings(context.state.read().containers[name], live);
   // Only a failover takes an approval, so without saved settings none is known.
   const [issue] = rootSettingIssues(guest, config, { rootSettings: [], ...saved });
   if (issue !== undefined)

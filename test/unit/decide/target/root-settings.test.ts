@@ -43,6 +43,27 @@ for (const [name, config] of Object.entries({
     );
   });
 
+test('for a token, only settings count that its restore keeps and that lead to the node', () => {
+  const byToken = containerOf({ failover: { restoreVia: 'api' } });
+  for (const [config, isBlocked] of [
+    [configOf({ privileged: true }), true],
+    [configOf({ hookscript: 'nas:snippets/hook' }), true],
+    [configOf({ devices: [{ key: 'dev0', path: '/dev/sda' }] }), true],
+    [configOf({ written: { features: 'mknod=1' } }), true],
+    [configOf({ written: { features: 'fuse=1,keyctl=1' } }), false],
+    [configOf({ devices: [{ key: 'dev0', path: '/dev/net/tun' }] }), false],
+    [configOf({ raw: [{ key: 'lxc.hook.pre-start', value: '/bin/true' }] }), false],
+    [bind('/'), false],
+  ] as const) {
+    const trusts: Trust[] = [{ rootSettings: [] }, { rootSettings: rootDigests(config) }, {}];
+    assert.deepEqual(
+      trusts.map((trust) => rootSettingIssues(byToken, config, trust).length > 0),
+      [isBlocked, false, false],
+      JSON.stringify(config),
+    );
+  }
+});
+
 test('nesting in an unprivileged container needs no root', () => {
   assert.deepEqual(rootDigests(configOf({ written: { features: 'nesting=1' } })), []);
 });
@@ -54,9 +75,9 @@ test('a refusal shows no value of an environment variable', () => {
 
 test('former settings stay trusted, and an unread config saves none', () => {
   const [former, live] = [rootDigests(bind('/old')), bind('/new')];
-  assert.deepEqual(savedRootSettings(guest, { rootSettings: former }, live), {
+  assert.deepEqual(savedRootSettings({ rootSettings: former }, live), {
     rootSettings: [...rootDigests(live), ...former],
   });
-  assert.deepEqual(savedRootSettings(guest, undefined, undefined), {});
-  assert.deepEqual(savedRootSettings(guest, undefined, configOf()), { rootSettings: [] });
+  assert.deepEqual(savedRootSettings(undefined, undefined), {});
+  assert.deepEqual(savedRootSettings(undefined, configOf()), { rootSettings: [] });
 });

@@ -83,7 +83,7 @@ function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about
 function checkSettings({ facts }: DoctorContext, context: GuestContext, about: Subject): DoctorFinding[] {
   const { guest, detail, copies } = context;
   const record = facts.state.containers[guest.name];
-  const trust = savedRootSettings(guest, record, detail?.config);
+  const trust = savedRootSettings(record, detail?.config);
   return [
     ...configsOf(context).flatMap((config) => rootSettingIssues(guest, config, trust)),
     ...leftOutNotes(record, copies.current).map((text) => lossIssue(`since its last move, ${text}`, null)),

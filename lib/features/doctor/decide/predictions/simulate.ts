@@ -208,7 +208,7 @@ function withFailuresCounted(
     if (current === null || mismatchProblem(subject, current) !== null) continue;
     record.current ??= current;
     const detail = detailOfCopy(facts.observation, current);
-    Object.assign(record, savedRootSettings(guest, record, detail?.config));
+    Object.assign(record, savedRootSettings(record, detail?.config));
     if (detail !== undefined && !detail.onboot) {
       const place = nodeKey(current);
       record.onbootOff[`${place}/${current.vmid}`] = detail.readAt;
