@@ -30,6 +30,7 @@ export const report = defineCommand({
         default: false,
         describe: 'report only the test restores, with the date, result and duration of each',
       })
+      .option('complete-notes', { type: 'boolean', hidden: true })
       .example('$0 report --month last', 'show the previous month')
       .example('$0 report --format html --out /var/www/html/proxwarden.html', 'write the status page')
       .example(

@@ -8,8 +8,10 @@ import { join } from 'node:path';
 import {
   encodeBlock,
   splitNotes,
+  stampOf,
   withBlock,
   withoutBlock,
+  type BlockStamp,
   type NotesParts,
 } from '../model/cluster/notes-block.ts';
 import type { Clock } from '../util/clock.ts';
@@ -41,17 +43,20 @@ export function readBlock(): string {
   return partsOf(readConfig()).block;
 }
 
-/** Throws what `writeBlock` would throw now. */
-export async function assertBlockWritable(wait: LockWait): Promise<void> {
-  freeBytes(readConfig());
-  await whileLocked(wait, () => undefined);
-}
-
-/** Never shortens the file, so that the change is one write in place, which is one transaction of pmxcfs. */
-export function writeBlock(render: (maxBytes: number) => string, wait: LockWait): Promise<void> {
-  return whileLocked(wait, (file, held) =>
-    write(withBlock(partsOf(file), render(freeBytes(file)), file.length), held),
-  );
+/**
+ * Never shortens the file, so that the change is one write in place, which is one transaction of pmxcfs. With
+ * `replaces`, nothing is written if that block has been renewed or removed.
+ */
+export function writeBlock(
+  render: (maxBytes: number) => string,
+  wait: LockWait,
+  replaces?: BlockStamp,
+): Promise<void> {
+  return whileLocked(wait, (file, held) => {
+    const parts = partsOf(file);
+    if (replaces === undefined || stampOf(parts.block)?.at === replaces.at)
+      write(withBlock(parts, render(freeBytes(file)), file.length), held);
+  });
 }
 
 /**

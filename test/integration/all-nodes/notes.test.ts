@@ -8,8 +8,6 @@ import { enableStatusBlock } from '../../../lib/features/setup/cli/init/status-b
 import { leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { withoutBlock } from '../../../lib/model/cluster/notes-block.ts';
-import { lastPollAt } from '../../../lib/state/last-poll.ts';
-import { SERVICE_FLAGS } from '../../bench/measure.ts';
 import { systemError } from '../../scenarios/harness/cluster-fs.ts';
 import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
 import { runners } from '../../scenarios/harness/runner.ts';
@@ -126,12 +124,14 @@ test('the last uninstall saves a copy and removes the block, also after an inter
   assert.deepEqual([read(), read('/var/lib/proxwarden/datacenter.cfg.bak')], [OWN.trim(), shown]);
 });
 
-test('the polls continue while the block waits for a slow storage', async (t) => {
-  const { play, stage, fs, read } = await enabled(t, 2);
-  await play('99 times /GET .*storage.nas.content/ waits 50s', 'as pve1');
-  await play(`run check-and-failover ${SERVICE_FLAGS} &`, 'wait 45s');
-  const polledAt = lastPollAt(fs.real('pve1', '/var/lib/proxwarden') ?? '', stage.state().lastRunAt ?? 0);
-  assert.deepEqual([read(), stage.clock.now() - polledAt <= 15_000], [OWN, true]);
-  await play('no faults', 'join');
-  assert.notEqual(read(), OWN);
+test('no run waits for the backups, and their late list does not bring a removed block back', async (t) => {
+  const { play, stage, read, write, rows } = await enabled(t, 2);
+  await play('99 times /GET .*storage.nas.content/ waits 20s', 'as pve1');
+  const since = stage.clock.now();
+  await play('run check-and-failover', 'wait 1s');
+  assert.ok(stage.clock.now() - since < 10_000);
+  assert.deepEqual(rows().toSorted(), ['|db|up|pve2|', '|web|up|pve1|']);
+  write(OWN);
+  await play('join');
+  assert.equal(read(), OWN);
 });

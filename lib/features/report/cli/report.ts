@@ -28,6 +28,7 @@ import { reportPage } from '../tell/page.ts';
 import { monthPeriod } from '../tell/period.ts';
 import { reportMetrics } from '../tell/prometheus.ts';
 import { reportText } from '../tell/text.ts';
+import { completeNotes } from './complete-notes.ts';
 
 export const FORMATS = ['text', 'md', 'html', 'prometheus'] as const;
 type Format = (typeof FORMATS)[number];
@@ -40,9 +41,11 @@ interface ReportArgs extends CommonArgs {
   readonly out: string | undefined;
   readonly offline: boolean;
   readonly drills: boolean;
+  readonly completeNotes?: boolean | undefined;
 }
 
 export async function runReport(args: ReportArgs, invocation: Invocation): Promise<ExitCode> {
+  if (args.completeNotes === true) return completeNotes(args, invocation);
   const { runtime, io, cwd } = invocation;
   const isShown = args.out === undefined && !args.json;
   const format = args.format ?? (io.tty && isShown && !args.drills ? 'text' : 'md');

@@ -1,28 +1,27 @@
 /** Keeps the status in the datacenter notes current, or removes it. */
 
-import { busyGuests } from '../../../act/operation/running.ts';
+import { directoryFlags } from '../../../cli/directories.ts';
 import type { FinishedRun } from '../../../cli/run/housekeeping.ts';
 import type { Session } from '../../../cli/session.ts';
 import { stampOf } from '../../../model/cluster/notes-block.ts';
 import type { State } from '../../../model/state/state.ts';
-import {
-  assertBlockWritable,
-  readBlock,
-  removeBlock,
-  writeBlock,
-  type LockWait,
-} from '../../../state/datacenter-notes.ts';
+import { readBlock, removeBlock, writeBlock, type LockWait } from '../../../state/datacenter-notes.ts';
 import { readMembership } from '../../../state/directory/members.ts';
 import { lastPollOn } from '../../../state/installed-nodes.ts';
 import { isSharedByNodes } from '../../../state/local-record.ts';
 import { requiredActions } from '../../../tell/views/action-required.ts';
 import { sha256Hex } from '../../../util/cache-file.ts';
-import { LockedError, ReadOnlyStateError, rethrowUnlessExpected } from '../../../util/errors.ts';
+import {
+  FailedError,
+  LockedError,
+  messageOf,
+  ReadOnlyStateError,
+  rethrowUnlessExpected,
+} from '../../../util/errors.ts';
 import { DAY_MS, MINUTE_MS } from '../../../util/units.ts';
 import { isSettled } from '../../doctor/cli/daily-check.ts';
-import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
-import { buildReport } from '../tell/model.ts';
 import { notesBlock, RENEWAL_MS } from '../tell/notes.ts';
+import { presentReport } from './complete-notes.ts';
 
 /** Less than a minute, so that each minute's run may write. */
 const REST_MS = 50_000;
@@ -67,7 +66,7 @@ function isWriter(state: State, now: number): boolean {
 }
 
 async function renewIfDue(session: Session, run: FinishedRun, wait: LockWait): Promise<void> {
-  const { inventory, state, operations, invocation } = session;
+  const { runtime, args, invocation } = session;
   const { clock } = wait;
   // The requests for backups and predictions must not compete with a failover.
   const mayInspect = run.busy.size === 0 && isSettled(run, clock.now());
@@ -75,30 +74,14 @@ async function renewIfDue(session: Session, run: FinishedRun, wait: LockWait): P
   // The stamp is in the file, because a save in the web interface can bring an old block back.
   const stamp = stampOf(readBlock());
   if (Math.abs(clock.now() - (stamp?.at ?? 0)) < (stamp?.digest === digest ? RENEWAL_MS : REST_MS)) return;
-  // Otherwise each run would inspect the cluster in vain.
-  if (mayInspect) await assertBlockWritable(wait);
-  const scope = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
-  const looked = mayInspect ? await runDiagnosis(scope, invocation) : null;
-  const { cut, problems } = busyGuests(session);
-  const report = buildReport({
-    inventory,
-    state: state.read(),
-    looked,
-    last: run.observation,
-    days: [],
-    older: [],
-    events: [],
-    operations: operations.recent().operations,
-    cut,
-    problems,
-    now: clock.now(),
-  });
-  // If only the inspection has seen a failure, no change of the state would correct the block.
-  const isConfirmed = report.containers.every(
-    ({ container, verdict }) =>
-      verdict !== 'unhealthy' || run.state.containers[container]?.verdict?.kind === verdict,
-  );
-  await writeBlock((maxBytes) => notesBlock(report, isConfirmed ? digest : 'unconfirmed', maxBytes), wait);
+  const report = presentReport(session, { looked: null, last: run.observation, now: clock.now() });
+  await writeBlock((maxBytes) => notesBlock(report, digest, maxBytes), wait);
+  if (!mayInspect) return;
+  try {
+    await runtime.detach(['report', '--complete-notes', ...directoryFlags(args, invocation)], {});
+  } catch (error) {
+    throw new FailedError(`cannot start the check of the backups: ${messageOf(error)}`, { cause: error });
+  }
 }
 
 /** Changes when the block should, without building it. Leaves out texts, whose ages change every minute. */

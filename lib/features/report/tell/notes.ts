@@ -108,7 +108,7 @@ function guestTable(guests: readonly ReportGuest[], looked: boolean): Value {
       </thead>
       ${rows}
     </table>
-    ${looked ? null : html`<p>During an outage or an operation, run <code>proxwarden audit</code> for backups and predictions.</p>`}`;
+    ${looked ? null : html`<p>Backups and predictions are not verified at present. Run <code>proxwarden audit</code>.</p>`}`;
 }
 
 function backupCell({ backup: { kind, at } }: ReportGuest): string {

@@ -48,6 +48,12 @@ export function nextInventoryFile(cluster: string, dir: string): string {
   }
 }
 
+/** `NAME.yaml`, or a numbered file if that exists. */
+export function freeInventoryFile(name: string, dir: string): string {
+  const file = join(dir, `${name}.yaml`);
+  return existsSync(file) ? nextInventoryFile(name, dir) : file;
+}
+
 function fileExistsError(file: string): InputError {
   return new InputError(`${file} already exists, and init does not overwrite files; nothing was written`, {
     hint: 'move the file away, choose another directory with --output, or print the new file with --dry-run',

@@ -1,9 +1,7 @@
 /** Enables the status in Proxmox's web interface, as a part of the installation on all nodes. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
+import { freeInventoryFile, writeInventoryFile } from './inventory-file.ts';
 import { mayWriteNewKey } from './new-keys.ts';
 
 export const STATUS_IN_PROXMOX = 'its status in Datacenter > Notes, and its alerts in the cluster log';
@@ -28,10 +26,7 @@ export function enableStatusBlock(
     return log(
       `ProxWarden can show ${STATUS_IN_PROXMOX}. Set \`${KEY}\` to true in your repository; CI then needs 0.2.0 too.`,
     );
-  const name = `${cluster}-status`;
-  const file = existsSync(join(dir, `${name}.yaml`))
-    ? nextInventoryFile(name, dir)
-    : join(dir, `${name}.yaml`);
+  const file = freeInventoryFile(`${cluster}-status`, dir);
   writeInventoryFile(file, dir, TEXT);
   log(`The status appears in Datacenter > Notes once the service polls. To turn it off, edit ${file}.`);
 }

@@ -1,7 +1,5 @@
 /** Asks where alerts go, sends a test, and adds the target to the inventory. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import type { Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { notify } from '../../../../../inventory/schema/notify.ts';
@@ -12,7 +10,7 @@ import { testMessage } from '../../../../../tell/notify/message.ts';
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { getOwn } from '../../../../../util/lists.ts';
 import { section } from '../../../inventory/draft/text.ts';
-import { nextInventoryFile, writeInventoryFile } from '../inventory-file.ts';
+import { freeInventoryFile, writeInventoryFile } from '../inventory-file.ts';
 import { mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { offerButtons, offerOfflineAccepted } from './buttons.ts';
@@ -112,10 +110,7 @@ async function addTarget(
 
 /** The owner's files may have a `notify` key already, or get one later. */
 function addInNewFile(target: object, { draft }: Destination, { dir, log }: InitContext): void {
-  const name = `${draft.cluster}-alerts`;
-  const file = existsSync(join(dir, `${name}.yaml`))
-    ? nextInventoryFile(name, dir)
-    : join(dir, `${name}.yaml`);
+  const file = freeInventoryFile(`${draft.cluster}-alerts`, dir);
   writeInventoryFile(file, dir, `${section([COMMENT], { notify: { to: [target] } })}\n`);
   log(`wrote the notification target ${Object.keys(target).join()} to ${file}`);
 }
