@@ -30,7 +30,7 @@ const INVENTORY: Readonly<Record<string, Fault>> = {
   'targets-reordered': edited(/\[ (pve\d), (pve\d)/g, '[ $2, $1'),
   'failback-mode': edited(/^ {2}failback: .*\n/m, ''),
   'auto-on': fault('inventory', edit('auto: false', 'auto: true'), edit('auto: true', 'auto: false'), {
-    risk: 'fences',
+    risk: 'auto',
   }),
   'cluster-renamed': replaced(/^cluster:/m, 'cluster: cellar ', { risk: 'cluster-name' }),
   'wrong-vmid': mistake('entry web', 'vmid: 101', 'vmid: 110'),

@@ -29,8 +29,9 @@ const UNREADABLE = `${ABSENT} silent token reads gateway`;
 const NO_RUN = 'disk token state outbox record inventory';
 
 const CONDITIONS: Readonly<Record<string, Meaning>> = {
-  'guest-down': { holds: own('down'), persists: own('down'), isUrgent: true },
-  'action-required': { holds: own('down'), persists: own('down'), isUrgent: true },
+  // With a wrong vmid or check in its entry, a guest cannot be told from one that is down.
+'guest-down': { holds: own('down entry'), persists: own('down'), isUrgent: true },
+  'action-required': { holds: own('down entry identity'), persists: own('down'), isUrgent: true },
   'node-down': { holds: own(ABSENT), persists: own('off cut') },
   'monitoring-impaired': {
     holds: any(`${UNREADABLE} ${NO_RUN}`),
@@ -56,12 +57,22 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
 
 /** The findings of the daily check, by the first word of their subject. */
 const FINDINGS: Readonly<Record<string, Meaning>> = {
-  backup: { holds: any('nas old-backup'), persists: any('nas') },
+  backup: { holds: any('nas old-backup backup-storage schedule'), persists: any('nas') },
   'backup-job-disabled': exactly(any('job')),
-  target: { holds: any(`full nas ${ABSENT} silent`) },
+  target: { holds: any(`full nas targets ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
-  proof: { holds: any(`disarmed sentinel ${ABSENT}`) },
-  quorum: { holds: any(`${ABSENT} silent`) },
+  proof: { holds: any(`disarmed sentinel fences auto ${ABSENT}`) },
+  quorum: { holds: any(`${ABSENT} silent auto`) },
+restore: { holds: any('mount') },
+ha: { holds: any('ha') },
+return: { holds: any('endpoints') },
+'endpoint-missing': exactly(any('endpoints')),
+'candidate-unknown': exactly(any('targets')),
+'privilege-missing': { holds: any('backup-storage targets') },
+'storage-missing': { holds: any('backup-storage targets nas') },
+'backup-job-rare': { holds: any('schedule') },
+'backup-job-missing': { holds: any('schedule') },
+'backup-job-elsewhere': { holds: any('schedule backup-storage') },
   inconclusive: { holds: any(UNREADABLE) },
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
 };

@@ -236,6 +236,7 @@ class Play {
     return (
       [...home.stage.machines.alive.values()].some(({ command }) => command !== home.service) ||
       NAMES.some((name) => has(truth, 'down', name) && !isAdvised(name)) ||
+      (has(truth, 'entry') && alarms.length === 0) ||
       (isWell(truth) && alarms.length > 0)
     );
   }
@@ -244,7 +245,7 @@ class Play {
   async #look(): Promise<void> {
     const { stage } = this.home;
     const type = (line: string) => atTerminal(stage, line, [], () => this.tick());
-    const lines = { status: 'status', page: 'report --format html', doctor: 'doctor' };
+    const lines = { status: 'status', page: 'report --format html', doctor: 'doctor --verbose' };
     for (const via of ['status', 'page', 'doctor'] as const) {
       const { at } = this.#sample();
       const { host } = this.#owner;
