@@ -82,7 +82,7 @@ const GUESTS: Readonly<Record<string, Fault>> = {
       `# pct set 104 --${nic(14, 104).replace('=', ' ')}`,
       '# pct start 104',
     ],
-    ['# pct stop 104', 20, '# pct destroy 104'],
+    ['stop 104 by hand', 'destroy 104 by hand'],
     { risk: 'unlisted', only: 'two' },
   ),
 };

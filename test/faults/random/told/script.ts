@@ -90,8 +90,8 @@ export class Script {
     const home = this.#home;
     const { node } = this.#place;
     const running = this.#running;
-    if (step.startsWith('stop ') && running !== undefined) this.#copy = guestPath(running.node, running);
-    if (step.startsWith('stop ') && running === undefined) this.#actions.length = 0;
+    if (step.startsWith('stop of') && running !== undefined) this.#copy = guestPath(running.node, running);
+    if (step.startsWith('stop of') && running === undefined) this.#actions.length = 0;
     if (step.includes('COPY') && running !== undefined) return;
     for (const one of home.nodes) {
       const isMeant = step.includes('ALL') || step.includes('OTHERS') !== (one === node);
