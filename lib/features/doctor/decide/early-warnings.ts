@@ -76,7 +76,8 @@ export function earlyWarnings(
     if (findings.some(({ id, name }) => id === 'drift' && name === container)) obstacles.delete('lineage');
     // Without a target, as after `pvecm delnode`, no setting for the original's return would help.
     const alone = findings.find(({ id, name }) => id === 'candidate-none' && name === container);
-    if (alone !== undefined && obstacles.delete('return')) obstacles.set('target', fail('target', alone.text, alone.fix));
+    if (alone !== undefined && obstacles.delete('return'))
+      obstacles.set('target', fail('target', alone.text, alone.fix));
     const backup = findings.find(({ id, name }) => name === container && BACKUP_FINDINGS.includes(id));
     if (backup !== undefined && !obstacles.has('backup'))
       obstacles.set('backup', fail('backup', backup.text, null));

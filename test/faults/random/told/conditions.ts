@@ -30,7 +30,7 @@ const NO_RUN = 'disk token state outbox record inventory';
 
 const CONDITIONS: Readonly<Record<string, Meaning>> = {
   // With a wrong vmid or check in its entry, a guest cannot be told from one that is down.
-'guest-down': { holds: own('down entry'), persists: own('down'), isUrgent: true },
+  'guest-down': { holds: own('down entry'), persists: own('down'), isUrgent: true },
   'action-required': { holds: own('down entry identity'), persists: own('down'), isUrgent: true },
   'node-down': { holds: own(ABSENT), persists: own('off cut') },
   'monitoring-impaired': {
@@ -63,16 +63,16 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   'canary-silent': exactly(any('gateway')),
   proof: { holds: any(`disarmed sentinel fences auto ${ABSENT}`) },
   quorum: { holds: any(`${ABSENT} silent auto`) },
-restore: { holds: any('mount') },
-ha: { holds: any('ha') },
-return: { holds: any('endpoints') },
-'endpoint-missing': exactly(any('endpoints')),
-'candidate-unknown': { holds: any('targets removed') },
-'privilege-missing': { holds: any('backup-storage targets') },
-'storage-missing': { holds: any('backup-storage targets nas') },
-'backup-job-rare': { holds: any('schedule') },
-'backup-job-missing': { holds: any('schedule') },
-'backup-job-elsewhere': { holds: any('schedule backup-storage') },
+  restore: { holds: any('mount') },
+  ha: { holds: any('ha') },
+  return: { holds: any('endpoints') },
+  'endpoint-missing': exactly(any('endpoints')),
+  'candidate-unknown': { holds: any('targets removed') },
+  'privilege-missing': { holds: any('backup-storage targets') },
+  'storage-missing': { holds: any('backup-storage targets nas') },
+  'backup-job-rare': { holds: any('schedule') },
+  'backup-job-missing': { holds: any('schedule') },
+  'backup-job-elsewhere': { holds: any('schedule backup-storage') },
   inconclusive: { holds: any(UNREADABLE) },
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
 };

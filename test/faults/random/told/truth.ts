@@ -19,7 +19,8 @@ export function troublesOf(
   const nodes = lab.nodeStatus();
   for (const { name, power, network, api, hung, quorate } of nodes)
     add(name, { off: power === 'off', cut: network === 'cut', silent: !api || hung, 'no-quorum': !quorate });
-  for (const node of all) if (!nodes.some(({ name }) => name === node)) add(node, { off: true, removed: true });
+  for (const node of all)
+    if (!nodes.some(({ name }) => name === node)) add(node, { off: true, removed: true });
   if (!nodes.some(({ quorate }) => quorate)) troubles.push('quorum-lost');
   for (const name of NAMES) {
     const copy = silence.serving(name);
