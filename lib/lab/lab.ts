@@ -106,6 +106,18 @@ export class Lab implements LabControl {
     this.#world.nodes.add(node);
   }
 
+  /** The node's local storages are empty from now on. The configs of its guests remain. */
+  replaceDataDisk(node: string): void {
+    this.storages.disks = this.storages.disks.filter((disk) => disk.node !== node);
+  }
+
+  /** Proxmox VE is installed again on a node that is off. */
+  reinstall(node: string): void {
+    this.replaceDataDisk(node);
+    this.setBootHold(node, false);
+    this.#world.nodes.get(node).replacements += 1;
+  }
+
   /** `rm -r /etc/pve/nodes/NODE`. */
   removeConfigs(node: string): void {
     const { cfs } = this.#world;

@@ -138,6 +138,8 @@ export const OriginalArchive = z.object({
   acceptedLosses: z.array(z.string()),
   /** Where the archive is restored for a test; null: there is no free space. */
   testOn: z.object({ node: z.string(), storage: z.string() }).nullable(),
+  /** The original's disks could not be listed. */
+  mayLackDisks: z.literal(true).optional(),
 });
 export type OriginalArchive = z.infer<typeof OriginalArchive>;
 
@@ -147,6 +149,8 @@ export const OwnVmid = z.object({
   over: Copy.nullable(),
   /** Absent, also after an earlier version has dropped it: `over` is replaced only if it has no unique data. */
   archive: OriginalArchive.optional(),
+  /** The config of `over` is set aside instead. After an earlier version has dropped this, the rule above applies. */
+  isDiskLost: z.literal(true).optional(),
   /** The name of `over` in Proxmox VE, and when it last ran. */
   about: z.string().optional(),
   /** What an operator has to do after the move. */

@@ -8,6 +8,7 @@ import {
   whyArchiveIsStale,
 } from '../../decide/leftovers/archive-plan.ts';
 import type { CopyContents } from '../../decide/leftovers/cleanup.ts';
+import { giveUpAdvice } from '../../decide/leftovers/lost-disks.ts';
 import type { Loss } from '../../decide/leftovers/unique-data.ts';
 import type { Fit } from '../../decide/target/fit.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
@@ -138,19 +139,13 @@ export async function reusableArchive(
     : null;
 }
 
-/**
- * The way on if an earlier overwrite may have deleted the original's disks without changing its config; otherwise null.
- * Only an operator can tell, because the token may not list disks.
- */
-export function lostDisksAdvice(
-  context: ActContext,
-  { name }: ProtectedGuest,
-  original: Copy,
-): string | null {
+/** The way on for an original that may lack its disks. */
+export function lostDisksAdvice(context: ActContext, { name }: ProtectedGuest, original: Copy): string {
+  const hasShell = context.inventory.clusters[original.cluster]?.shell != null;
   const archive = archivingFailbacks(context, name, original).findLast((op) => hasBegun(op, 'restore'))?.data
     .archive;
-  return archive === undefined
-    ? null
+  return archive === undefined || hasShell
+    ? giveUpAdvice(name, original, hasShell)
     : `an interrupted failback may have deleted its disks after archiving them in ${archive.volid}; if so, recover what you need from there and run \`proxwarden cleanup ${name} --now\`; then repeat the failback`;
 }
 

@@ -7,10 +7,12 @@
 
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { brokenReplicationAdvice, lossesOf } from '../../decide/leftovers/archive-plan.ts';
 import { haEntryObstacle, whyNotRemovable, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
+import { ASIDE_DIRECTORY, LOST_DISKS } from '../../decide/leftovers/lost-disks.ts';
 import {
   lossNames,
   lossText,
@@ -20,20 +22,18 @@ import {
 } from '../../decide/leftovers/unique-data.ts';
 import { MAX_READ_AGE_MS } from '../../decide/proof/evidence.ts';
 import { fitInView, leftOutOf } from '../../decide/target/left-out.ts';
-import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { dataOf } from '../../model/operation.ts';
-import { BlockedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { readMissingDisks } from '../../observe/cluster/missing-disks.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { isArchiveVerified, planArchive, whyNotArchived, type Replacement } from './original-facts.ts';
+import { quorateApi } from '../operation/steps.ts';
+import { lostDisksAdvice, planArchive, type Replacement } from './original-facts.ts';
 import { readContents } from './unique-data.ts';
 
 /** An operator's consent to archive and overwrite an original that may contain unique data. */
@@ -45,6 +45,8 @@ interface Remedy {
   readonly fix: string | null;
   /** The fix is a failback itself. `consent`: it needs nothing but `--original-vmid`. */
   readonly by?: 'consent' | 'accepted-loss';
+  /** No data is kept by a new vmid, so the failback waits for the fix. */
+  readonly isRequired?: true;
 }
 
 type Finding = { readonly own: OwnVmid; readonly how: string } | ({ readonly why: string } & Remedy);
@@ -69,7 +71,7 @@ export async function decideOwnVmid(
   if (!comesHome || failover.identity === 'same-vmid' || view === undefined || view.via === null) return null;
   if (current?.cluster === cluster && current.vmid === vmid) return null;
   const what = guestLabel({ vmid, type: current?.type });
-  const found = await findWayBack(context, { guest, copies, observation }, to, consent);
+  const found = await findWayBack(context, { guest, copies, observation }, { to, view }, consent);
   if ('own' in found)
     return {
       own: found.own,
@@ -77,7 +79,8 @@ export async function decideOwnVmid(
     };
   // A new vmid is no use to a guest that is at home, and not what an operator wants who accepts losses.
   const isAtHome = current?.cluster === to.cluster && current.node === to.node;
-  const ok = consent === null || (!isAtHome && consent.acceptedLosses.length === 0);
+  const ok =
+    consent === null || (!isAtHome && found.isRequired !== true && consent.acceptedLosses.length === 0);
   const evidence = `${ok ? 'a new vmid instead of' : 'cannot return to'} ${what}, because ${found.why}`;
   const gate: Gate = { gate: 'vmid', ok, evidence, flip: found.fix };
   if (found.by === 'consent') return { own: null, gate };
@@ -92,37 +95,79 @@ export async function decideOwnVmid(
 async function findWayBack(
   context: ActContext,
   known: Known,
-  to: Target,
+  { to, view }: { readonly to: Target; readonly view: ClusterView },
   consent: OverwriteConsent | null,
 ): Promise<Finding> {
   const { guest, copies, observation } = known;
   const { name, cluster, vmid } = guest;
-  const view = observation.clusters[cluster];
   const entry = haEntryObstacle(view, vmid, 'ignored');
+  const [ref] = guestsAt(view, vmid);
+  const byInit = (why: string): Finding => ({ why, fix: 'run `proxwarden init`', isRequired: true });
+  if (ref === undefined && entry !== null && findGuard(view, { node: to.node, vmid })?.entry != null)
+    return byInit('the autostart block of the deleted original still exists');
+  if (ref !== undefined && !view.nodes.some((node) => node.name === ref.node))
+    return byInit(`${ref.node} has left the cluster, and its config still occupies that vmid`);
   if (entry !== null) return { why: entry, fix: null };
-  const [ref] = view === undefined ? [] : guestsAt(view, vmid);
   if (ref === undefined) return { own: { over: null }, how: ', whose vmid is free' };
-  if (view?.nodes.some((node) => node.name === ref.node) !== true)
-    return {
-      why: `${ref.node} has left the cluster, and its config still occupies that vmid`,
-      fix: `make sure that ${ref.node} stays powered off, then run \`rm /etc/pve/${configPath(ref.node, ref)}\` on another node`,
-    };
   const over = copies.superseded.find((i) => isSameLocation(i, { ...ref, cluster }));
   if (over === undefined)
     return { why: `${guestLabel(ref)} on ${ref.node} is not an older copy of ${name}`, fix: null };
-  const kept = (why: string, fix: string | null): Finding => ({
-    why: `${copyName(over, cluster)} is kept (${why})`,
-    fix,
-  });
   if (over.node !== to.node)
     return kept(
+      over,
       `it is not on the target node ${to.node}`,
       `run \`proxwarden cleanup ${name} --now\` to delete it`,
     );
+  const [api, detail] = [context.apis.get(cluster), detailOfCopy(observation, over)];
   // The reads age while other guests are planned. That must not cost the vmid, since the overwrite repeats them.
-  const readAt = Math.min(detailOfCopy(observation, over)?.readAt ?? view.at, view.at + MAX_READ_AGE_MS);
-  const replacement = await readReplacement(context, known, over, readAt);
-  if ('obstacle' in replacement) return kept(replacement.obstacle, null);
+  const readAt = Math.min(detail?.readAt ?? view.at, view.at + MAX_READ_AGE_MS);
+  const [replacement, missing] = await Promise.all([
+    readReplacement(context, known, over, readAt),
+    api === undefined || detail === undefined ? null : readMissingDisks(api, detail, context.signal),
+  ]);
+  if ('obstacle' in replacement) return kept(over, replacement.obstacle, null);
+  const isGivenUp = consent?.acceptedLosses.includes(LOST_DISKS) === true;
+  return (missing === null ? isGivenUp : missing.length > 0)
+    ? withoutDisks(context, replacement, { missing, isGivenUp })
+    : overDisks(context, replacement, observation, { consent, isListed: missing !== null });
+}
+
+function kept(original: Copy, why: string, fix: string | null): Finding {
+  return { why: `${copyName(original, original.cluster)} is kept (${why})`, fix };
+}
+
+/** A restore over such a container would give a new disk the missing one's name, and then delete it as the old one. */
+async function withoutDisks(
+  context: ActContext,
+  replacement: Replacement,
+  { missing, isGivenUp }: { readonly missing: readonly string[] | null; readonly isGivenUp: boolean },
+): Promise<Finding> {
+  const { guest, original, about } = replacement;
+  const { cluster, node } = original;
+  if (!isGivenUp || context.inventory.clusters[cluster]?.shell == null)
+    return {
+      why: `${node} does not list ${listed(missing ?? ['its disks'], Infinity)}`,
+      fix: `if that storage is only unmounted, mount it; ${lostDisksAdvice(context, guest, original)}`,
+      by: 'accepted-loss',
+      isRequired: true,
+    };
+  const advice = [
+    `the original is not archived; its config is kept in ${ASIDE_DIRECTORY}, and none of its volumes is deleted`,
+    ...(await replicationAdvice(context, replacement)),
+  ];
+  return {
+    own: { over: original, about, isDiskLost: true, advice },
+    how: ', whose disks are lost; permissions, pool and jobs are kept',
+  };
+}
+
+async function overDisks(
+  context: ActContext,
+  replacement: Replacement,
+  observation: Observation,
+  { consent, isListed }: { readonly consent: OverwriteConsent | null; readonly isListed: boolean },
+): Promise<Finding> {
+  const { guest, original } = replacement;
   const unique = whyIrreplaceable(replacement.unique) ?? whySettingsAreUnique(replacement);
   if (unique === null)
     return {
@@ -130,18 +175,23 @@ async function findWayBack(
       how: ' and replaces the older copy, which has no unique data; permissions, pool and jobs are kept',
     };
   if (consent === null)
-    return { ...kept(unique, null), ...(await replaceAdvice(context, replacement, observation)) };
+    return { ...kept(original, unique, null), ...(await replaceAdvice(context, replacement, observation)) };
   const plan = await planArchive(context, replacement, observation);
-  if ('obstacle' in plan) return kept(plan.obstacle, plan.fix);
+  if ('obstacle' in plan) return kept(original, plan.obstacle, plan.fix);
   const { losses, ...where } = plan;
-  const archive = { ...where, acceptedLosses: [...consent.acceptedLosses] };
+  const archive: OriginalArchive = {
+    ...where,
+    acceptedLosses: [...consent.acceptedLosses],
+    ...(isListed ? {} : { mayLackDisks: true }),
+  };
   const refused = unacceptedLosses(losses, archive);
   if (refused !== null)
     return {
       by: 'accepted-loss',
       ...kept(
+        original,
         refused,
-        `to accept that, run \`proxwarden failback ${name} --accept-loss ${lossNames(losses)}\``,
+        `to accept that, run \`proxwarden failback ${guest.name} --accept-loss ${lossNames(losses)}\``,
       ),
     };
   const lost = losses.length === 0 ? '' : `; accepted losses: ${lossText(losses)}`;
@@ -182,11 +232,15 @@ async function replaceAdvice(
 }
 
 async function overwriteOf(context: ActContext, replacement: Replacement): Promise<OwnVmid> {
-  const { view, original, about } = replacement;
+  const { original, about } = replacement;
+  const advice = [...(await replicationAdvice(context, replacement)), ...detachedDiskAdvice(replacement)];
+  return { over: original, about, ...(advice.length === 0 ? {} : { advice }) };
+}
+
+async function replicationAdvice(context: ActContext, { view, original }: Replacement): Promise<string[]> {
   const api = await quorateApi(context, original.cluster);
   const jobs = view.standalone ? [] : await api.inspect.replicationJobs({ signal: context.signal });
-  const advice = [...brokenReplicationAdvice(jobs, original), ...detachedDiskAdvice(replacement)];
-  return { over: original, about, ...(advice.length === 0 ? {} : { advice }) };
+  return brokenReplicationAdvice(jobs, original);
 }
 
 function detachedDiskAdvice({ original, config, successor }: Replacement): string[] {
@@ -200,58 +254,15 @@ function detachedDiskAdvice({ original, config, successor }: Replacement): strin
       ];
 }
 
-/**
- * Decides from fresh reads, just before the restore, whether to replace a retired copy. False if none of our copies has
- * that vmid, so that Proxmox VE refuses the restore if another guest has it. Throws BlockedError if the copy may now
- * contain data that exists nowhere else.
- */
-export async function replacesRetiredCopy(
-  context: OperationContext,
-  { over, archive }: OwnVmid,
-): Promise<boolean> {
-  const { op, guest, state } = context;
-  const observation = await observeGuestFresh(context, guest, { backups: false, services: false });
-  const copies = copiesOf(guest, observation, state.read().containers[guest.name]);
-  // An earlier attempt of this operation left a placeholder (placeholder.ts).
-  const isPlaceholder = (copy: Copy): boolean => copy.operation === op.id && copy.phase === 'restored';
-  const old = copies.superseded.find((i) =>
-    isPlaceholder(i)
-      ? i.vmid === guest.vmid
-      : over !== null && isSameLocation(i, over) && i.epoch === over.epoch,
-  );
-  if (old === undefined) return false;
-  const replacement = await readReplacement(context, { guest, copies, observation }, old);
-  const why =
-    'obstacle' in replacement
-      ? replacement.obstacle
-      : archive === undefined || isPlaceholder(old)
-        ? whyIrreplaceable(replacement.unique)
-        : await whyArchiveFallsShort(context, replacement, archive);
-  if (why !== null) throw new BlockedError(`${guest.name}: cannot replace ${copyName(old)}: ${why}`);
-  return true;
-}
-
-async function whyArchiveFallsShort(
-  context: OperationContext,
-  replacement: Replacement,
-  plan: OriginalArchive,
-): Promise<string | null> {
-  const { op } = context;
-  const archive = dataOf(op, 'failover')?.archive;
-  if (archive === undefined || !(isArchiveVerified(op) || plan.acceptedLosses.includes(UNVERIFIED)))
-    return 'it has no verified archive';
-  return (
-    unacceptedLosses(lossesOf({ ...replacement, original: replacement.config }), plan) ??
-    (await whyNotArchived(context, replacement.original, archive))
-  );
-}
-
-function unacceptedLosses(losses: readonly Loss[], { acceptedLosses }: OriginalArchive): string | null {
+export function unacceptedLosses(
+  losses: readonly Loss[],
+  { acceptedLosses }: OriginalArchive,
+): string | null {
   const others = losses.filter(({ name }) => !acceptedLosses.includes(name));
   return others.length === 0 ? null : `replacing it would forfeit ${lossText(others)}`;
 }
 
-async function readReplacement(
+export async function readReplacement(
   context: ActContext,
   known: Known,
   original: Copy,

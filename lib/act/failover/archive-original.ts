@@ -1,6 +1,6 @@
 /**
  * The first steps of a failback over an original that may contain unique data: back it up, and verify that archive.
- * The current copy keeps serving meanwhile. The overwrite checks their result again (copy/own-vmid.ts).
+ * The current copy keeps serving meanwhile. The overwrite checks their result again (copy/overwrite-check.ts).
  */
 
 import { restoresAsRoot } from '../../decide/target/host-settings.ts';
@@ -69,7 +69,10 @@ export async function archiveOriginal(
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
-    const next = lostDisksAdvice(context, context.guest, original) ?? otherwise;
+    const next =
+      plan.mayLackDisks === true
+        ? `${otherwise}; ${lostDisksAdvice(context, context.guest, original)}`
+        : otherwise;
     throw new FailedError(`${isKept}, because its backup failed (${messageOf(error)}); ${next}`, {
       cause: error,
     });

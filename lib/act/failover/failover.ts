@@ -47,6 +47,7 @@ import { attemptSteps, copyOfAttempt, firstCopy, runAttempts } from './attempts.
 import { preflight } from './preflight.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { rollBack } from './rollback.ts';
+import { setAsideSteps } from './set-aside-original.ts';
 import { vmidAdvice } from './vmid-advice.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
@@ -56,6 +57,8 @@ function preparationSteps(
   onProven: (isOff: boolean) => void = () => undefined,
 ): Step[] {
   const first: Step[] = [
+    // The preflight must not count the space of lost disks as about to be freed.
+    ...setAsideSteps(action),
     { name: 'preflight', run: (c) => preflight(c, action) },
     ...claimSteps(context, action),
     { name: 'hooks before', run: (c) => runHooks(c, 'before', c.guest.hooks.before) },

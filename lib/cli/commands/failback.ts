@@ -3,6 +3,7 @@
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { decideFailback, decideFailbacks, type ConsentOf } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
+import { LOST_DISKS } from '../../decide/leftovers/lost-disks.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import { toJson } from '../../tell/formats/json.ts';
@@ -38,7 +39,8 @@ export async function runFailback(args: FailbackArgs, invocation: Invocation): P
     throw new UsageError('missing argument; usage: proxwarden failback NAME, or --node NODE');
   if (name !== undefined && args.node !== undefined)
     throw new InputError('--node selects all guests of that node, so it cannot be combined with guest names');
-  if (args.acceptLoss !== undefined && names.length !== 1)
+  // A new data disk affects all guests of its node. Other losses differ from guest to guest.
+  if ((args.acceptLoss ?? LOST_DISKS) !== LOST_DISKS && names.length !== 1)
     throw new InputError('--accept-loss applies to a single guest', {
       hint: 'run `proxwarden failback NAME --accept-loss …` for each guest',
     });

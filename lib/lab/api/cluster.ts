@@ -148,7 +148,8 @@ function fingerprintOf(world: World, name: string): string {
   if (known !== undefined) return known;
   const bytes = Array.from(
     { length: 32 },
-    (_, index) => (name.charCodeAt(index % name.length) * (index + 7)) % 256,
+    (_, index) =>
+      (name.charCodeAt(index % name.length) * (index + 7) + world.nodes.get(name).replacements) % 256,
   );
   return bytes.map((byte) => byte.toString(16).toUpperCase().padStart(2, '0')).join(':');
 }

@@ -31,6 +31,8 @@ export interface NodeState {
   reporting: boolean;
   /** The node was removed from the cluster. */
   removed: boolean;
+  /** How often a new machine has joined under this name. Each has a new certificate. */
+  replacements: number;
   /** The boot hold is installed: `startall` runs only after 15 s of uninterrupted quorum. */
   bootHold: boolean;
   /** Asked in each second of the hold with quorum. While it is true, the hold does not end. */
@@ -65,6 +67,7 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     silentSince: null,
     reporting: true,
     removed: false,
+    replacements: 0,
     bootHold: false,
     onbootDelay: node.onbootDelay ?? 0,
     separated: false,

@@ -40,7 +40,7 @@ export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[]
       container: null,
       title: `ProxWarden has stopped on ${name}`,
       text: `${name} has not polled since ${formatMoment(polledAt, observation.at)}, so it would not act if another node failed`,
-      next: `on ${name}, find the cause with \`journalctl -u proxwarden\`, then run \`systemctl enable --now proxwarden.timer\``,
+      next: `on ${name}, find the cause with \`journalctl -u proxwarden\`, then run \`systemctl enable --now proxwarden.timer\`. If ${name} was reinstalled, run \`proxwarden init\` on another node instead`,
       delayMs: STARTUP_MS,
       reminderMs: DAY_MS,
     };

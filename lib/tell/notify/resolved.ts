@@ -135,6 +135,8 @@ function generalResolution(
       return general('ProxWarden is no longer paused');
     case 'inventory':
       return general('the inventory is valid');
+    case 'replaced':
+      return general(`the inventory matches the nodes of ${subject}`);
     case 'service':
       return general(`ProxWarden on ${subject} requires no action`);
     case 'run':

@@ -21,6 +21,7 @@ import { stoppedServiceAlerts } from './node-alerts.ts';
 import { noticesOfOperation, type Alert } from './notices.ts';
 import type { Notifier } from './notifier.ts';
 import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
+import { replacedNodeAlerts } from './replaced-node.ts';
 import type { Present } from './resolved.ts';
 
 /** Operations that ended longer ago than this are no longer reported. */
@@ -57,6 +58,7 @@ export async function sendAlerts(
     ...inventoryAlerts(inventory, host),
     ...stoppedSyncAlerts(inventory, host, now),
     ...alertsOf(result, inventory, now, running),
+    ...replacedNodeAlerts(result, inventory),
     ...(isSharedByNodes(state) ? stoppedServiceAlerts(result) : []),
   ];
   // While a node of a mutual pair was off, the other one has monitored the guests, and it reports the return.

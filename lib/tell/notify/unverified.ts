@@ -66,6 +66,7 @@ function whyUnknown(key: string, need: Need, { state, observation }: Poll): stri
     case 'maintenance mode':
       return inCluster(name, ({ haProblem }) => haProblem ?? null);
     case 'unarmed':
+    case 'replaced':
     case 'reset':
     case 'split':
       return inCluster(name, () => null);

@@ -184,6 +184,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/shell/console.ts': deadline('30 s', 'programs/root-key.test.ts'),
   'lib/features/setup/cli/init/backups/list-storages.ts': regular,
   'lib/features/setup/cli/init/connect/local-node.ts': ofRoot,
+  'lib/features/setup/cli/init/replacement/access.ts': regular,
+  'lib/features/setup/cli/init/replacement/new-name.ts': regular,
   'lib/features/setup/cli/init/add-nodes.ts': regular,
   'lib/features/setup/cli/init/connect/trust.ts': regular,
   'lib/features/setup/cli/workflows.ts': regular,

@@ -149,7 +149,7 @@ export class Rules {
     if (runner === undefined) return;
     if (order.kind === 'move-config') {
       const journals = this.#journals(runner);
-      if (!journals.some((op) => op.data.moved !== null))
+      if (!journals.some((op) => op.data.moved !== null || op.steps.at(-1)?.name === 'set config aside'))
         this.#break(`6: the move of ${order.from} is not in any journal`);
       const [, node, vmid] = /^nodes\/([^/]+)\/(?:lxc|qemu-server)\/(\d+)\.conf$/.exec(order.from) ?? [];
       const runs = this.#labs.running().some((c) => c.node === node && c.vmid === Number(vmid));
@@ -183,6 +183,11 @@ export class Rules {
     const [, vmid, node] = /^guest (\d+) on (\S+)$/.exec(one) ?? [];
     const file = new RegExp(`/CT${vmid ?? ''}-of-.*-from-[^/]*-${node ?? ''}-by-op-[^/]*\\.conf$`);
     const lab = this.#labs.of(node ?? '');
+    // That of a guest with lost disks has another name.
+    if (
+      lab.files('proxwarden/retired').some((path) => new RegExp(`/(CT|VM)${vmid}-from-${node}-`).test(path))
+    )
+      return true;
     return (
       lab.files('proxwarden/retired').some((path) => file.test(path)) &&
       lab.volumes(node ?? '', Number(vmid)).length > 0

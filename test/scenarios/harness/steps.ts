@@ -73,6 +73,14 @@ const sentences: readonly Sentence[] = [
   { pattern: /^hang (\S+)$/, act: (s, node) => s.labs.of(node).hang(node) },
   { pattern: /^unhang (\S+)$/, act: (s, node) => s.labs.of(node).unhang(node) },
   { pattern: /^pvecm expected 1 on (\S+)$/, act: (s, node) => s.labs.of(node).expectOne(node) },
+  { pattern: /^new data disk in (\S+)$/, act: (s, node) => s.labs.of(node).replaceDataDisk(node) },
+  {
+    pattern: /^pvecm add (\S+)$/,
+    act: ({ lab }, node) => {
+      lab.reinstall(node);
+      lab.addNode(node);
+    },
+  },
   { pattern: /^pvecm delnode (\S+)$/, act: (s, node) => s.labs.of(node).removeNode(node) },
   { pattern: /^qdevice (gone|back)$/, act: (s, how) => s.lab.setDevice(how === 'gone' ? 'away' : 'votes') },
   {

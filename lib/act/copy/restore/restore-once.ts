@@ -22,7 +22,7 @@ import { CancelledError } from '../../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import { runTask } from '../../operation/task.ts';
 import { copyNotes, copyTags } from '../notes.ts';
-import { replacesRetiredCopy } from '../own-vmid.ts';
+import { replacesRetiredCopy } from '../overwrite-check.ts';
 import { assertRootSettings, assertRestoredAsShown } from '../root-config.ts';
 import { assertBridges, replacedNets } from './bridges.ts';
 import { detachFromSource } from './detach.ts';

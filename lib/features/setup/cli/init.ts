@@ -29,7 +29,8 @@ import { init } from './init/init.ts';
 import { writeSchemaFile } from './init/inventory-file.ts';
 import { settleNewGuests } from './init/obstacles/settle.ts';
 import { offerPairSetup } from './init/pair/pair.ts';
-import { tellDone, runSingleStep, tellPeer } from './init/single-steps.ts';
+import { offerReplacement } from './init/replacement/replacement.ts';
+import { asksForStep, tellDone, runSingleStep, tellPeer } from './init/single-steps.ts';
 import { initJson, initSummary } from './init/summary.ts';
 import type { InitArgs, InitContext, InitResult } from './init/types.ts';
 
@@ -65,9 +66,14 @@ function runAside(
 
 async function runSteps(args: InitArgs, context: InitContext, commands: Commands): Promise<ExitCode> {
   checkAllNodesFlag(args, context);
+  const isBare = args.endpoint.length === 0 && (args.peer ?? args.add) === undefined && !args.json;
+  if (isBare && !asksForStep(args)) {
+    const text = await offerReplacement(args, context, (words) => runAside(words, context, commands));
+    if (text !== null) tellDone(context.invocation.io, text);
+    if (text !== null && args.allNodes !== true) return EXIT.ok;
+  }
   // With the flag, a single step follows on the shared inventory.
   const early = args.allNodes === true ? await extendInstallation(args, context, commands) : null;
-  const isBare = args.endpoint.length === 0 && (args.peer ?? args.add) === undefined && !args.json;
   return (
     early ??
     (await runSingleStep(args, context)) ??

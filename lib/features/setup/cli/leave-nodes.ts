@@ -2,7 +2,6 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { listGuestBackups } from '../../../act/backup/list.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
 import { settleWithoutSession } from '../../../cli/local-record.ts';
@@ -16,12 +15,13 @@ import { removeMarker } from '../../../state/lone-record.ts';
 import { openState } from '../../../state/store.ts';
 import { isClusterFsRunning, LOCAL_COPY, SHARED_CONFIG } from '../../../system/shared-files.ts';
 import { isOnClusterFs } from '../../../util/cluster-files.ts';
-import { BlockedError, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { BlockedError } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { localCluster } from '../install/nodes/local-cluster.ts';
 import { ownCluster } from '../install/nodes/own-cluster.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
 import { localHostName } from './init/connect/local-node.ts';
+import { nameLeftovers, orWarn } from './leftovers.ts';
 
 /** Outlasts the lock of a process that was killed. */
 const NOTES_LOCK_MS = 130_000;
@@ -79,12 +79,11 @@ function isWritable(): boolean {
   return isClusterFsRunning() && hasQuorum();
 }
 
-export async function cleanUpAfterLastNode(args: CommonArgs, invocation: Invocation): Promise<void> {
+export async function cleanUpAfterLastService(args: CommonArgs, invocation: Invocation): Promise<void> {
   const { io } = invocation;
-  printErr(io, 'This was the last node with ProxWarden.');
   await orWarn('clean up the cluster', invocation, () =>
     withSession(args, invocation, { despiteBroken: true, quiet: true }, async (session) => {
-      await nameProtectedBackups(session);
+      await nameLeftovers(session);
       if (!isSharedInventory(session.inventory.dir)) return;
       await removeBootHolds(session);
       printErr(
@@ -106,30 +105,4 @@ async function removeBootHolds({ inventory, apis, invocation }: Session): Promis
   if (change.left.length === 0) return;
   for (const line of manualStepLines(change, 'To remove the boot hold')) printErr(io, line);
   io.err(change.command);
-}
-
-async function nameProtectedBackups(session: Session): Promise<void> {
-  const { invocation, inventory } = session;
-  const lines: string[] = [];
-  for (const guest of Object.values(inventory.guests).filter(({ mode }) => mode === 'protect'))
-    await orWarn(`list the protected backups of ${guest.name}`, invocation, async () => {
-      const { backups } = await listGuestBackups(session, guest, { all: false });
-      for (const backup of backups) if (backup.protected) lines.push(`  ${guest.name}: ${backup.volid}`);
-    });
-  if (lines.length === 0) return;
-  printErr(
-    invocation.io,
-    'These backups stay protected, so no job prunes them. To release one, use "Change Protection" on its storage.',
-  );
-  for (const line of lines) invocation.io.err(line);
-}
-
-/** The service is gone by now, so a failure must not keep the package. */
-async function orWarn(what: string, { io, signal }: Invocation, work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    rethrowUnlessExpected(error, signal);
-    printWarnings(io, [`cannot ${what}: ${error.message}`]);
-  }
 }

@@ -19,7 +19,7 @@ import { installedSyncFiles, removeSync } from '../install/sync-schedule.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { removeWrapper } from '../install/wrapper.ts';
 import { selectCluster } from './init/access/update-privileges.ts';
-import { cleanUpAfterLastNode, isLastNode, leaveNodes, otherInstalledNodes } from './leave-nodes.ts';
+import { cleanUpAfterLastService, isLastNode, leaveNodes, otherInstalledNodes } from './leave-nodes.ts';
 import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
 import { kindOf } from './service-kind.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
@@ -172,5 +172,7 @@ async function removeService(
   }
   if (left.length === 0) await forgetOnboot(args, invocation);
   await withdrawAllWatchdogs(args, invocation);
-  if (isShared && files.length > 0) await cleanUpAfterLastNode(args, invocation);
+  if (args.dir !== undefined || files.length === 0) return;
+  if (isShared) printErr(invocation.io, 'This was the last node with ProxWarden.');
+  await cleanUpAfterLastService(args, invocation);
 }

@@ -63,15 +63,20 @@ export async function ensureSentinel(
   if (hasFailed || entry?.state !== 'started') await api.setHaState(sid, 'started', options);
 }
 
-/** Returns the number of sentinels found, and the VMs that are left on offline nodes. Throws FailedError and PveError. */
+/**
+ * Removes all sentinels, or `only` the one with that vmid. Returns their number, and the VMs that are left on offline
+ * nodes. Throws FailedError and PveError.
+ */
 export async function removeSentinels(
   context: HaContext,
   api: PveApi,
   view: ClusterView,
+  only?: number,
 ): Promise<{ count: number; left: GuestView[] }> {
   const options = { signal: context.signal };
+  const isMeant = ({ vmid }: { readonly vmid: number }): boolean => (only ?? vmid) === vmid;
   const found = [...sentinelsIn(view.ha), ...(await findSentinelVms(context, api, view))];
-  const sids = new Set(found.map(({ vmid }) => `vm:${vmid}`));
+  const sids = new Set(found.filter(isMeant).map(({ vmid }) => `vm:${vmid}`));
   if (sids.size === 0) return { count: 0, left: [] };
   // The rules go with their entries.
   for (const { sid } of view.ha) if (sids.has(sid)) await api.deleteHaResource(sid, options);
@@ -79,7 +84,7 @@ export async function removeSentinels(
   await waitForHa(context, api, 'release the sentinels', ({ services, disarm }) =>
     disarm === undefined ? services.flatMap(({ sid }) => (sids.has(sid) ? [sid] : [])) : [],
   );
-  const vms = await findSentinelVms(context, api, view);
+  const vms = (await findSentinelVms(context, api, view)).filter(isMeant);
   const left = vms.filter(({ node }) => !view.nodes.some(({ name, online }) => name === node && online));
   for (const { node, vmid } of vms.filter((vm) => !left.includes(vm))) {
     await finish(context, api, api.stop(node, vmid, options));

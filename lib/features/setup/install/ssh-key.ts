@@ -1,6 +1,6 @@
 /** The SSH key that `init` creates for the root shell, and the scripts that add it to a node and remove it. */
 
-import { createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { createHmac, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { shellQuote } from '../../../system/sh.ts';
@@ -51,9 +51,18 @@ cat /etc/ssh/ssh_host_*_key.pub`;
 
 /** `known` with the host keys in the output of `authorizeScript`, in place of that host's earlier ones. */
 export function withHostKeys(known: string, host: string, output: string): string {
-  const others = known.split('\n').filter((line) => line !== '' && !line.startsWith(`${host} `));
+  const others = known.split('\n').filter((line) => line !== '' && !isEntryOf(host, line));
   const keys = output.match(/^(?:ssh|ecdsa)-[\w-]+ [\w+/=]+/gm) ?? [];
   return [...others, ...keys.map((key) => `${host} ${key}`), ''].join('\n');
+}
+
+/** Debian's ssh stores a host as `|1|SALT|HASH`. */
+function isEntryOf(host: string, line: string): boolean {
+  const [hosts = ''] = line.split(' ');
+  const [, , salt, hash] = hosts.split('|');
+  return salt === undefined
+    ? hosts.split(',').includes(host)
+    : createHmac('sha1', Buffer.from(salt, 'base64')).update(host).digest('base64') === hash;
 }
 
 /** The command that removes the key from a cluster; null: `init` did not create this key. */

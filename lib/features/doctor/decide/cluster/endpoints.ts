@@ -50,7 +50,7 @@ function checkResponse(
             'tls-mismatch',
             about,
             error,
-            'compare the fingerprint or CA with the inventory; on that node, run:',
+            'if the node was reinstalled or its certificate renewed, run `proxwarden init`; otherwise compare the fingerprint or CA with the inventory; on that node, run:',
             ['pvenode cert info'],
           ),
         ]

@@ -57,7 +57,7 @@ function checkPowerStates(
               'fence-of-nobody',
               about,
               `the inventory has a fence device for this node, but ${cluster} has no such node (its nodes: ${listed(view?.nodes.map((n) => n.name) ?? [])})`,
-              'correct the name under nodes in the inventory',
+              'correct the name under nodes in the inventory; if the node is being replaced, run `proxwarden init` once the new one has joined',
             ),
           ];
     const reads =

@@ -1,18 +1,8 @@
 /** Finds the nodes that have joined a cluster since its inventory was written. Pure. */
 
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import { isUnlistedNode } from '../../../../decide/nodes/replaced.ts';
 import { finding, type DoctorContext } from '../context.ts';
 import type { DoctorFinding } from '../facts.ts';
-
-/** Whether the node has neither settings nor a guest that may move to it. */
-export function isUnlistedNode({ clusters, guests }: Inventory, cluster: string, node: string): boolean {
-  return (
-    clusters[cluster]?.nodes[node] === undefined &&
-    !Object.values(guests).some(({ nodes }) =>
-      nodes.some((each) => each.cluster === cluster && each.node === node),
-    )
-  );
-}
 
 export function checkUnlistedNodes({ inventory, clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap(({ name: cluster, view, facts: { endpoints } }) =>

@@ -2,6 +2,7 @@
 
 import { editInventory, possibleEdits, type FileEdit } from '../../../../cli/edit-inventory.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { isUnlistedNode } from '../../../../decide/nodes/replaced.ts';
 import { valueIn } from '../../../../inventory/edit.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import type { State } from '../../../../model/state/state.ts';
@@ -9,7 +10,6 @@ import type { PveApi } from '../../../../pve/api.ts';
 import type { ClusterNames } from '../../../../pve/resources/survey.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
 import { listed } from '../../../../util/text.ts';
-import { isUnlistedNode } from '../../../doctor/decide/cluster/unlisted-nodes.ts';
 import { isValidName } from '../../inventory/draft/names.ts';
 import { endpointAt } from './connect/endpoints.ts';
 import type { InitContext } from './types.ts';

@@ -71,6 +71,10 @@ function answersObstacles(args: InitArgs): boolean {
   );
 }
 
+export function asksForStep(args: InitArgs): boolean {
+  return args.bootHold || answersObstacles(args) || countSteps(args) > 0;
+}
+
 function asksForSeveralSteps(args: InitArgs): boolean {
   return Number(answersObstacles(args)) + countSteps(args) > 1;
 }

@@ -57,6 +57,19 @@ export function setUpWatchdog(inventory: Inventory, cluster: Cluster, context: I
   });
 }
 
+/** For a new node in a cluster that has watchdog fencing, which may be disarmed. Returns a report. */
+export function renewWatchdog(inventory: Inventory, cluster: Cluster, context: InitContext): Promise<string> {
+  return withQuorateView(cluster, context.invocation, async (api, polled) => {
+    const facts = await readFacts({ inventory, cluster, api, view: polled }, context);
+    const { view } = facts;
+    const armed = { ...view, lrms: view.lrms && { ...view.lrms, disarm: undefined } };
+    const obstacles = watchdogObstacles(cluster, { ...facts, view: armed });
+    return obstacles.length === 0
+      ? install({ inventory, cluster, api, view }, context)
+      : `Action required for watchdog fencing: ${obstacles.join('; ')}. Then run \`${commandFor(cluster)}\`.`;
+  });
+}
+
 /** Offers the watchdog to each suitable cluster in which a node has no automatic fence. A failure is only reported. */
 export async function offerWatchdog(inventory: Inventory, context: InitContext): Promise<void> {
   const { invocation, flags, log } = context;
@@ -163,6 +176,7 @@ async function install(setup: Setup, context: InitContext): Promise<string> {
     ),
     log,
   );
+  if (view.lrms?.disarm !== undefined) await api.setHaArmed(true, { signal: invocation.signal });
   for (const sentinel of sentinels) {
     await ensureSentinel(invocation, api, sentinel, { view, vms });
     log(`VM ${sentinel.vmid} is the sentinel of ${sentinel.node}.`);
