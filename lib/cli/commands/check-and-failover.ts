@@ -145,12 +145,12 @@ async function pollAndReport(
     if (pace === null) return (await once(onlyTurn())).code;
     const failed = (error: ProxwardenError): void => printFailure(io, toCommandFailure(error));
     const deps = { clock: runtime.clock, signal, failed };
-    if (!args.detach || !isPlain(args)) return repeatRuns(pace, deps, once);
+    if (!isPlain(args)) return repeatRuns(pace, deps, once);
     const interimPoll = (inner: AbortSignal): Promise<void> =>
       withSession(args, { ...invocation, signal: inner }, { ...options, onlyQueues: true }, (session) =>
         pollInterim(session, pace.everyMs),
       );
-    return repeatWithoutGaps(pace, { ...deps, interimPoll }, once);
+    return (args.detach ? repeatWithoutGaps : repeatRuns)(pace, { ...deps, interimPoll }, once);
   };
   try {
     const code = await poll();

@@ -6,7 +6,7 @@ import { InputError, type ExitCode } from '../../util/errors.ts';
 import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { parseDurationFlag } from '../arguments/end-time.ts';
-import { Series, type BackgroundWork, type IterationResult, type SeriesDeps, type Turn } from './series.ts';
+import { Series, type IterationResult, type SeriesDeps, type Turn } from './series.ts';
 
 const MAX_DURATION_MS = HOUR_MS;
 /** After this many intervals, the next poll starts although a run has not ended. */
@@ -18,8 +18,6 @@ const SLACK_MS = 5_000;
 /** Well within the unit's TimeoutStartSec. */
 const MAX_OVERTIME_MS = 10 * MINUTE_MS;
 const NEWS_EVERY_MS = 500;
-/** More would only add to the load of whatever makes them slow. */
-const MAX_INTERIM_POLLS = 4;
 
 export interface RepeatSchedule {
   readonly forMs: number;
@@ -64,6 +62,8 @@ export function scheduleFromIntervals(
 /**
  * Repeats `run` at a fixed interval, and starts no run that would end too late, judging by the longest so far. The
  * signal ends the series: between runs with the code so far, during a run with that run's error.
+ *
+ * With `interimPoll`, slow runs leave no gap of more than two intervals until cron starts the next command.
  */
 export async function repeatRuns(
   { forMs, everyMs }: RepeatSchedule,
@@ -73,14 +73,25 @@ export async function repeatRuns(
   const { clock } = deps;
   const series = new Series(deps);
   const startedAt = clock.now();
+  const patienceMs = PATIENCE * everyMs;
+  const leavesGap = (polledAt: number): boolean =>
+    deps.interimPoll !== undefined && startedAt + periodOf(forMs, everyMs) - polledAt > 2 * everyMs;
   for (let longest = 0; ;) {
     const at = clock.now();
-    const result = await series.start(run);
+    const running = series.start(run);
+    let polledAt = at;
+    while (leavesGap(polledAt) && (await within(clock, patienceMs, running)) === null && !series.mustEnd()) {
+      polledAt += patienceMs;
+      series.pollInterim();
+    }
+    const result = await running;
     const now = clock.now();
     longest = Math.max(longest, now - at);
-    const next = nextStart(result, { startedAt, everyMs, now });
+    const latest = leavesGap(polledAt) ? Math.min(polledAt + 2 * everyMs, startedAt + forMs) : Infinity;
+    const next = Math.min(nextStart(result, { startedAt, everyMs, now }), latest);
+    const endsAt = leavesGap(polledAt) ? now : next + longest;
     // If the clock is set back, this must still end in time.
-    if (series.mustEnd() || now < at || next + longest > startedAt + forMs) break;
+    if (series.mustEnd() || now < at || endsAt > startedAt + forMs) break;
     if (!(await waitForNext(next, result, deps))) break;
   }
   return series.end();
@@ -93,14 +104,14 @@ export async function repeatRuns(
  */
 export async function repeatWithoutGaps(
   { forMs, everyMs }: RepeatSchedule,
-  deps: SeriesDeps & { readonly interimPoll: BackgroundWork },
+  deps: Required<SeriesDeps>,
   run: (turn: Turn) => Promise<IterationResult>,
 ): Promise<ExitCode> {
   const { clock } = deps;
   const series = new Series(deps);
   const startedAt = clock.now();
-  const [patienceMs, periodMs] = [PATIENCE * everyMs, forMs + Math.min(SLACK_MS, everyMs / 2)];
-  let [idleMs, interimPolls] = [0, 0];
+  const [patienceMs, periodMs] = [PATIENCE * everyMs, periodOf(forMs, everyMs)];
+  let idleMs = 0;
   while (!series.mustEnd()) {
     let polledAt = clock.now();
     const running = series.start(run);
@@ -108,19 +119,25 @@ export async function repeatWithoutGaps(
     let result = await within(clock, Math.min(patienceMs, MAX_GAP * everyMs - idleMs), running);
     while (result === null && !series.hasActed() && !series.mustEnd()) {
       polledAt = clock.now();
-      series.background(`interim poll ${interimPolls++ % MAX_INTERIM_POLLS}`, deps.interimPoll);
+      series.pollInterim();
       result = await within(clock, patienceMs, running);
     }
     const now = clock.now();
     if (series.mustEnd() || now < polledAt || now > startedAt + forMs + MAX_OVERTIME_MS) break;
     const next = Math.min(nextStart(result, { startedAt, everyMs, now }), polledAt + patienceMs);
     const successorAt = nextTick(startedAt, periodMs, now);
-    const wouldOverrun = next + (now - polledAt) + everyMs / 10 >= successorAt;
-    if (wouldOverrun && !series.isBusy() && successorAt - polledAt <= MAX_GAP * everyMs) break;
-    idleMs = next - now;
-    if (!(await waitForNext(next, result, deps))) break;
+    const endAt = successorAt - everyMs / 10;
+    const wouldOverrun = next + (now - polledAt) >= endAt;
+    const isLast = wouldOverrun && !series.isBusy() && successorAt - polledAt <= MAX_GAP * everyMs;
+    if (!(await (isLast ? waitForNews(endAt, result, deps) : waitForNext(next, result, deps)))) break;
+    idleMs = clock.now() - now;
   }
   return series.end();
+}
+
+/** The time between two commands of the scheduler. */
+function periodOf(forMs: number, everyMs: number): number {
+  return forMs + Math.min(SLACK_MS, everyMs / 2);
 }
 
 /** Runs start at fixed intervals after the first. A run that overruns its interval skips the missed ticks. */
@@ -144,6 +161,15 @@ async function within<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T 
   } finally {
     timer.abort();
   }
+}
+
+/** Nothing hears a confirmation or a button between two commands, so one that expects either stays until `endAt`. */
+async function waitForNews(
+  endAt: number,
+  result: IterationResult | null,
+  deps: SeriesDeps,
+): Promise<boolean> {
+  return result?.hasNews !== undefined && (await waitForNext(endAt, result, deps)) && result.hasNews();
 }
 
 /** Waits until `next`, or for news. False: the signal has aborted, or the clock was set back. */

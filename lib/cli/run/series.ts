@@ -3,6 +3,9 @@
 import type { Clock } from '../../util/clock.ts';
 import { EXIT, ProxwardenError, type ExitCode } from '../../util/errors.ts';
 
+/** More would only add to the load of whatever makes them slow. */
+const MAX_INTERIM_POLLS = 4;
+
 /** What a run must know about the others of its process. */
 export interface Turn {
   /** An earlier run had not ended when this one started. */
@@ -18,7 +21,7 @@ export interface Turn {
 }
 
 /** Its signal aborts at the end of the series. */
-export type BackgroundWork = (signal: AbortSignal) => Promise<void>;
+type BackgroundWork = (signal: AbortSignal) => Promise<void>;
 
 export interface IterationResult {
   readonly code: ExitCode;
@@ -33,6 +36,8 @@ export interface SeriesDeps {
   readonly signal: AbortSignal;
   /** Receives the errors after which the series continues. */
   readonly failed: (error: ProxwardenError) => void;
+  /** Counts failures beside a slow run. */
+  readonly interimPoll?: BackgroundWork;
 }
 
 export function onlyTurn(): Turn {
@@ -66,6 +71,7 @@ export class Series {
   readonly #busyTasks = new Set<string>();
   #lastStarted = 0;
   #lastActed = 0;
+  #interimPolls = 0;
 
   constructor(deps: SeriesDeps) {
     this.#deps = deps;
@@ -103,6 +109,12 @@ export class Series {
       });
     this.#runs.add(result);
     return result;
+  }
+
+  pollInterim(): void {
+    const { interimPoll } = this.#deps;
+    if (interimPoll !== undefined)
+      this.background(`interim poll ${this.#interimPolls++ % MAX_INTERIM_POLLS}`, interimPoll);
   }
 
   background(name: string, work: BackgroundWork): void {

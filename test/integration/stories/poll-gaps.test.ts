@@ -40,6 +40,17 @@ for (const [during, before, node] of [
       `expect running web on ${node}`,
     ]));
 
+test('under cron, the polls continue during the daily check with a slow NAS', () =>
+  playHome(AUTOMATIC, [
+    'cron 3',
+    'wait 25h',
+    SLOW_NAS,
+    SERVICE.replace('--detach ', ''),
+    expectRegularPolls,
+    'no faults',
+    'join',
+  ]));
+
 for (const [how, isStreaming, wait] of [
   ['at once through the stream', true, 'wait 5s'],
   ['by a poll if the stream is mute', false, 'wait 35s'],

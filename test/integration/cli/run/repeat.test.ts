@@ -163,6 +163,47 @@ test('the service leaves no gap of 20 s, whichever stage of whichever run is slo
       }
 });
 
+test('under cron, a slow run leaves no gap of more than 20 s, and no poll starts after the deadline', async () => {
+  for (const slowMs of [6000, 12_000, 22_000, 31_000, 113_000])
+    for (let slow = 0; slow < 6; slow += 1) {
+      const clock = new VirtualClock();
+      const begun = clock.now();
+      const polls: number[] = [];
+      const interimPoll = async (): Promise<void> => void polls.push(clock.now() - begun);
+      const deps = { clock, signal: new AbortController().signal, failed: assert.ifError, interimPoll };
+      const done = repeatRuns(PACE, deps, async () => {
+        polls.push(clock.now() - begun);
+        await clock.sleep(polls.length > slow ? slowMs : 100);
+        return { code: EXIT.ok };
+      });
+      await clock.run(done);
+      const gaps = polls.map((at, n) => (polls[n + 1] ?? 60_000) - at);
+      assert.ok(Math.max(...gaps) <= 20_000 && Math.max(...polls) <= PACE.forMs, polls.join(' '));
+    }
+});
+
+test('the service acts on a confirmation that follows the last poll of its minute', async () => {
+  for (const [confirmedMs, seventhRunMs, tookMs] of [
+    [56_000, 56_000, 110_000],
+    [Infinity, undefined, 59_000],
+  ] as const) {
+    const clock = new VirtualClock();
+    const begun = clock.now();
+    const runs: number[] = [];
+    const hasNews = (): boolean => clock.now() - begun >= confirmedMs;
+    const interimPoll = (): never => assert.fail('no run is slow');
+    const deps = { clock, signal: new AbortController().signal, failed: assert.ifError, interimPoll };
+    const done = repeatWithoutGaps(PACE, deps, async () => {
+      runs.push(clock.now() - begun);
+      if (!hasNews()) return { code: EXIT.blocked, hasNews };
+      if (runs.length === 7) await clock.sleep(5000);
+      return { code: EXIT.ok };
+    });
+    await clock.run(done);
+    assert.deepEqual([runs[6], clock.now() - begun], [seventhRunMs, tookMs]);
+  }
+});
+
 test('without --every the interval comes from the inventory', () => {
   const wished = (...intervals: number[]) =>
     scheduleFromIntervals('55s', {
