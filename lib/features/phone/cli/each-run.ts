@@ -25,7 +25,7 @@ import { announcement, labelOf } from '../tell/messages.ts';
 import { pollReplies, topicUrlOf } from '../tell/ntfy.ts';
 import { enableReviewButtons } from './buttons.ts';
 import { listenForPresses } from './listen.ts';
-import { announce, isAbandoned } from './requests.ts';
+import { announce, carryOutRequest, isAbandoned } from './requests.ts';
 
 /** A new process has this long to take its request. */
 const START_WITHIN_MS = 30_000;
@@ -58,7 +58,7 @@ function listen(session: Session, target: PhoneTarget, { decisions, background }
   if (decisions.every(({ kind }) => kind !== 'blocked')) return;
   const { args, invocation, state, runtime } = session;
   const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: true };
-  const take = (reply: string): Promise<void> =>
+  const take = (reply: string, signal: AbortSignal): Promise<void> =>
     withSession(args, invocation, options, async (fresh) => {
       enableReviewButtons(fresh);
       const input = { target: target.name, replies: [reply], now: runtime.clock.now() };
@@ -66,11 +66,23 @@ function listen(session: Session, target: PhoneTarget, { decisions, background }
         fresh,
         updateQuestions(fresh, (questions) => consumeReplies(questions, input)),
       );
+      printWarnings(invocation.io, await answerReview({ ...fresh, signal }));
       printWarnings(invocation.io, await startRequests(fresh));
     });
   background(`replies of ${target.name} in ${state.dir}`, (signal) =>
-    listenForPresses({ state, runtime, signal }, target, take),
+    listenForPresses({ state, runtime, signal }, target, (reply) => take(reply, signal)),
   );
+}
+
+/** A review only reads, so it need not wait for a new process. If this one ends first, the next run resumes it. */
+async function answerReview(session: Session): Promise<string[]> {
+  try {
+    await carryOutRequest(session, 'review');
+    return [];
+  } catch (error) {
+    rethrowUnlessExpected(error, session.signal);
+    return [error.message];
+  }
 }
 
 function voidOutdatedCodes(session: Session, { observation }: RunResult): void {
