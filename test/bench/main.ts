@@ -2,6 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
+import manifest from '../../package.json' with { type: 'json' };
 import { batch, large } from './batch.ts';
 import { failover } from './failover.ts';
 import { frequent } from './frequent.ts';
@@ -30,27 +31,18 @@ function goalOf({ goal, unit }: Measure): string {
   return unit === 'ms' ? `≤ ${goal / 1000} s` : `≤ ${goal} ${unit}`;
 }
 
-/** Formats a table for each part, and one footnote for each distinct reason for a missed goal. */
 function pageOf(parts: ReadonlyMap<string, readonly Measure[]>): string {
-  const reasons: string[] = [];
-  const noteOf = (measure: Measure): string => {
-    if (isMet(measure)) return '';
-    const { limit: reason = 'The goal was missed in this run.' } = measure;
-    if (!reasons.includes(reason)) reasons.push(reason);
-    return ` (${reasons.indexOf(reason) + 1})`;
-  };
   const tables = [...parts].map(([title, measures]) =>
     [
-      `| ${title} | ProxWarden | reference | result | goal |`,
-      '| --- | --- | --- | --- | --- |',
+      `| ${title} | ProxWarden | reference | result |`,
+      '| --- | --- | --- | --- |',
       ...measures.map(
         (m) =>
-          `| ${m.what} | ${m.ours} | ${m.against} | ${figure(m.value, m.unit)}${noteOf(m)} | ${goalOf(m)} |`,
+          `| ${m.what} | ${m.ours} | ${m.against} | ${figure(m.value, m.unit)} |`,
       ),
     ].join('\n'),
   );
-  const notes = reasons.map((reason, n) => `(${n + 1}) ${reason}`).join('\\\n');
-  return [...tables, ...(notes === '' ? [] : [`Missed goals:\\\n${notes}`])].join('\n\n');
+  return tables.join('\n\n');
 }
 
 function machine(): string {
@@ -71,7 +63,7 @@ async function main(argv: readonly string[]): Promise<number> {
       const result = await bench(options);
       parts.set(title, [...(parts.get(title) ?? []), ...result]);
       for (const m of result) {
-        const missed = options.quick || isMet(m) ? '' : '  MISSED';
+        const missed = options.quick || isMet(m) ? '' : `  MISSED ${m.limit ?? ''}`;
         const against = m.against === '' ? '' : `; ${m.against}`;
         console.error(
           `  ${m.what}: ${m.ours}${against}; ${figure(m.value, m.unit)}, goal ${goalOf(m)}${missed}`,
@@ -83,7 +75,7 @@ async function main(argv: readonly string[]): Promise<number> {
   if (words.length === 0) {
     const page = readFileSync(PAGE, 'utf8');
     if (!MARK.test(page)) throw new Error(`${PAGE} has no <!-- bench --> markers`);
-    const text = `Measured on ${machine()}. A result with × is ProxWarden's figure divided by the reference.\n\n${pageOf(parts)}`;
+    const text = `Version ${manifest.version}, measured on ${machine()}. A result with × is ProxWarden's figure divided by the reference.\n\n${pageOf(parts)}`;
     writeFileSync(
       PAGE,
       page.replace(MARK, (_all, begin: string, end: string) => `${begin}\n${text}\n\n${end}`),
