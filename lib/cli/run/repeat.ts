@@ -15,6 +15,8 @@ const PATIENCE = 1.5;
 const MAX_GAP = 1.7;
 /** What `--for 55s` leaves of its minute. */
 const SLACK_MS = 5_000;
+/** The scheduler's period began before this process had loaded, which takes this long on a busy node. */
+const STARTUP_MS = 3_000;
 /** Well within the unit's TimeoutStartSec. */
 const MAX_OVERTIME_MS = 10 * MINUTE_MS;
 const NEWS_EVERY_MS = 500;
@@ -126,9 +128,9 @@ export async function repeatWithoutGaps(
     if (series.mustEnd() || now < polledAt || now > startedAt + forMs + MAX_OVERTIME_MS) break;
     const next = Math.min(nextStart(result, { startedAt, everyMs, now }), polledAt + patienceMs);
     const successorAt = nextTick(startedAt, periodMs, now);
-    const endAt = successorAt - everyMs / 10;
-    const wouldOverrun = next + (now - polledAt) >= endAt;
+    const wouldOverrun = next + (now - polledAt) + everyMs / 10 >= successorAt;
     const isLast = wouldOverrun && !series.isBusy() && successorAt - polledAt <= MAX_GAP * everyMs;
+    const endAt = successorAt - STARTUP_MS;
     if (!(await (isLast ? waitForNews(endAt, result, deps) : waitForNext(next, result, deps)))) break;
     idleMs = clock.now() - now;
   }

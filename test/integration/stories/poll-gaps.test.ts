@@ -51,14 +51,35 @@ test('under cron, the polls continue during the daily check with a slow NAS', ()
     'join',
   ]));
 
+function phoneStage(): Stage {
+    const folder = 'test/scenarios/phone-unplugged';
+    const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
+    return new Stage(world, { inventory: readInventory(folder) });
+}
+
+for (const [second, then] of [
+  [52, []],
+  [56, [SERVICE, 'wait 7s']],
+] as const)
+  test(`a press in second ${second} of the service's minute is answered once`, () =>
+    playSteps(phoneStage(), [
+      ...OUTAGE,
+      SERVICE,
+      `wait ${second}s`,
+      'press /Review/',
+      `wait ${60 - second}s`,
+      ...then,
+      'expect phone /Fail over from/',
+      'join',
+      ({ ntfy }) => assert.equal(ntfy.received.filter(({ title }) => /Fail over from|request/.test(title)).length, 1),
+    ]));
+
 for (const [how, isStreaming, wait] of [
   ['at once through the stream', true, 'wait 5s'],
   ['by a poll if the stream is mute', false, 'wait 35s'],
 ] as const)
   test(`a press is answered ${how}`, () => {
-    const folder = 'test/scenarios/phone-unplugged';
-    const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
-    const stage = new Stage(world, { inventory: readInventory(folder) });
+    const stage = phoneStage();
     stage.ntfy.isStreaming = isStreaming;
     return playSteps(stage, [
       ...OUTAGE,

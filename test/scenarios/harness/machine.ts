@@ -72,7 +72,7 @@ export function runtimeOf(
         ? runner.alive(Promise.resolve()).then(() => around.ntfy.handle(request.path, request.body))
         : labs.serve(node, request, runner),
   };
-  const api = labDispatcher(its, clock, (origin) => {
+  const connect = (): ReturnType<typeof labDispatcher> => labDispatcher(its, clock, (origin) => {
     const resolved = resolve(new URL(origin).hostname, labs.all, network, runner.standalone);
     if (resolved === null) throw new LabUnreachable(origin, 'timeout');
     return labs.nodeAt(resolved);
@@ -92,7 +92,7 @@ export function runtimeOf(
       ...variables,
     },
     randomHex: around.hex,
-    dispatcher: () => Promise.resolve(api),
+    dispatcher: () => Promise.resolve(connect()),
     httpDispatcher: (saved) => Promise.resolve(labDispatcher(its, clock, (origin) => plugsAt(origin, saved))),
     probe: (spec, signal) =>
       runner.alive(probeLab(spec, { labs: labs.all, network, clock, signal, from: runner.node })),

@@ -31,6 +31,7 @@ import { announce, carryOutRequest, isAbandoned } from './requests.ts';
 const START_WITHIN_MS = 30_000;
 /** A confirmed failover has begun after this time, or has been refused. */
 const BEGIN_WITHIN_MS = 120_000;
+const PRESS_SESSION = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: true };
 
 /** Returns the errors. None of them stops the run, or keeps a node from being powered on. */
 export async function servePhone(session: Session, result: FinishedRun): Promise<string[]> {
@@ -57,16 +58,15 @@ export async function servePhone(session: Session, result: FinishedRun): Promise
 function listen(session: Session, target: PhoneTarget, { decisions, background }: FinishedRun): void {
   if (decisions.every(({ kind }) => kind !== 'blocked')) return;
   const { args, invocation, state, runtime } = session;
-  const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: true };
   const take = (reply: string, signal: AbortSignal): Promise<void> =>
-    withSession(args, invocation, options, async (fresh) => {
+    withSession(args, invocation, PRESS_SESSION, async (fresh) => {
       enableReviewButtons(fresh);
       const input = { target: target.name, replies: [reply], now: runtime.clock.now() };
       announcePresses(
         fresh,
         updateQuestions(fresh, (questions) => consumeReplies(questions, input)),
       );
-      printWarnings(invocation.io, await answerReview({ ...fresh, signal }));
+      printWarnings(invocation.io, await answerReview(fresh, signal));
       printWarnings(invocation.io, await startRequests(fresh));
     });
   background(`replies of ${target.name} in ${state.dir}`, (signal) =>
@@ -75,12 +75,16 @@ function listen(session: Session, target: PhoneTarget, { decisions, background }
 }
 
 /** A review only reads, so it need not wait for a new process. If this one ends first, the next run resumes it. */
-async function answerReview(session: Session): Promise<string[]> {
+async function answerReview(session: Session, signal: AbortSignal): Promise<string[]> {
+  if (readQuestions(session).requests.every(({ choice }) => choice.kind !== 'review')) return [];
   try {
-    await carryOutRequest(session, 'review');
+    await withSession(session.args, { ...session.invocation, signal }, PRESS_SESSION, (own) => {
+      enableReviewButtons(own);
+      return carryOutRequest(own, 'review');
+    });
     return [];
   } catch (error) {
-    rethrowUnlessExpected(error, session.signal);
+    rethrowUnlessExpected(error, signal);
     return [error.message];
   }
 }

@@ -185,7 +185,7 @@ test('under cron, a slow run leaves no gap of more than 20 s, and no poll starts
 test('the service acts on a confirmation that follows the last poll of its minute', async () => {
   for (const [confirmedMs, seventhRunMs, tookMs] of [
     [56_000, 56_000, 110_000],
-    [Infinity, undefined, 59_000],
+    [Infinity, undefined, 57_000],
   ] as const) {
     const clock = new VirtualClock();
     const begun = clock.now();
