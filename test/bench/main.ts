@@ -36,10 +36,7 @@ function pageOf(parts: ReadonlyMap<string, readonly Measure[]>): string {
     [
       `| ${title} | ProxWarden | reference | result |`,
       '| --- | --- | --- | --- |',
-      ...measures.map(
-        (m) =>
-          `| ${m.what} | ${m.ours} | ${m.against} | ${figure(m.value, m.unit)} |`,
-      ),
+      ...measures.map((m) => `| ${m.what} | ${m.ours} | ${m.against} | ${figure(m.value, m.unit)} |`),
     ].join('\n'),
   );
   return tables.join('\n\n');

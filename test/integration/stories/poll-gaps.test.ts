@@ -52,9 +52,9 @@ test('under cron, the polls continue during the daily check with a slow NAS', ()
   ]));
 
 function phoneStage(): Stage {
-    const folder = 'test/scenarios/phone-unplugged';
-    const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
-    return new Stage(world, { inventory: readInventory(folder) });
+  const folder = 'test/scenarios/phone-unplugged';
+  const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
+  return new Stage(world, { inventory: readInventory(folder) });
 }
 
 for (const [second, then] of [
@@ -71,7 +71,8 @@ for (const [second, then] of [
       ...then,
       'expect phone /Fail over from/',
       'join',
-      ({ ntfy }) => assert.equal(ntfy.received.filter(({ title }) => /Fail over from|request/.test(title)).length, 1),
+      ({ ntfy }) =>
+        assert.equal(ntfy.received.filter(({ title }) => /Fail over from|request/.test(title)).length, 1),
     ]));
 
 for (const [how, isStreaming, wait] of [

@@ -72,11 +72,12 @@ export function runtimeOf(
         ? runner.alive(Promise.resolve()).then(() => around.ntfy.handle(request.path, request.body))
         : labs.serve(node, request, runner),
   };
-  const connect = (): ReturnType<typeof labDispatcher> => labDispatcher(its, clock, (origin) => {
-    const resolved = resolve(new URL(origin).hostname, labs.all, network, runner.standalone);
-    if (resolved === null) throw new LabUnreachable(origin, 'timeout');
-    return labs.nodeAt(resolved);
-  });
+  const connect = (): ReturnType<typeof labDispatcher> =>
+    labDispatcher(its, clock, (origin) => {
+      const resolved = resolve(new URL(origin).hostname, labs.all, network, runner.standalone);
+      if (resolved === null) throw new LabUnreachable(origin, 'timeout');
+      return labs.nodeAt(resolved);
+    });
   const plugsAt = (origin: string, saved?: SavedAddress): string => {
     const { hostname } = new URL(origin);
     if (!reaches(saved?.(hostname) ?? hostname, hostname === NTFY_HOST ? 'alerts' : 'plugs'))

@@ -61,11 +61,16 @@ export function announce(
  * Takes one request and carries it out; returns false if none was waiting. If the process is interrupted, the request
  * stays for the next run. Throws the error that it has announced.
  */
-export async function carryOutRequest(session: Session, only?: PhoneRequest['choice']['kind']): Promise<boolean> {
+export async function carryOutRequest(
+  session: Session,
+  only?: PhoneRequest['choice']['kind'],
+): Promise<boolean> {
   const { runtime, signal } = session;
   const request = updateQuestions(session, ({ requests }) => {
     const lease = { ...(runtime.runner?.self ?? thisProcess()), heartbeatAt: runtime.clock.now() };
-    const waiting = requests.find((each) => (only === undefined || each.choice.kind === only) && isAbandoned(session, each));
+    const waiting = requests.find(
+      (each) => (only === undefined || each.choice.kind === only) && isAbandoned(session, each),
+    );
     return waiting === undefined ? null : Object.assign(waiting, { lease });
   });
   if (request === null) return false;
