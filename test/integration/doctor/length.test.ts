@@ -81,5 +81,6 @@ for (const nodes of [
     await home.step('kill pve2');
     await home.minutes(1);
     const outage = await outputOf(home, 'doctor');
+    assert.doesNotMatch(outage, /--state DIR/);
     assert.match(outage, /^(FAIL|WARN) /m);
   });

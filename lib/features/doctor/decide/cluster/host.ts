@@ -30,7 +30,10 @@ export function checkHost(context: DoctorContext): DoctorFinding[] {
         'state-unusable',
         about,
         `cannot use the state directory ${runner.stateDir}: ${runner.stateProblem}`,
-        'make it writable for the user that runs ProxWarden, or choose another with --state DIR or $PROXWARDEN_STATE',
+        // With another directory, this node would no longer share the state of the others.
+        runner.stateFs.kind === 'cluster'
+          ? 'run `proxwarden status` as root, and follow its advice'
+          : 'make it writable for the user that runs ProxWarden, or choose another with --state DIR or $PROXWARDEN_STATE',
       ),
     );
   found.push(
