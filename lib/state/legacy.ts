@@ -5,7 +5,8 @@
 
 import * as z from 'zod';
 import type { FenceSuspicion } from '../model/cluster/fence-status.ts';
-import { StoredGuestState, StoredState, type GuestState, type State } from '../model/state/state.ts';
+import { StoredState, type GuestState, type State } from '../model/state/state.ts';
+import { StoredGuestState } from '../model/state/stored-guest-state.ts';
 import { deepFreeze } from './durable.ts';
 import type { Kinds } from './kinds.ts';
 

@@ -1,0 +1,169 @@
+/** The schema of one guest's record in the state. */
+
+import * as z from 'zod';
+import { GuestKind } from '../cluster/guest-kind.ts';
+import { HostSetting } from '../cluster/host-settings.ts';
+import { MissedBy } from '../cluster/outdated-view.ts';
+import { AbandonedCopy } from '../copies/abandoned-copy.ts';
+import { Handover } from '../copies/handover.ts';
+import { KnownGuest } from '../copies/known-guest.ts';
+import { Lineage } from '../copies/lineage.ts';
+import { Copy, Verdict } from '../decision.ts';
+import { Activity } from './activity.ts';
+import { Outage } from './outage.ts';
+import { StartHistory } from './start-history.ts';
+import { Streak } from './streak.ts';
+
+/** A copy's tags and lineage line (null: an original has none). */
+const CachedCopy = z.object({
+  readAt: z.number(),
+  type: GuestKind.optional(),
+  tags: z.array(z.string()).readonly(),
+  line: Lineage.nullable(),
+});
+
+/** The last backup from before an outage, which ProxWarden protects from being pruned. */
+export const PreOutageBackup = z.object({
+  cluster: z.string(),
+  volid: z.string(),
+  /** Why the backup could not be protected, and whether its storage would delete it after the next backup. */
+  refused: z.string().optional(),
+  pruned: z.boolean().optional(),
+  /** The protection is not set yet, for example because the snapshot is locked. Each run retries. */
+  pending: z.literal(true).optional(),
+  /** When the first check failed, as long as the guest has not been declared down. If it never is, the entry is released. */
+  suspectedAt: z.number().optional(),
+  /** Since when the service has responded again; absent: it does not. */
+  mendedAt: z.number().optional(),
+  /** The backup is no longer needed, so the next run removes its protection. */
+  released: z.literal(true).optional(),
+});
+export type PreOutageBackup = z.infer<typeof PreOutageBackup>;
+
+export const StoredGuestState = z.object({
+  /** Consecutive unhealthy (healthy) runs, each at least half an interval apart. */
+  failures: z.number().int().min(0),
+  successes: z.number().int().min(0),
+  /** When a count last changed; null: never. */
+  countedAt: z.number().nullable(),
+  /** Absent: not known. */
+  streak: Streak.optional(),
+  /** Absent: no start has been seen to take time. */
+  starts: StartHistory.optional(),
+  /** Fingerprints of the checks that have ever passed; absent: all of them, if the guest has been healthy. */
+  passed: z.array(z.string()).optional(),
+  activity: Activity.optional(),
+  /** When the outage began, including inconclusive runs; null: the service responds, or is meant to be down. */
+  firstFailureAt: z.number().nullable(),
+  lastHealthyAt: z.number().nullable(),
+  /** The outages of the last hour, however short (decide/health/outages.ts); absent: none. */
+  outages: z.array(Outage).optional(),
+  verdict: Verdict.nullable(),
+  /** Who stopped the guest; null: nobody. Kept until a start is seen, even after its node has failed. */
+  stoppedByHand: z.string().nullable().default(null),
+  /** The copy that was stopped (`home/101@0`); null: the current one, in a state of an earlier version. */
+  stoppedCopy: z.string().nullable().default(null),
+  /** Since when the guest has been stopped manually, and when that was last reported. */
+  stoppedSince: z.number().nullable().default(null),
+  stoppedToldAt: z.number().nullable().default(null),
+  /** The guest has reached the failure threshold, and not yet the recovery threshold. */
+  down: z.boolean(),
+  /** Since when the guest has been failing, as long as it is down. */
+  downSince: z.number().nullable().default(null),
+  /** When the guest was last restarted in place during the current outage. */
+  restartedAt: z.number().nullable(),
+  /** How many consecutive restarts, up to that one, were cancelled before Proxmox accepted a start; absent: none. */
+  calledOff: z.number().int().optional(),
+  lastFailoverAt: z.number().nullable(),
+  /** When the guest's automatic failovers of the last 24 hours started; `ack` empties the list. */
+  autoFailovers: z.array(z.number()).default([]),
+  /**
+   * The error state: why ProxWarden takes no action on the guest until `ack`. `whileAlive`: only until its node fails,
+   * or its service recovers.
+   */
+  error: z
+    .object({
+      at: z.number(),
+      reason: z.string(),
+      operation: z.string(),
+      whileAlive: z.literal(true).optional(),
+    })
+    .nullable(),
+  /** How many consecutive failovers failed and were rolled back, and when the last one ended; null: none. */
+  undone: z.object({ times: z.number().int(), at: z.number() }).nullable().default(null),
+  current: Copy.nullable(),
+  /** Read it with `missedBy()`, which also works after an earlier version has dropped it. */
+  missedBy: MissedBy.optional(),
+  /** While the current copy's config is lost: the file in which it was saved. */
+  savedConfig: z.string().optional(),
+  /** When that config was last seen lost; absent: it was not, or the copy has run since. */
+  configLostAt: z.number().optional(),
+  /** The epoch of the copy whose config ProxWarden has repaired. No operator has chosen that copy. */
+  repairedEpoch: z.number().int().optional(),
+  attempt: AbandonedCopy.nullable().default(null),
+  earlierAttempts: z.array(AbandonedCopy).optional(),
+  /** The last check of whether backup and replication jobs cover the current copy. `problem` includes the fix. */
+  coverage: z
+    .object({
+      vmid: z.number().int(),
+      at: z.number(),
+      problem: z.string().nullable(),
+      /** How many copies the guest had. A deletion makes the check due. */
+      copies: z.number().int().optional(),
+    })
+    .nullable()
+    .default(null),
+  /** By `cluster/node/vmid` of a copy: when its node last reported onboot=0. Copies with onboot=1 are absent. */
+  onbootOff: z.record(z.string(), z.number()).default({}),
+  /** Two caches of earlier releases. Each poll empties them, so that such a release never finds them outdated. */
+  resting: z.record(z.string(), CachedCopy).default({}),
+  running: z.record(z.string(), CachedCopy).default({}),
+  /** When the guest's older copies were last checked for removal (`cleanup`). */
+  clearedAt: z.number().nullable().default(null),
+  /** By the key of each old copy. Without an entry, the copy may have unique data once its task log is rotated. */
+  handovers: z.object({ readAt: z.number(), copies: z.record(z.string(), Handover) }).optional(),
+  /** When copies that only an operator may delete were last reported. */
+  keptToldAt: z.number().nullable().default(null),
+  /** Backups from before an outage, oldest first; absent: none. */
+  kept: z.array(PreOutageBackup).optional(),
+  /** A copy that has no backup yet, or only one on its own node, and when a run last tried to repeat the backup. */
+  owedBackup: z
+    .object({
+      cluster: z.string(),
+      vmid: z.number().int(),
+      has: z.enum(['none', 'local']),
+      triedAt: z.number().optional(),
+    })
+    .optional(),
+  /** The guest had onboot=1 before a failover, and has not been seen with it since. */
+  onbootOwed: z.boolean().default(false),
+  /** The onboot before `autostart: proxwarden` turned it off, until it is on again. `unknown`: it was never seen on. */
+  onbootBefore: z.enum(['on', 'unknown']).optional(),
+  /** What identifies the guest and its copies (decide/copies/identity.ts); absent: not recorded yet. */
+  known: KnownGuest.optional(),
+  /** The entry that has this guest's vmid now, but is for another guest. */
+  notRenamedTo: z.string().optional(),
+  /** Digests of the root-only settings that the live guest has had; absent: none are saved. */
+  rootSettings: z.array(z.string()).optional(),
+  /** By epoch, the settings that the newest copy and its source run without. */
+  leftOut: z.record(z.string(), z.array(HostSetting).readonly()).optional(),
+  /** Facts about the current copy, read from its config while its node was online. */
+  identity: z
+    .object({
+      cluster: z.string(),
+      vmid: z.number().int(),
+      macs: z.array(z.string()).readonly(),
+      ips: z.array(z.string()).readonly(),
+      /** The addresses that its checks contact, for a VM whose config names none. */
+      asked: z.array(z.string()).optional(),
+      onboot: z.boolean(),
+      memMax: z.number().nullable(),
+      /** Bytes that the guest used, from the cluster's resource list at the same time; null or undefined: not known. */
+      memUsed: z.number().nullish(),
+      /** Bytes in use on a container's root disk at the last poll that found it running; absent: not known. */
+      diskUsed: z.number().optional(),
+      readAt: z.number(),
+    })
+    .nullable(),
+});
+export type StoredGuestState = z.infer<typeof StoredGuestState>;
