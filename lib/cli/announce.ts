@@ -1,7 +1,7 @@
 /** Records and notifies the start or end of a pause or maintenance, which other operators must know of. */
 
 import { InventoryError } from '../inventory/problems.ts';
-import { memberName, ownNode } from '../model/inventory/mutual.ts';
+import { memberName, ownMember } from '../model/inventory/mutual.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
 import { messageOf, rethrowUnlessExpected } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
@@ -39,7 +39,7 @@ export async function announce(
     // With `steps`, an invalid inventory is not reported again.
     const options = { lenient: true, despiteBroken: true, quiet: true, steps: true };
     await withSession(args, invocation, options, (session) => {
-      const own = ownNode(session.inventory);
+      const own = ownMember(session.inventory);
       const scope = own === null ? '' : ` (only on ${memberName(session.inventory, own.cluster)})`;
       session.notifier.add(
         events.flatMap((event) => noticeOf({ ...event, text: event.text + scope }, at) ?? []),

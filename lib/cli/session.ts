@@ -12,7 +12,7 @@ import { findWorldWritable } from '../inventory/read/files.ts';
 import { nodeKey } from '../model/cluster/node-key.ts';
 import { isTransition, type Event, type Reporter } from '../model/events.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
-import { haveSameName, memberName, onHost, ownNode } from '../model/inventory/mutual.ts';
+import { haveSameName, memberName, onHost, ownMember } from '../model/inventory/mutual.ts';
 import type { Isolation } from '../model/state/own-node.ts';
 import { withGuestProbes } from '../observe/checks/guest-probes.ts';
 import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
@@ -269,7 +269,7 @@ export async function openSession(
     steps: options.steps ?? false,
     brief: io.verbose !== true,
   });
-  const own = ownNode(inventory);
+  const own = ownMember(inventory);
   const notifier = createNotifier({
     host: own === null ? undefined : memberName(inventory, own.cluster),
     targets: args.dryRun === true ? [] : targetsWithLog(inventory.notify),

@@ -10,7 +10,7 @@ import { parseInstanceNote, type InstanceNote } from '../model/copies/instance-n
 import type { Copy, Decision, Gate } from '../model/decision.ts';
 import { INTERNAL } from '../model/internal.ts';
 import type { Inventory, ProtectedGuest } from '../model/inventory/inventory.ts';
-import { memberName, ownNode, peerOf } from '../model/inventory/mutual.ts';
+import { memberName, ownMember, peerOf } from '../model/inventory/mutual.ts';
 import type { GuestState } from '../model/state/state.ts';
 import { DAY_MS, formatSince, MINUTE_MS } from '../util/units.ts';
 import { allCopies, type Copies } from './copies/find-copies.ts';
@@ -40,7 +40,7 @@ export function whyNoInstance({ mutual }: Pick<Inventory, 'mutual'>): string | n
 
 /** How long this node of a mutual pair has been up; 0: its API does not respond yet. Infinity: there is no such pair. */
 export function ownUptimeMs(inventory: Pick<Inventory, 'mutual'>, { clusters }: Observation): number {
-  const own = ownNode(inventory);
+  const own = ownMember(inventory);
   return own === null ? Infinity : (clusters[own.cluster]?.nodes[0]?.uptimeSeconds ?? 0) * 1000;
 }
 
@@ -55,7 +55,7 @@ export function instanceNoteOf(observation: Observation, copy: Copy): InstanceNo
 export function peerClaim({ inventory, copies, observation }: InstanceInput): InstanceNote | null {
   if (inventory.mutual === undefined) return null;
   for (const copy of allCopies(copies)) {
-    const note = copy.cluster === ownNode(inventory)?.cluster ? null : instanceNoteOf(observation, copy);
+    const note = copy.cluster === ownMember(inventory)?.cluster ? null : instanceNoteOf(observation, copy);
     if (note?.operation === undefined) continue;
     if (!copies.superseded.includes(copy) || copies.current?.operation === note.operation) return note;
   }
@@ -70,7 +70,7 @@ export function claimText({ inventory, guest }: InstanceInput, { cluster, operat
 export function otherInstance(input: InstanceInput): string | null {
   const { inventory, guest, copies, observation } = input;
   const at = copies.current?.cluster ?? guest.cluster;
-  const [own, peer] = [ownNode(inventory)?.cluster, peerOf(inventory, at)?.cluster];
+  const [own, peer] = [ownMember(inventory)?.cluster, peerOf(inventory, at)?.cluster];
   if (peer === undefined) return null;
   const isVacant = at !== own && isUnreachableStandalone(observation.clusters[at]);
   const responsible = peerClaim(input)?.cluster ?? (isVacant ? peer : at);
@@ -103,7 +103,7 @@ export function mayAct(input: InstanceInput): boolean {
   const { inventory, copies, observation } = input;
   const { current } = copies;
   if (otherInstance(input) !== null) return false;
-  if (inventory.mutual === undefined || current?.cluster === ownNode(inventory)?.cluster) return true;
+  if (inventory.mutual === undefined || current?.cluster === ownMember(inventory)?.cluster) return true;
   const view = observation.clusters[current?.cluster ?? ''];
   return current !== null && view !== undefined && freshOffReading(view, current.node, view.at) !== null;
 }

@@ -15,7 +15,7 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { WitnessReport } from '../../model/cluster/pair.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
-import { memberName, ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { memberName, ownMember, peerOf } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { askWitness } from '../../observe/nodes/pair.ts';
 import { OtherInstanceError, FailedError, InputError, StateError } from '../../util/errors.ts';
@@ -63,7 +63,7 @@ export async function powerOffManually(context: ActContext, request: PowerReques
   const { place } = request;
   const { cluster, node } = place;
   const peer = peerOf(context.inventory, cluster);
-  if (peer !== null && ownNode(context.inventory)?.cluster === cluster)
+  if (peer !== null && ownMember(context.inventory)?.cluster === cluster)
     throw new OtherInstanceError(
       `ProxWarden runs on ${node}, so it could neither verify the result nor power the node on again`,
       memberName(context.inventory, peer.cluster),
@@ -283,7 +283,7 @@ async function waitUntilOffline(
           { hint: 'check whether that plug powers the other node or a network switch' },
         );
       // In a mutual pair, this host is the other node.
-      if (other === undefined && report === undefined && ownNode(context.inventory) === null)
+      if (other === undefined && report === undefined && ownMember(context.inventory) === null)
         return views.length === 1
           ? ''
           : '; no other node of the cluster responds either, so this may be the wrong plug';

@@ -10,7 +10,7 @@ import { sharedDigest } from '../../inventory/digest.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { parseInstanceNote, withInstanceNote, type InstanceNote } from '../../model/copies/instance-note.ts';
 import type { Copy, FailoverAction } from '../../model/decision.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import { ownMember } from '../../model/inventory/mutual.ts';
 import { isConfigChanged } from '../../pve/http/failure.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
@@ -28,7 +28,7 @@ export function ownNote(
   cluster: string,
   operation: string | undefined,
 ): InstanceNote | null {
-  return ownNode(inventory)?.cluster === cluster
+  return ownMember(inventory)?.cluster === cluster
     ? { cluster, inventory: sharedDigest(inventory), at: Math.round(runtime.clock.now()), operation }
     : null;
 }
@@ -77,7 +77,7 @@ export function claimSteps({ inventory }: Pick<ActContext, 'inventory'>, { from 
     await writeOwnNote(context, from, () => context.op.id);
     return `${guestLabel(from)} is claimed, so the other node leaves ${context.op.container} alone`;
   };
-  return ownNode(inventory)?.cluster === from.cluster ? [{ name: 'claim', run }] : [];
+  return ownMember(inventory)?.cluster === from.cluster ? [{ name: 'claim', run }] : [];
 }
 
 /** Removes the claim of an operation that has ended. If that fails, the next run removes it. */
@@ -88,7 +88,7 @@ export async function releaseClaim(context: OperationContext): Promise<void> {
   const copy =
     data.target === null || data.live === null ? [] : [{ ...action.from, ...data.target, ...data.live }];
   const claimed = [action.from, ...copy].find(
-    ({ cluster }) => cluster === ownNode(context.inventory)?.cluster,
+    ({ cluster }) => cluster === ownMember(context.inventory)?.cluster,
   );
   try {
     if (claimed !== undefined)

@@ -5,7 +5,7 @@ import { peerClaim } from '../../decide/instances.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import { ownMember } from '../../model/inventory/mutual.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { unstartedCopyFinding } from './leftovers.ts';
@@ -31,7 +31,7 @@ export function peerGuestFindings(
     operations.list().operations.some(({ id }) => id === operation);
   const returnedAt = state.read().returned?.[`${copies.current?.cluster}/${copies.current?.node}`]?.at ?? 0;
   const isLeftRunning = (old: Copy): boolean =>
-    old.cluster === ownNode(inventory)?.cluster &&
+    old.cluster === ownMember(inventory)?.cluster &&
     observation.at - Math.max(detailOfCopy(observation, old)?.startedAt ?? Infinity, returnedAt) >=
       STOP_WITHIN_MS;
   return [

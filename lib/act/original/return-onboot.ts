@@ -7,7 +7,7 @@ import { trackedGuests } from '../../decide/copies/removed-guests.ts';
 import { listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import { ownMember } from '../../model/inventory/mutual.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -53,7 +53,7 @@ function releasedCopy(
   const tracked = trackedGuests(inventory, observation, known).find(({ guest }) => guest.name === name);
   const copy = tracked === undefined ? record.current : tracked.copies.current;
   if (copy === null || listedAt(observation.clusters[copy.cluster], copy) === undefined) return null;
-  if (inventory.mutual !== undefined && ownNode(inventory)?.cluster !== copy.cluster) return null;
+  if (inventory.mutual !== undefined && ownMember(inventory)?.cluster !== copy.cluster) return null;
   const isRenamed = Object.values(inventory.guests).some(
     (guest) => guest.mode !== 'off' && isSameVmid(known.containers[guest.name]?.current ?? guest, copy),
   );

@@ -9,7 +9,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import { ownMember } from '../../model/inventory/mutual.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { writeOwnNote } from '../operation/claim.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -18,7 +18,7 @@ import { busyGuests } from '../operation/running.ts';
 /** This also releases the claims of operations that were killed at their end, or whose journals are lost. */
 export async function renewInstanceNotes(context: ActContext, observation: Observation): Promise<void> {
   const { inventory, runtime, state } = context;
-  const own = ownNode(inventory);
+  const own = ownMember(inventory);
   if (own === null) return;
   for (const { guest, copies, verdict } of assess(inventory, observation, state.read())) {
     if (guest.mode !== 'protect' || copies.unsettled !== undefined) continue;
@@ -47,7 +47,7 @@ export async function acknowledgeBoot(
   for (const { container, current, [INTERNAL]: internal } of decisions) {
     if (internal?.autostart === undefined || current === null) continue;
     const isWritable =
-      current.cluster === ownNode(context.inventory)?.cluster &&
+      current.cluster === ownMember(context.inventory)?.cluster &&
       detailOfCopy(observation, current)?.lock === null;
     if (isWritable && (instanceNoteOf(observation, current)?.at ?? 0) < internal.autostart.bootedAt)
       await renew(context, container, current, (claim) => claim);

@@ -4,7 +4,7 @@ import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import { ownMember } from '../../model/inventory/mutual.ts';
 import type { NetworkContext } from '../../model/state/network-position.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { canaryRatio, canaryShortfall, visibleClusterFilter, type Ratio } from '../canaries.ts';
@@ -47,7 +47,7 @@ export function hostNetworkHealth(
     byThemselves: independent,
     onLiveNodes: mass ?? failing[0] ?? none,
     answers: signOfLife({ inventory, observation, state }, cluster),
-    ...(ownNode(inventory)?.cluster === cluster ? { isOwnNode: true } : {}),
+    ...(ownMember(inventory)?.cluster === cluster ? { isOwnNode: true } : {}),
   };
 }
 

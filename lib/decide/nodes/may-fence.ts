@@ -4,7 +4,7 @@ import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { ownMember, peerOf } from '../../model/inventory/mutual.ts';
 import type { State } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from './disagreement.ts';
@@ -41,7 +41,7 @@ export function whyNotFence(
   const paired = view.standalone && isPaired(cluster) ? cluster : null;
   const isMutual = view.standalone && peerOf(inventory, view.cluster) !== null;
   if (isMutual && !isRequested) return `${name} is powered off only after your confirmation`;
-  if (isMutual && ownNode(inventory)?.cluster === view.cluster) return `ProxWarden runs on ${name}`;
+  if (isMutual && ownMember(inventory)?.cluster === view.cluster) return `ProxWarden runs on ${name}`;
   const hasObserver = isMutual || paired !== null || (!view.standalone && (view.quorate || alone));
   if (!hasObserver || node?.online !== false)
     return `no node with quorum reports ${name} as offline, so it will not be fenced`;

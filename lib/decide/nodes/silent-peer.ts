@@ -7,7 +7,7 @@ import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Gate } from '../../model/decision.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
-import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { ownMember, peerOf } from '../../model/inventory/mutual.ts';
 import { advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { canaryShortfall } from '../canaries.ts';
@@ -21,7 +21,7 @@ export const BOOT_SPREAD_S = 180;
 
 /** The other node of this instance's mutual pair; null: there is none. */
 export function ownPeer(inventory: Pick<Inventory, 'mutual'>): Target | null {
-  const own = ownNode(inventory);
+  const own = ownMember(inventory);
   return own === null ? null : peerOf(inventory, own.cluster);
 }
 

@@ -9,7 +9,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { ownMember, peerOf } from '../../model/inventory/mutual.ts';
 import type { Situation } from '../../model/situation.ts';
 import { bootTimeOf } from '../nodes/booting.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
@@ -20,7 +20,7 @@ export function mayRestartAlone(
   copy: Pick<Copy, 'cluster' | 'node' | 'vmid'>,
   isOwnStop = false,
 ): boolean {
-  const peer = ownNode(inventory)?.cluster === copy.cluster ? peerOf(inventory, copy.cluster) : null;
+  const peer = ownMember(inventory)?.cluster === copy.cluster ? peerOf(inventory, copy.cluster) : null;
   const [bootedAt, detail] = [bootTimeOf(observation, copy), detailOfCopy(observation, copy)];
   if (peer === null || bootedAt === null || detail === undefined) return false;
   const view = observation.clusters[peer.cluster];

@@ -25,7 +25,7 @@ export function asInstanceOn(inventory: Inventory, own: Target | undefined): Inv
 }
 
 /** The node of this instance; null: there is no mutual pair, or this host is neither of its nodes. */
-export function ownNode({ mutual }: WithPair): Target | null {
+export function ownMember({ mutual }: WithPair): Target | null {
   return mutual?.own ?? null;
 }
 

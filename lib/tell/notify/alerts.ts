@@ -20,7 +20,7 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { ownNode } from '../../model/inventory/mutual.ts';
+import { ownMember } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { countDoneSteps } from '../../model/phase.ts';
 import { nextStep } from '../../model/remedy.ts';
@@ -279,7 +279,7 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
 
 function lowSpaceAlerts({ observation, state }: RunResult, inventory: Inventory): Alert[] {
   return Object.values(observation.clusters).flatMap((view) => {
-    if (inventory.mutual !== undefined && view.cluster !== ownNode(inventory)?.cluster) return [];
+    if (inventory.mutual !== undefined && view.cluster !== ownMember(inventory)?.cluster) return [];
     const keyOf = (place: string): string => `space ${view.cluster}/${place}`;
     return lowStorages(view, { wasLow: (place) => Object.hasOwn(state.needs, keyOf(place)) }).map(
       ({ place, text, fix }) => ({

@@ -3,7 +3,7 @@
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { LONG_SUSPENSION_MS, pauseText } from '../../decide/suspensions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { memberName, ownNode } from '../../model/inventory/mutual.ts';
+import { memberName, ownMember } from '../../model/inventory/mutual.ts';
 import { SYSTEM_AUTHOR } from '../../model/state/empty-state.ts';
 import type { Suspension } from '../../model/state/state.ts';
 import { maintenanceLine } from '../views/brakes.ts';
@@ -20,7 +20,7 @@ export function pauseAlerts(
   inventory: Inventory,
   now: number,
 ): Alert[] {
-  const own = ownNode(inventory);
+  const own = ownMember(inventory);
   const forgotten = { delayMs: LONG_SUSPENSION_MS, reminderMs: LONG_SUSPENSION_MS };
   const patience = ({ until }: Suspension) =>
     until === null ? { ...forgotten, delayMs: OPEN_ENDED_DELAY_MS } : forgotten;

@@ -5,7 +5,7 @@ import { stoppingGate } from '../../decide/gate.ts';
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { isQuorumLossPlanned } from '../../decide/view-problems.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { ownNode, peerOf } from '../../model/inventory/mutual.ts';
+import { ownMember, peerOf } from '../../model/inventory/mutual.ts';
 import { sightTitle } from '../views/sight-title.ts';
 import type { Alert } from './notices.ts';
 
@@ -90,7 +90,7 @@ function isReportedByPeer(
   cluster = '',
 ): boolean {
   return (
-    cluster === ownNode(inventory)?.cluster &&
+    cluster === ownMember(inventory)?.cluster &&
     clusters[peerOf(inventory, cluster)?.cluster ?? '']?.via != null &&
     clusters[cluster]?.endpoints.every(({ failure }) => failure === 'network') === true
   );

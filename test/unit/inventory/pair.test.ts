@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import { onHost, ownNode, peerOf } from '../../../lib/model/inventory/mutual.ts';
+import { onHost, ownMember, peerOf } from '../../../lib/model/inventory/mutual.ts';
 import { folder, problemsIn } from './folder.ts';
 
 const PLUG = (n: number): string => `{ shelly: { host: 10.0.0.${20 + n}, gen: 2 } }`;
@@ -48,8 +48,8 @@ const MUTUAL = 'pair: { nodes: [c1, c2], mutual: true }\n';
 
 test('a mutual pair needs no plugs, and an instance knows its node by the host name', (t) => {
   const inventory = loadInventory(folder(t, { 'a.yaml': node(1, 'manual') + MUTUAL, 'b.yaml': node(2) }));
-  assert.deepEqual(ownNode(onHost(inventory, 'pve2.home.arpa')), { cluster: 'c2', node: 'pve2' });
-  assert.equal(ownNode(onHost(inventory, 'laptop')), null);
+  assert.deepEqual(ownMember(onHost(inventory, 'pve2.home.arpa')), { cluster: 'c2', node: 'pve2' });
+  assert.equal(ownMember(onHost(inventory, 'laptop')), null);
   assert.deepEqual(peerOf(inventory, 'c2'), { cluster: 'c1', node: 'pve1' });
   // Only the members of an automatic pair are fenced unattended.
   assert.equal(inventory.clusters['c2']?.pair, undefined);

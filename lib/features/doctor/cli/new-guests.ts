@@ -3,7 +3,7 @@
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import type { Session } from '../../../cli/session.ts';
 import { addGuestsCommand, rememberGuests, unlistedGuests } from '../../../decide/unlisted-guests.ts';
-import { ownNode } from '../../../model/inventory/mutual.ts';
+import { ownMember } from '../../../model/inventory/mutual.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import { listed } from '../../../util/text.ts';
 
@@ -16,7 +16,7 @@ export async function announceNewGuests(
   for (const view of Object.values(observation.clusters)) {
     const { cluster } = view;
     // In a mutual pair, each instance announces the guests of its own node.
-    if (!view.quorate || cluster !== (ownNode(inventory)?.cluster ?? cluster)) continue;
+    if (!view.quorate || cluster !== (ownMember(inventory)?.cluster ?? cluster)) continue;
     const record = before.knownVmids?.[cluster];
     const known = [...(record?.listed ?? []), ...(record?.announced ?? [])];
     const guests = unlistedGuests(inventory, before, view).filter(

@@ -4,7 +4,7 @@ import { recordedEvents } from '../../../cli/event-log.ts';
 import type { Session } from '../../../cli/session.ts';
 import { valueIn } from '../../../inventory/edit.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
-import { ownNode } from '../../../model/inventory/mutual.ts';
+import { ownMember } from '../../../model/inventory/mutual.ts';
 import type { State } from '../../../model/state/state.ts';
 import { readDrillResults } from '../../../state/drill-results.ts';
 import { readRegularText } from '../../../util/read-file.ts';
@@ -45,7 +45,7 @@ export async function reportTrialWeek(
 ): Promise<void> {
   // In a mutual pair, each instance has recorded the outages of its own guests.
   const guests = manualFailoverGuests(inventory).filter(
-    ({ cluster }) => cluster === (ownNode(inventory)?.cluster ?? cluster),
+    ({ cluster }) => cluster === (ownMember(inventory)?.cluster ?? cluster),
   );
   const since = before.told[TRIAL_KEY];
   if (since === REPORTED || guests.length === 0) return;

@@ -5,7 +5,7 @@ import type { Gate } from '../../../model/decision.ts';
 import { ruleOf } from '../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
-import { ownNode } from '../../../model/inventory/mutual.ts';
+import { ownMember } from '../../../model/inventory/mutual.ts';
 import type { State } from '../../../model/state/state.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
@@ -51,7 +51,7 @@ export function earlyWarnings(
   unreachable: readonly string[] = [],
 ): EarlyWarning[] {
   const { guests, mutual } = inventory;
-  const own = ownNode(inventory)?.cluster;
+  const own = ownMember(inventory)?.cluster;
   // In a mutual pair, the instance that would fail the guest over warns, as long as it can.
   const hasPeer =
     mutual !== undefined && unreachable.length === 0 && !findings.some(({ id }) => id === 'instance-silent');
@@ -129,7 +129,7 @@ function isForInstance(
   inventory: Pick<Inventory, 'mutual'>,
   consequences: readonly Consequence[],
 ): boolean {
-  const own = ownNode(inventory)?.cluster;
+  const own = ownMember(inventory)?.cluster;
   const isFirst = inventory.mutual?.nodes[0].cluster === own;
   if (id === 'instance-silent' || id === 'drill-failed') return true;
   // An instance without guests has no notes in which the other one could see its inventory.

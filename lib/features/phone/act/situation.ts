@@ -12,7 +12,7 @@ import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { ownNode } from '../../../model/inventory/mutual.ts';
+import { ownMember } from '../../../model/inventory/mutual.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import type { NodeSituation } from '../decide/choices.ts';
 import { whyOutdated } from '../decide/codes.ts';
@@ -45,7 +45,7 @@ export function guestsOn({ inventory, state }: ActContext, place: string): Prote
 /** Those, and on one of two nodes its own guests that are down, since they may be waiting for that node. */
 export function guestsAffectedBy(context: ActContext, place: string): ProtectedGuest[] {
   const { inventory, state } = context;
-  const own = ownNode(inventory);
+  const own = ownMember(inventory);
   const { containers } = state.read();
   const down = (own === null ? [] : guestsOn(context, nodeKey(own))).filter(({ name }) => {
     const verdict = containers[name]?.verdict;

@@ -7,7 +7,7 @@ import { copyCommands } from '../../../../inventory/copy-command.ts';
 import { sharedDigest } from '../../../../inventory/digest.ts';
 import { fencesOf, nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
-import { memberName, ownNode, peerOf } from '../../../../model/inventory/mutual.ts';
+import { memberName, ownMember, peerOf } from '../../../../model/inventory/mutual.ts';
 import { formatAgo, HOUR_MS } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
@@ -33,7 +33,7 @@ export function checkInstances(context: DoctorContext): DoctorFinding[] {
         const text = 'the node is in a cluster, so it cannot be in a pair';
         return [finding('pair-unready', subject, text, 'remove pair from the inventory')];
       }
-      return member.cluster === ownNode(inventory)?.cluster
+      return member.cluster === ownMember(inventory)?.cluster
         ? []
         : [...checkOther(context, member, subject), ...checkPlug(context, member, subject)];
     }),
@@ -72,7 +72,7 @@ function checkOther(context: DoctorContext, other: Target, about: Subject): Doct
 function checkPlug({ inventory, facts }: DoctorContext, other: Target, about: Subject): DoctorFinding[] {
   const place = nodeKey(other);
   if (
-    ownNode(inventory) === null ||
+    ownMember(inventory) === null ||
     unverifiedFences(facts.state, place, fencesOf(inventory, other)).length === 0
   )
     return [];
@@ -90,7 +90,7 @@ export function unverifiedInstances(context: DoctorContext): NotVerified[] {
   const { inventory } = context;
   return protectedGuests(context).flatMap(({ guest, at }) => {
     const peer = peerOf(inventory, at?.cluster ?? guest.cluster);
-    if (peer === null || peer.cluster === ownNode(inventory)?.cluster) return [];
+    if (peer === null || peer.cluster === ownMember(inventory)?.cluster) return [];
     const name = memberName(inventory, peer.cluster);
     const unseen = guestsOn(context, peer).length === 0 ? 'whether it runs, its inventory and ' : '';
     const text = `ProxWarden on ${name} would perform the failover; to check ${unseen}its pause and error states, run \`proxwarden doctor\` on ${name}`;
@@ -103,7 +103,7 @@ export function withResponsibleNode(context: DoctorContext, found: DoctorFinding
   const { inventory } = context;
   if (inventory.mutual === undefined || found.kind !== 'container' || found.fix === null) return found;
   const at = protectedGuests(context).find(({ guest }) => guest.name === found.name)?.at;
-  const isElsewhere = at != null && at.cluster !== ownNode(inventory)?.cluster;
+  const isElsewhere = at != null && at.cluster !== ownMember(inventory)?.cluster;
   return isElsewhere && found.commands.some((command) => command.startsWith('proxwarden '))
     ? { ...found, fix: `on ${memberName(inventory, at.cluster)}, ${found.fix}` }
     : found;

@@ -1,7 +1,7 @@
 /** Predicts for the instance of a mutual pair that would act, whichever node `doctor` runs on. Pure. */
 
 import type { Inventory, ProtectedGuest } from '../../../../model/inventory/inventory.ts';
-import { asInstanceOn, memberName, ownNode } from '../../../../model/inventory/mutual.ts';
+import { asInstanceOn, memberName, ownMember } from '../../../../model/inventory/mutual.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { currentCopies, type Simulation } from './simulate.ts';
 
@@ -18,7 +18,7 @@ export function asActingInstance(
   const acting = inventory.mutual.nodes.find(({ cluster }) => (cluster === at) !== isNodeFailure);
   if (acting === undefined) return { inventory, supposed };
   // This host's pause and maintenance do not apply to the other instance.
-  const isOwn = acting.cluster === ownNode(inventory)?.cluster;
+  const isOwn = acting.cluster === ownMember(inventory)?.cluster;
   const state = isOwn ? supposed.state : { ...supposed.state, paused: null, maintenance: {} };
   return {
     inventory: asInstanceOn(inventory, acting),

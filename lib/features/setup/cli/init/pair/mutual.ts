@@ -9,7 +9,7 @@ import { printOut } from '../../../../../cli/terminal/print.ts';
 import { copyCommands } from '../../../../../inventory/copy-command.ts';
 import { findClone } from '../../../../../inventory/read/clone.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
-import { memberName, ownNode, peerOf } from '../../../../../model/inventory/mutual.ts';
+import { memberName, ownMember, peerOf } from '../../../../../model/inventory/mutual.ts';
 import { SERVICE_DIRS } from '../../../../../system/service-paths.ts';
 import { InputError } from '../../../../../util/errors.ts';
 import { listed, shellWord } from '../../../../../util/text.ts';
@@ -39,7 +39,8 @@ export async function mutualObstacle(
     return new InputError('the nodes are an automatic pair', {
       hint: 'remove pair from the inventory first',
     });
-  return ownNode(await onThisHost({ ...inventory, mutual: { nodes: [first, second] } }, invocation)) === null
+  return ownMember(await onThisHost({ ...inventory, mutual: { nodes: [first, second] } }, invocation)) ===
+    null
     ? new InputError(
         `a mutual pair runs on the nodes, and this machine is neither ${first.cluster} nor ${second.cluster}`,
         { hint: 'run `proxwarden init` on one of the nodes' },
@@ -126,7 +127,7 @@ async function chooseKeptGuests(
 export async function tellOtherNode(context: InitContext): Promise<void> {
   const { io } = context.invocation;
   const inventory = existingInventory(context);
-  const own = inventory === null ? null : ownNode(await onThisHost(inventory, context.invocation));
+  const own = inventory === null ? null : ownMember(await onThisHost(inventory, context.invocation));
   const peer = inventory === null || own === null ? null : peerOf(inventory, own.cluster);
   if (inventory === null || own === null || peer === null) return;
   const name = memberName(inventory, peer.cluster);
