@@ -6,7 +6,8 @@ import { memberName, otherMembers } from '../model/inventory/mutual.ts';
 import { listed } from '../util/text.ts';
 import { commandLineOf, type Invocation } from './command.ts';
 import type { CommonArgs } from './directories.ts';
-import { onThisHost, openEffectiveInventory, type Session } from './session.ts';
+import { onThisHost, openEffectiveInventory } from './open-inventory.ts';
+import type { Session } from './session.ts';
 import { printWarnings } from './terminal/print.ts';
 
 /** For a command that changes only this host's state, such as a pause. `condition` is appended to the advice. */

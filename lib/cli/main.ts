@@ -18,8 +18,8 @@ import { delegateToOwner } from './as-owner.ts';
 import type { CommandHelp, Invocation, RegisteredCommand } from './command.ts';
 import { withDebug } from './debug.ts';
 import { stateOfOpenOperations } from './local-state.ts';
+import { openInventory } from './open-inventory.ts';
 import { isDebug, reportError } from './report-error.ts';
-import { openInventory } from './session.ts';
 import type { Io } from './terminal/io.ts';
 
 /** An entry in the list of commands. The command is loaded when it runs. */

@@ -1,43 +1,32 @@
 /** Opens what a command works with: inventory, state, API clients and the reporter. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/slot-signal.ts';
 import { expectedVmids } from '../decide/copies/expected-vmids.ts';
-import { openCachedInventory, type OpenedInventory } from '../inventory/cache.ts';
 import { withPinnedFiles } from '../inventory/pin-files.ts';
-import { closestMatch, InventoryError } from '../inventory/problems.ts';
+import type { InventoryError } from '../inventory/problems.ts';
 import { findWorldWritable } from '../inventory/read/files.ts';
-import { nodeKey } from '../model/cluster/node-key.ts';
 import { isTransition, type Event, type Reporter } from '../model/events.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
-import { haveSameName, memberName, onHost, ownMember } from '../model/inventory/mutual.ts';
+import { memberName, ownMember } from '../model/inventory/mutual.ts';
 import type { Isolation } from '../model/state/own-node.ts';
 import { withGuestProbes } from '../observe/checks/guest-probes.ts';
 import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
 import { LineageCache } from '../observe/cluster/lineage-cache.ts';
 import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
-import { stateLocation } from '../state/directory/location.ts';
 import { forkState } from '../state/local-record.ts';
-import { thisProcess } from '../state/lock/owner.ts';
 import { openOperations } from '../state/operations.ts';
-import { openState } from '../state/store.ts';
-import { readablePath } from '../system/shared-files.ts';
 import { targetsWithLog } from '../tell/notify/cluster-log.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { usableOutbox } from '../tell/notify/outbox.ts';
 import { createReporter } from '../tell/progress/reporter.ts';
-import { InputError, rethrowUnlessExpected, StateError, NodeAsGuestError } from '../util/errors.ts';
-import { getOwn } from '../util/lists.ts';
-import { plainText } from '../util/text.ts';
+import { InputError } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 import { connectClusters } from './connect.ts';
-import { inventoryPath, stateDir, type CommonArgs } from './directories.ts';
+import { stateDir, type CommonArgs } from './directories.ts';
 import { recordEvents, toEventRecord } from './event-log.ts';
-import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
+import { lastValidSaver } from './last-valid.ts';
 import {
   findIsolation,
   openSharedState,
@@ -45,117 +34,16 @@ import {
   settleWithoutSession,
   updateRecord,
 } from './local-record.ts';
-import { aliasesOf, followRenames, whileNamesApply, withNamesIn, withStoredNames } from './renames.ts';
+import {
+  onThisHost,
+  openValidInventory,
+  warnIfBroken,
+  runDirsOf,
+  openInventoryFromArgs,
+} from './open-inventory.ts';
+import { followRenames, whileNamesApply, withStoredNames } from './renames.ts';
 import { withSavedAddresses } from './saved-addresses.ts';
 import { printWarnings } from './terminal/print.ts';
-
-/** Loads the inventory, from the cache if possible. Rejects with InventoryError. */
-export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
-  const { inventory, saveCache } = await openInventoryFromArgs(args, invocation);
-  saveCache();
-  return onThisHost(withNamesIn(stateDir(args, invocation), inventory, invocation), invocation);
-}
-
-/** This is not part of loading, since the cached inventory and its digest are the same on every host. */
-export async function onThisHost(inventory: Inventory, { runtime }: Invocation): Promise<Inventory> {
-  const machine = haveSameName(inventory) ? await runtime.machine?.() : undefined;
-  return onHost(inventory, (runtime.runner?.self ?? thisProcess()).host, machine?.addresses);
-}
-
-/**
- * Opens the inventory for pause and maintenance commands, which must always work: while the files are invalid, it uses
- * the last valid ones, with a warning. Rejects with InventoryError if there are none.
- */
-export async function openInventoryOrFallback(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
-  const { inventory, broken } = await openEffectiveInventory(args, invocation);
-  warnIfBroken(broken, invocation);
-  return onThisHost(inventory, invocation);
-}
-
-function warnIfBroken(broken: InventoryError | null, { io }: Invocation): void {
-  if (broken !== null) printWarnings(io, [brokenInventoryText(broken)]);
-}
-
-/** Describes the broken inventory in a sentence, with the place of the first problem. */
-export function brokenInventoryText({ problems: [first] }: InventoryError): string {
-  const where = first === undefined || first.line === 0 ? (first?.file ?? '') : `${first.file}:${first.line}`;
-  return `the inventory is invalid (${where}); ProxWarden uses the last valid one`;
-}
-
-type EffectiveInventory = Pick<OpenedInventory, 'inventory' | 'saveCache'> & {
-  /** Null: the files are valid. */
-  readonly broken: InventoryError | null;
-  readonly opened: OpenedInventory | null;
-};
-
-/**
- * The inventory, or its fallback while the files are invalid. Rejects with InventoryError if there is no last valid
- * one.
- */
-export async function openEffectiveInventory(
-  args: CommonArgs,
-  invocation: Invocation,
-): Promise<EffectiveInventory> {
-  const found = await openValidInventory(args, invocation);
-  return { ...found, inventory: withNamesIn(stateDir(args, invocation), found.inventory, invocation) };
-}
-
-async function openValidInventory(args: CommonArgs, invocation: Invocation): Promise<EffectiveInventory> {
-  try {
-    const opened = await openInventoryFromArgs(args, invocation);
-    return { ...opened, broken: null, opened };
-  } catch (error) {
-    if (!(error instanceof InventoryError)) throw error;
-    const last = await loadFallbackInventory(runDirsOf(args, invocation), invocation.runtime).catch(
-      (why: unknown) => {
-        if (!(why instanceof StateError)) throw why;
-        printWarnings(invocation.io, [`cannot use the last valid inventory: ${why.message}`]);
-        return null;
-      },
-    );
-    if (last === null || last.withdrawn) throw error;
-    return { inventory: last.inventory, saveCache: () => undefined, broken: error, opened: null };
-  }
-}
-
-/** The other names by which a command line may refer to guests. Renames are followed first, so that new names apply. */
-export async function openAliases(args: CommonArgs, invocation: Invocation): Promise<Map<string, string>> {
-  const { runtime, signal } = invocation;
-  try {
-    const dir = stateDir(args, invocation);
-    if (!existsSync(dir)) return new Map();
-    const { inventory } = await openInventoryFromArgs(args, invocation);
-    const state = openState(dir, runtime);
-    const operations = openOperations(dir, { clock: runtime.clock, ...runtime.runner });
-    if (args.dryRun !== true && findWorldWritable(inventory.dir) === null)
-      await followRenames(
-        inventory,
-        { state, operations },
-        { ...invocation, runtime: withPinnedFiles(runtime, inventory) },
-      );
-    return aliasesOf(inventory, state.read());
-  } catch (error) {
-    // A command that needs the inventory or the state reports this itself.
-    rethrowUnlessExpected(error, signal);
-    return new Map();
-  }
-}
-
-export function runDirsOf(args: CommonArgs, invocation: Invocation): RunDirs {
-  return { inventory: inventoryPath(args, invocation), state: stateDir(args, invocation) };
-}
-
-/** The bundler fills this in. Sources that Node runs directly have none, and use no inventory cache. */
-declare const PROXWARDEN_BUILD: string | undefined;
-const BUILD = typeof PROXWARDEN_BUILD === 'string' ? PROXWARDEN_BUILD : null;
-
-function openInventoryFromArgs(args: CommonArgs, invocation: Invocation): Promise<OpenedInventory> {
-  return openCachedInventory(readablePath(inventoryPath(args, invocation)), {
-    env: invocation.runtime.env,
-    file: join(stateLocation(stateDir(args, invocation)).local, 'inventory.json'),
-    build: BUILD,
-  });
-}
 
 /** Operations that start within this time share one message. */
 const NOTIFY_BATCH_MS = 1_000;
@@ -358,43 +246,4 @@ export async function openSession(
   };
   if (keepsRecord) await rejoin(session, notifier);
   return session;
-}
-
-/** The guests that the names and --cluster select. Throws InputError for a name that is not in the inventory. */
-export function selectGuests(
-  inventory: Inventory,
-  names: readonly string[],
-  cluster: string | undefined,
-): Set<string> | undefined {
-  for (const name of names) requireGuest(inventory, name);
-  if (cluster !== undefined && !Object.hasOwn(inventory.clusters, cluster))
-    throw new InputError(
-      `unknown cluster ${cluster} (the inventory has ${Object.keys(inventory.clusters).join(', ')})`,
-    );
-  if (names.length === 0 && cluster === undefined) return undefined;
-  const all = Object.values(inventory.guests).filter((c) => cluster === undefined || c.cluster === cluster);
-  return new Set(all.filter((c) => names.length === 0 || names.includes(c.name)).map((c) => c.name));
-}
-
-/** The guest with that name. Throws an InputError that lists the existing names. */
-export function requireGuest(inventory: Inventory, name: string): ProtectedGuest {
-  const guest = getOwn(inventory.guests, name);
-  if (guest === undefined) {
-    const names = Object.keys(inventory.guests);
-    const known = `the inventory has ${names.join(', ') || 'no guests'}`;
-    const nodes = [
-      ...Object.values(inventory.clusters).flatMap((c) =>
-        Object.keys(c.nodes).map((node) => ({ cluster: c.name, node })),
-      ),
-      ...Object.values(inventory.guests).flatMap((each) => each.nodes),
-    ];
-    if (nodes.some((at) => name === at.node || name === nodeKey(at)))
-      throw new NodeAsGuestError(`${name} is a node, not a guest (${known})`, name);
-    const suggestion = closestMatch(name, names);
-    throw new InputError(
-      `unknown guest ${plainText(name, 80)} (${known})`,
-      suggestion === undefined ? {} : { hint: `did you mean ${suggestion}?` },
-    );
-  }
-  return guest;
 }

@@ -38,7 +38,8 @@ import { versionWarnings } from '../tell/views/versions.ts';
 import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 import { stateDir, type CommonArgs } from './directories.ts';
-import { selectGuests, onThisHost, openEffectiveInventory } from './session.ts';
+import { onThisHost, openEffectiveInventory } from './open-inventory.ts';
+import { selectGuests } from './select-guests.ts';
 
 /** How many ended operations are listed, newest last. */
 const RECENT_OPERATIONS = 5;

@@ -8,7 +8,7 @@ import { InputError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { directoryArgs, stateDir } from '../directories.ts';
-import { openEffectiveInventory, openAliases } from '../session.ts';
+import { openEffectiveInventory, openAliases } from '../open-inventory.ts';
 
 type Flags = Readonly<Record<string, unknown>>;
 

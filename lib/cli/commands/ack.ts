@@ -16,7 +16,9 @@ import { formatAgo } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
-import { requireGuest, openInventoryOrFallback, withSession } from '../session.ts';
+import { openInventoryOrFallback } from '../open-inventory.ts';
+import { requireGuest } from '../select-guests.ts';
+import { withSession } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
 import { confirm } from './fence.ts';
 

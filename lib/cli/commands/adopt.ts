@@ -9,7 +9,8 @@ import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { withSession, requireGuest } from '../session.ts';
+import { requireGuest } from '../select-guests.ts';
+import { withSession } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
 import { prompterFor } from '../terminal/prompt.ts';
 

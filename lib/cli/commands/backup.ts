@@ -25,7 +25,8 @@ import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
 import { forEachGuest } from '../each-guest.ts';
 import { guestsOfThisInstance } from '../instances.ts';
-import { requireGuest, withSession, type Session } from '../session.ts';
+import { requireGuest } from '../select-guests.ts';
+import { withSession, type Session } from '../session.ts';
 import { printOut, printResult, printPreviews } from '../terminal/print.ts';
 
 const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];

@@ -20,6 +20,7 @@ import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode 
 import { formatDuration } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
+import { runDirsOf, openEffectiveInventory } from '../open-inventory.ts';
 import { captureLog } from '../run/capture-log.ts';
 import { ChangeLog } from '../run/change-log.ts';
 import { watchConfirmations } from '../run/confirmations.ts';
@@ -39,7 +40,8 @@ import {
 import { runOnce } from '../run/run-once.ts';
 import { onlyTurn, type IterationResult, type Turn } from '../run/series.ts';
 import { withSavedAddresses } from '../saved-addresses.ts';
-import { runDirsOf, selectGuests, withSession, openEffectiveInventory, type Session } from '../session.ts';
+import { selectGuests } from '../select-guests.ts';
+import { withSession, type Session } from '../session.ts';
 import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 
 interface RunArgs extends CommonArgs {

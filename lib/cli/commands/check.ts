@@ -14,7 +14,8 @@ import { statusList, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { selectGuests, withSession } from '../session.ts';
+import { selectGuests } from '../select-guests.ts';
+import { withSession } from '../session.ts';
 import { printWarnings } from '../terminal/print.ts';
 
 interface CheckArgs extends CommonArgs {

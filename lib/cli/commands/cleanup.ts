@@ -25,7 +25,8 @@ import {
   type Selection,
 } from '../cleanup/guest-cleanup.ts';
 import type { Invocation } from '../command.ts';
-import { requireGuest, withSession, type Session } from '../session.ts';
+import { requireGuest } from '../select-guests.ts';
+import { withSession, type Session } from '../session.ts';
 import { printFailure, printOut, toCommandFailure } from '../terminal/print.ts';
 import { prompterFor } from '../terminal/prompt.ts';
 

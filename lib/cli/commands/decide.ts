@@ -19,7 +19,8 @@ import { EXIT, InconclusiveError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { isActionable, planLine } from '../move/move.ts';
-import { selectGuests, openInventory } from '../session.ts';
+import { openInventory } from '../open-inventory.ts';
+import { selectGuests } from '../select-guests.ts';
 import { printDryRun, printOut, printWarnings } from '../terminal/print.ts';
 
 const UNCOUNTED = 'no failures have been counted yet; run `proxwarden check --count` to count them';

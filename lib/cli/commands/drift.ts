@@ -13,7 +13,8 @@ import { EXIT, InconclusiveError, InputError, type ExitCode } from '../../util/e
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { editInventory, whyNotEditable } from '../edit-inventory.ts';
-import { selectGuests, openInventory } from '../session.ts';
+import { openInventory } from '../open-inventory.ts';
+import { selectGuests } from '../select-guests.ts';
 import { printOut, printErr } from '../terminal/print.ts';
 
 interface DriftArgs extends CommonArgs {

@@ -22,7 +22,9 @@ import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts
 import { moveSeveral } from '../move/move-several.ts';
 import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
 import { executePlan, saveDryRunPlan } from '../move/saved-plans.ts';
-import { brokenInventoryText, requireGuest, withSession, type Session } from '../session.ts';
+import { brokenInventoryText } from '../open-inventory.ts';
+import { requireGuest } from '../select-guests.ts';
+import { withSession, type Session } from '../session.ts';
 import { printErr, printOut, printWarnings, printResult } from '../terminal/print.ts';
 import { requesterOf, type RequesterArgs } from '../user-name.ts';
 

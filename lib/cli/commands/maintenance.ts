@@ -25,7 +25,8 @@ import { parseEndTime } from '../arguments/end-time.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
-import { requireGuest, openInventoryOrFallback } from '../session.ts';
+import { openInventoryOrFallback } from '../open-inventory.ts';
+import { requireGuest } from '../select-guests.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
 

@@ -12,8 +12,8 @@ import { EXIT, FailedError, InputError, messageOf, type ExitCode } from '../../u
 import { formatAgo } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
+import { openInventory } from '../open-inventory.ts';
 import { withSavedAddresses } from '../saved-addresses.ts';
-import { openInventory } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
 import { askYesNo, prompterFor } from '../terminal/prompt.ts';
 

@@ -6,7 +6,8 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { requireGuest, withSession } from '../session.ts';
+import { requireGuest } from '../select-guests.ts';
+import { withSession } from '../session.ts';
 import { printResult } from '../terminal/print.ts';
 
 interface RestoreArgs extends CommonArgs {

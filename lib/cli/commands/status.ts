@@ -13,7 +13,7 @@ import {
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { brokenInventoryText } from '../session.ts';
+import { brokenInventoryText } from '../open-inventory.ts';
 import { readStatus, statusExitCode } from '../status.ts';
 import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 import { watchStatus } from '../terminal/watch.ts';

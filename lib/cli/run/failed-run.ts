@@ -29,7 +29,8 @@ import { InputError, ProxwardenError, StateError } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { loadFallbackInventory } from '../last-valid.ts';
-import { openEffectiveInventory, runDirsOf, type Session } from '../session.ts';
+import { openEffectiveInventory, runDirsOf } from '../open-inventory.ts';
+import type { Session } from '../session.ts';
 import { printWarnings } from '../terminal/print.ts';
 
 type Changes = ReturnType<typeof reconcileAlerts>;

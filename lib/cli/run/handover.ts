@@ -13,7 +13,8 @@ import { pollUntil } from '../../util/poll.ts';
 import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { type CommonArgs, directoryFlags } from '../directories.ts';
-import { openEffectiveInventory, withSession, type Session } from '../session.ts';
+import { openEffectiveInventory } from '../open-inventory.ts';
+import { withSession, type Session } from '../session.ts';
 
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
 

@@ -2,7 +2,8 @@
 
 import type { Invocation } from '../../../cli/command.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
-import { selectGuests, openInventory } from '../../../cli/session.ts';
+import { openInventory } from '../../../cli/open-inventory.ts';
+import { selectGuests } from '../../../cli/select-guests.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { loadInventory } from '../../../inventory/load.ts';
 import { readInventoryVersion } from '../../../inventory/read/git-version.ts';

@@ -2,7 +2,8 @@
 
 import type { Invocation } from '../../../cli/command.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
-import { selectGuests, openInventory } from '../../../cli/session.ts';
+import { openInventory } from '../../../cli/open-inventory.ts';
+import { selectGuests } from '../../../cli/select-guests.ts';
 import { printWarnings } from '../../../cli/terminal/print.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, type ExitCode } from '../../../util/errors.ts';

@@ -6,14 +6,16 @@
 import { busyGuests } from '../../../act/operation/running.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
-import { onThisHost, openEffectiveInventory, type Session } from '../../../cli/session.ts';
+import { onThisHost, openEffectiveInventory } from '../../../cli/open-inventory.ts';
+import type { Session } from '../../../cli/session.ts';
 import { stampOf } from '../../../model/cluster/notes-block.ts';
 import { readBlock, writeBlock } from '../../../state/datacenter-notes.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { openState } from '../../../state/store.ts';
 import { EXIT, type ExitCode } from '../../../util/errors.ts';
 import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
-import { buildReport, type Report, type ReportInput } from '../tell/model.ts';
+import { buildReport } from '../tell/build-report.ts';
+import type { Report, ReportInput } from '../tell/model.ts';
 import { notesBlock } from '../tell/notes.ts';
 
 const LOCK_WAIT_MS = 30_000;

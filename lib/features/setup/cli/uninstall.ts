@@ -3,7 +3,7 @@
 import type { Invocation } from '../../../cli/command.ts';
 import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { warnThatStateIsLocal } from '../../../cli/instances.ts';
-import { openInventory } from '../../../cli/session.ts';
+import { openInventory } from '../../../cli/open-inventory.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { installedDirs, SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';

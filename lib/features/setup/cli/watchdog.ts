@@ -4,7 +4,7 @@ import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster } from '../../../cli/connect.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
 import { editInventory, whyNotEditable, type FileEdit } from '../../../cli/edit-inventory.ts';
-import { openInventory } from '../../../cli/session.ts';
+import { openInventory } from '../../../cli/open-inventory.ts';
 import { printErr } from '../../../cli/terminal/print.ts';
 import { watchdogNodes } from '../../../decide/nodes/watchdog.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';

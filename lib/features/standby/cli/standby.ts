@@ -3,7 +3,8 @@
 import type { Invocation } from '../../../cli/command.ts';
 import type { CommonArgs } from '../../../cli/directories.ts';
 import { forEachGuest } from '../../../cli/each-guest.ts';
-import { requireGuest, withSession, type Session } from '../../../cli/session.ts';
+import { requireGuest } from '../../../cli/select-guests.ts';
+import { withSession, type Session } from '../../../cli/session.ts';
 import { printOut, printWarnings, printPreviews } from '../../../cli/terminal/print.ts';
 import { blockerFromLocks, standbyOverview } from '../../../decide/standby/overview.ts';
 import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';

@@ -1,7 +1,8 @@
 /** A report of a small company's cluster: mostly healthy, with some problems and some hostile text. */
 
 import { decide } from '../../../../lib/decide/decide.ts';
-import { buildReport, type Report, type ReportInput } from '../../../../lib/features/report/tell/model.ts';
+import { buildReport } from '../../../../lib/features/report/tell/build-report.ts';
+import type { Report, ReportInput } from '../../../../lib/features/report/tell/model.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import { healthyInventory, visit, type Patient } from '../../doctor/clinic.ts';

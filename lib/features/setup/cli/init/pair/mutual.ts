@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { connectCluster } from '../../../../../cli/connect.ts';
 import { SYSTEM_DIRS } from '../../../../../cli/directories.ts';
 import { editInventory, type FileEdit } from '../../../../../cli/edit-inventory.ts';
-import { onThisHost } from '../../../../../cli/session.ts';
+import { onThisHost } from '../../../../../cli/open-inventory.ts';
 import { printOut } from '../../../../../cli/terminal/print.ts';
 import { copyCommands } from '../../../../../inventory/copy-command.ts';
 import { findClone } from '../../../../../inventory/read/clone.ts';
