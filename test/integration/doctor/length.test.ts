@@ -81,6 +81,10 @@ for (const nodes of [
     await home.step('kill pve2');
     await home.minutes(1);
     const outage = await outputOf(home, 'doctor');
-    assert.doesNotMatch(outage, /--state DIR/);
+    assert.doesNotMatch(
+      outage,
+      /--state DIR|check-and-failover restores quorum|no failover can be predicted/,
+    );
+    assert.match(outage, /^pve2 is down [^$]*\$ proxwarden failover --node pve2$/m);
     assert.match(outage, /^(FAIL|WARN) /m);
   });

@@ -46,13 +46,14 @@ export function doctorReport(diagnosis: Diagnosis, columns: number, now: number)
   return blocks.join('\n\n');
 }
 
-export function summaryLine({ findings, blind }: Diagnosis): string {
+export function summaryLine({ findings, blind, consequences }: Diagnosis): string {
   // Counts the blocks that the report shows, each of which may name several subjects.
   const count = (level: FindingLevel): number =>
     groupedFindings(findings.filter((f) => f.level === level)).length;
   const [fails, warns, notes] = [count('fail'), count('warn'), count('note')];
   const some = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
-  if (blind) return 'No cluster is reachable with quorum, so no failover can be predicted.';
+  if (blind && consequences.length === 0)
+    return 'No cluster is reachable with quorum, so no failover can be predicted.';
   return fails + warns === 0
     ? `No problems found (${some(notes, 'note')}).`
     : `${some(fails, 'failure')}, ${some(warns, 'warning')}, ${some(notes, 'note')}.`;

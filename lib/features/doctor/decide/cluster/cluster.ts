@@ -72,12 +72,17 @@ function checkVisibility(
   // In these cases a finding about the token or the endpoints already explains the problem.
   if (facts.credentialProblem !== null || facts.endpoints.every((e) => !e.ok)) return [];
   const why = context.facts.observation.clusters[name]?.problems ?? [];
+  const text = `no node with quorum responds: ${why.join('; ') || 'no endpoint has quorum'}`;
+  const leftAlone = context.facts.observation.clusters[name]?.leftAlone;
+  // A node that runs ProxWarden itself never continues alone without an operator.
+  if (leftAlone?.isHost === true)
+    return [finding('cluster-unseen', about, text, 'to see the next step, run:', ['proxwarden status'])];
   return [
     finding(
       'cluster-unseen',
       about,
-      `no node with quorum responds: ${why.join('; ') || 'no endpoint has quorum'}`,
-      context.facts.observation.clusters[name]?.leftAlone === undefined
+      text,
+      leftAlone === undefined
         ? 'no failover is possible without quorum; on a node, run:'
         : 'check-and-failover restores quorum when a failover needs it; on a node, run:',
       ['pvecm status'],
