@@ -179,6 +179,8 @@ export type ShellCommand =
   | { readonly kind: 'leave-pool'; readonly vmid: number }
   /** Prints the guests that start with the node according to its own configs, one per line: `CT 101 (web)`. */
   | { readonly kind: 'list-onboot' }
+  /** Prints the volumes of a vmid on these storages, each at the start of a line. */
+  | { readonly kind: 'list-volumes'; readonly vmid: number; readonly storages: readonly string[] }
   /**
    * Prints the node's boot time (`booted`, epoch seconds by its own clock), its uptime in seconds (`up`), and where the
    * votes come from (`votes`: `nodes`, `two-node`, `device`).

@@ -253,6 +253,14 @@ done
 ended 0
 `;
 
+/** Arguments: the vmid, the storages. */
+const LIST_VOLUMES = `
+vmid=$1
+shift
+for storage; do pvesm list "$storage" --vmid "$vmid" || ended $?; done
+ended 0
+`;
+
 /** A QDevice counts as a vote even if it can't vote, and with `two_node: 1` a node waits for the other one. */
 const VOTES = `
 votes=nodes
@@ -352,6 +360,8 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       return call(`${QUORUM}${DISCARD_RESTORE}`, String(order.vmid));
     case 'list-onboot':
       return call(LIST_ONBOOT);
+    case 'list-volumes':
+      return call(LIST_VOLUMES, String(order.vmid), ...order.storages);
     case 'ask-boot':
       return call(`${VOTES}${READ_BOOT}`);
     case 'lower-votes':

@@ -118,12 +118,12 @@ async function findWayBack(
       `it is not on the target node ${to.node}`,
       `run \`proxwarden cleanup ${name} --now\` to delete it`,
     );
-  const [api, detail] = [context.apis.get(cluster), detailOfCopy(observation, over)];
+  const detail = detailOfCopy(observation, over);
   // The reads age while other guests are planned. That must not cost the vmid, since the overwrite repeats them.
   const readAt = Math.min(detail?.readAt ?? view.at, view.at + MAX_READ_AGE_MS);
   const [replacement, missing] = await Promise.all([
     readReplacement(context, known, over, readAt),
-    api === undefined || detail === undefined ? null : readMissingDisks(api, detail, context.signal),
+    readMissingDisks(context, view, detail),
   ]);
   if ('obstacle' in replacement) return kept(over, replacement.obstacle, null);
   const isGivenUp = consent?.acceptedLosses.includes(LOST_DISKS) === true;
@@ -146,8 +146,11 @@ async function withoutDisks(
   const { cluster, node } = original;
   if (!isGivenUp || context.inventory.clusters[cluster]?.shell == null)
     return {
-      why: `${node} does not list ${listed(missing ?? ['its disks'], Infinity)}`,
-      fix: `if that storage is only unmounted, mount it; ${lostDisksAdvice(context, guest, original)}`,
+      why:
+        missing === null
+          ? 'only root can set its config aside'
+          : `${node} does not list ${listed(missing, Infinity)}`,
+      fix: `if its storage is only unmounted, mount it; ${lostDisksAdvice(context, guest, original)}`,
       by: 'accepted-loss',
       isRequired: true,
     };

@@ -71,7 +71,7 @@ export async function archiveOriginal(
     rethrowUnlessRequestFailed(error, context.signal);
     const next =
       plan.mayLackDisks === true
-        ? `${otherwise}; ${lostDisksAdvice(context, context.guest, original)}`
+        ? `${lostDisksAdvice(context, context.guest, original)}; otherwise ${otherwise}`
         : otherwise;
     throw new FailedError(`${isKept}, because its backup failed (${messageOf(error)}); ${next}`, {
       cause: error,

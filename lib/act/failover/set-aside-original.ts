@@ -4,12 +4,13 @@ import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { whyNotRemovable } from '../../decide/leftovers/cleanup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Copy, FailoverAction } from '../../model/decision.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { readMissingDisks } from '../../observe/cluster/missing-disks.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
+import type { OperationContext, Step } from '../operation/steps.ts';
 import { SET_ASIDE_STEP, setConfigAside } from '../original/set-aside.ts';
 
 export function setAsideSteps({ ownVmid }: FailoverAction): Step[] {
@@ -18,17 +19,24 @@ export function setAsideSteps({ ownVmid }: FailoverAction): Step[] {
 }
 
 async function setAside(context: OperationContext, original: Copy): Promise<StepNote> {
-  const { guest, inventory, runtime, signal } = context;
+  const { guest, inventory, runtime } = context;
   const observation = await observeGuestFresh(context, guest, { backups: false, services: false });
   const state = context.state.read();
   const copies = copiesOf(guest, observation, state.containers[guest.name]);
   // If another guest has the vmid by now, the restore refuses it.
   if (!copies.superseded.some((old) => isSameLocation(old, original) && old.epoch === original.epoch))
     return { note: 'its config is already gone', result: 'skipped' };
-  const api = await quorateApi(context, original.cluster);
   const why =
     whyNotRemovable({ guest, copies, observation, inventory, state, now: runtime.clock.now() }, original) ??
-    ((await readMissingDisks(api, original, signal))?.length === 0 ? 'its disks are back' : null);
+    ((
+      await readMissingDisks(
+        context,
+        observation.clusters[original.cluster],
+        detailOfCopy(observation, original),
+      )
+    )?.length === 0
+      ? 'its disks are back'
+      : null);
   if (why !== null) throw new BlockedError(`${guest.name}: cannot replace ${copyName(original)}: ${why}`);
   return setConfigAside(context, original);
 }

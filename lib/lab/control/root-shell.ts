@@ -93,6 +93,8 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
         remove: third.match(/.+/g) ?? [],
         add: fourth.match(/.+/g) ?? [],
       };
+    case 'list-volumes':
+      return { kind, vmid: Number(first), storages: args.slice(1) };
     case 'read-paths':
       return { kind, paths: args };
     case 'stop-task':

@@ -45,6 +45,12 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return ended(0);
     case 'list-onboot':
       return listOnboot(world, node);
+    case 'list-volumes': {
+      const own = world.storages.disks.filter(
+        (disk) => disk.vmid === order.vmid && (disk.node ?? node) === node,
+      );
+      return ended(0, own.map(({ volid }) => volid).join('\n'));
+    }
     case 'ask-boot': {
       const { bootedAt } = nodes.get(node);
       // Unscaled clock time, like `booted`: the lab's speed does not increase the node's uptime.

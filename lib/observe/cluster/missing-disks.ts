@@ -1,33 +1,31 @@
-/** Compares a guest's config with the volumes that its node lists. */
+/** Compares a guest's config with the volumes that its node lists. Proxmox VE hides those from the token of `init`. */
 
-import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import { ownerOfVolume, storageOf } from '../../model/cluster/volid.ts';
-import type { PveReads } from '../../pve/api.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { areDisksHidden } from './old-disks.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { hostIn } from '../../util/url.ts';
+import { shellOutput, type ShellReadDeps } from '../nodes/shell-reads.ts';
 
-/** The guest's own volumes that are not listed; null: that is unknown, because a read has failed or is not allowed. */
+/** The guest's own volumes that are not listed; null: that is unknown, because there is no root shell or a read has failed. */
 export async function readMissingDisks(
-  api: PveReads,
-  { node, vmid, config }: Pick<GuestDetail, 'node' | 'vmid'> & Partial<Pick<GuestDetail, 'config'>>,
-  signal: AbortSignal | undefined,
+  { inventory, runtime, signal }: Omit<ShellReadDeps, 'cluster'> & { readonly inventory: Inventory },
+  view: ClusterView | undefined,
+  guest: GuestDetail | undefined,
 ): Promise<string[] | null> {
-  try {
-    const { mounts } = config ?? (await api.guestDetail(node, vmid, { signal })).config;
-    const own = mounts.flatMap(({ kind, source }) =>
-      kind === 'volume' && ownerOfVolume(source) === vmid ? [source] : [],
-    );
-    const storages = [...new Set(own.map(storageOf))];
-    const lists = await Promise.all(storages.map((storage) => api.volumes(node, storage, vmid, { signal })));
-    const present = new Set(lists.flat().map(({ volid }) => withoutBase(volid)));
-    const missing = own.filter((volid) => !present.has(withoutBase(volid)));
-    if (missing.length === 0) return [];
-    const privileges = await api.inspect.privileges({ signal });
-    return missing.some((volid) => areDisksHidden(privileges, storageOf(volid), vmid)) ? null : missing;
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-    return null;
-  }
+  const cluster = inventory.clusters[view?.cluster ?? ''];
+  if (cluster === undefined || view?.via == null || guest === undefined) return null;
+  const { node, vmid, config } = guest;
+  const own = config.mounts.flatMap(({ kind, source }) =>
+    kind === 'volume' && ownerOfVolume(source) === vmid ? [source] : [],
+  );
+  const output = await shellOutput(
+    { cluster, runtime, signal },
+    { node, host: view.nodes.find(({ name }) => name === node)?.ip ?? hostIn(view.via) },
+    { kind: 'list-volumes', vmid, storages: [...new Set(own.map(storageOf))] },
+  );
+  if (output === null) return null;
+  const present = new Set(output.match(/^\S+/gm)?.map(withoutBase));
+  return own.filter((volid) => !present.has(withoutBase(volid)));
 }
 
 /** The volid of a linked clone may or may not name its template. */

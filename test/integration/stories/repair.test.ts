@@ -5,8 +5,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { z } from 'zod';
+import { withSession } from '../../../lib/cli/session.ts';
+import { nameLeftovers } from '../../../lib/features/setup/cli/leftovers.ts';
 import { withHostKeys } from '../../../lib/features/setup/install/ssh-key.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import type { ShellRequest, ShellResult } from '../../../lib/model/runtime.ts';
+import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
+import { runners } from '../../scenarios/harness/runner.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
@@ -23,7 +28,6 @@ async function afterOutage(t: TestContext, { size = 3, shell = 'shell: local', b
   const world = WorldFile.parse({
     onNodes: shell === 'shell: local',
     nodes: [...nodes, 'pve4'],
-    guestRights: ['VM.Config.Disk'],
     containers: [{ vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] }],
     vms: [{ vmid: 201, name: 'hass', node: 'pve1', serves: ['http 10.0.0.201:80'] }],
     backups: [101, 201].map((vmid) => ({ vmid, age: '1h' })),
@@ -84,6 +88,16 @@ guests:
   return { stage, dir, play, pins, column, aside: () => stage.lab.files('proxwarden/retired').length };
 }
 
+/** `respond` returns null for the requests that the lab handles. */
+function interceptShell(stage: Stage, respond: (request: ShellRequest) => ShellResult | null): void {
+  const { program } = stage;
+  stage.program = (start) => {
+    const shell = async (request: ShellRequest): Promise<ShellResult> =>
+      respond(request) ?? start.runtime.shell(request);
+    return program({ ...start, runtime: { ...start.runtime, shell } });
+  };
+}
+
 test('a failback to a new data disk needs the loss by name, and overwrites nothing', async (t) => {
   const { play, aside } = await afterOutage(t);
   await play(
@@ -111,7 +125,9 @@ test('disks that are listed are archived despite the flag; those that cannot be 
   );
   assert.equal(aside(), 0);
   const { length } = stage.lab.volumes('pve1', 201);
-  await play('always /GET .*local.content.*201/ answers 500 no such volume group');
+  interceptShell(stage, ({ order }) =>
+    order.kind === 'list-volumes' ? { kind: 'ended', exitCode: 5, output: 'no such volume group' } : null,
+  );
   await play('run failback hass --accept-loss disks', ...AT_HOME);
   assert.deepEqual([aside(), stage.lab.volumes('pve1', 201).length], [1, 2 * length]);
 });
@@ -175,20 +191,38 @@ test('the new host key comes from /etc/pve, through another node', async (t) => 
   });
   await play('pvecm delnode pve1', ...joining('pve1'));
   const known = (): string => readFileSync(join(dir, 'known_hosts'), 'utf8');
-  const { program } = stage;
-  stage.program = (start) => {
-    const shell: typeof start.runtime.shell = async (request) => {
-      const { node, order } = request;
-      if (node === 'pve1' && !known().includes('AAAAnew'))
-        return { kind: 'not-sent', why: 'Host key verification failed' };
-      return order.kind === 'read-config' && order.path === 'nodes/pve1/ssh_known_hosts'
-        ? { kind: 'ended', exitCode: 0, output: 'sum  -\npve1 ssh-rsa AAAAnew' }
-        : start.runtime.shell(request);
-    };
-    return program({ ...start, runtime: { ...start.runtime, shell } });
-  };
+  interceptShell(stage, ({ node, order }) => {
+    if (node === 'pve1' && !known().includes('AAAAnew'))
+      return { kind: 'not-sent', why: 'Host key verification failed' };
+    return order.kind === 'read-config' && order.path === 'nodes/pve1/ssh_known_hosts'
+      ? { kind: 'ended', exitCode: 0, output: 'sum  -\npve1 ssh-rsa AAAAnew' }
+      : null;
+  });
   await play(...INIT, 'expect said /boot hold is installed on pve1/');
   assert.equal(known(), '10.0.0.12 ssh-ed25519 AAAAother\n10.0.0.11 ssh-rsa AAAAnew\n');
+});
+
+test('the last removal names the deploy key, old copies, their backups and the backup job', async (t) => {
+  const { stage, dir, play } = await afterOutage(t);
+  writeFileSync(join(stage.folder, 'deploy-key'), '');
+  await play(
+    'api POST /cluster/backup id=proxwarden all=1 storage=nas schedule=21:00',
+    'revive pve1',
+    'wait 40s',
+  );
+  // Only this part of the command, since the rest would change the service of this machine.
+  const args = { inventory: dir, state: ON_CLUSTER, json: false, logLevel: 'info' } as const;
+  stage.program = (start) =>
+    runners.run(start.runner, () => withSession(args, start, {}, nameLeftovers).then(() => 0));
+  await play('run uninstall');
+  for (const named of [
+    /deploy-key/,
+    /web: CT 101 on pve1 .in use: CT 1000101/,
+    /hass: .*201/,
+    /backup.proxwarden/,
+    /web: (1 of vmid 101|nas:backup)/,
+  ])
+    assert.match(stage.log.recent(), named);
 });
 
 test('a hashed entry of the host is replaced, and that of another host is kept', () => {

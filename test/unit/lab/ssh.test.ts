@@ -39,6 +39,7 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
     add: [],
   },
   'list-onboot': { kind: 'list-onboot' },
+  'list-volumes': { kind: 'list-volumes', vmid: 101, storages: ['local', 'tank'] },
   'ask-boot': { kind: 'ask-boot' },
   'lower-votes': { kind: 'lower-votes', bootedAt: 1_766_000_000_000 },
   'ask-copy': {

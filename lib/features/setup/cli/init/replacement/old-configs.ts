@@ -11,6 +11,7 @@ import {
 } from '../../../../../decide/leftovers/lost-disks.ts';
 import { guestLabel } from '../../../../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../../../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../../../../model/cluster/node-online.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { readMissingDisks } from '../../../../../observe/cluster/missing-disks.ts';
 import { BlockedError } from '../../../../../util/errors.ts';
@@ -65,9 +66,10 @@ async function whyLost(
 ): Promise<string | null> {
   const { node, vmid } = place;
   if (!view.nodes.some(({ name }) => name === node)) return `${node} has left the cluster`;
-  const missing = mayLackDisks.includes(node)
-    ? await readMissingDisks(api, { node, vmid }, session.signal)
-    : null;
+  const missing =
+    mayLackDisks.includes(node) && apiResponds(view, node)
+      ? await readMissingDisks(session, view, await api.guestDetail(node, vmid, { signal: session.signal }))
+      : null;
   return missing === null || missing.length === 0
     ? null
     : `${node} does not list ${listed(missing, Infinity)}`;
