@@ -96,6 +96,20 @@ test('an abandoned lock expires, the block is renewed hourly, and only the log w
   assert.match(stage.clusterLog.at(-1) ?? '', /pve1/);
 });
 
+test('the predictions wait for the second node’s installation, and follow its service', async (t) => {
+  const { play, runOn, rows } = await enabled(t, 2);
+  const web = (): string => rows().find((row) => row.startsWith('|web|')) ?? '';
+  await runOn('pve2', 'uninstall');
+  await play('cron on pve1, 1 times', 'join', 'join');
+  assert.equal(web(), '|web|up|pve1|');
+  await play(2);
+  assert.equal(web(), '|web|up|pve1|TIME|you confirm the failover|');
+  await play('wait 1h', 'cron on pve1, 4 times', 'join', 'wait 1h', 'cron on pve1, 1 times', 'join', 'join');
+  assert.match(web(), /not protected/);
+  await play(2);
+  assert.equal(web(), '|web|up|pve1|TIME|you confirm the failover|');
+});
+
 test('damaged markers and a full file are left alone, notified once, and fail no run', async (t) => {
   const { play, stage, read, write } = await enabled(t, 2);
   await play(1);

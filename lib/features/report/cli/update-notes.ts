@@ -7,7 +7,7 @@ import { stampOf } from '../../../model/cluster/notes-block.ts';
 import type { State } from '../../../model/state/state.ts';
 import { readBlock, removeBlock, writeBlock, type LockWait } from '../../../state/datacenter-notes.ts';
 import { readMembership } from '../../../state/directory/members.ts';
-import { lastPollOn } from '../../../state/installed-nodes.ts';
+import { installedNodes, lastPollOn } from '../../../state/installed-nodes.ts';
 import { isSharedByNodes } from '../../../state/local-record.ts';
 import { requiredActions } from '../../../tell/views/action-required.ts';
 import { sha256Hex } from '../../../util/cache-file.ts';
@@ -60,16 +60,20 @@ export async function updateNotes(session: Session, run: FinishedRun): Promise<v
 
 function isWriter(state: State, now: number): boolean {
   const { node, online } = readMembership();
-  return !online.some(
-    (other) => other < node && Math.abs(now - (lastPollOn(state, other) ?? 0)) < TAKEOVER_MS,
-  );
+  return !pollingNodes(state, now).some((other) => other < node && online.includes(other));
+}
+
+function pollingNodes(state: State, now: number): string[] {
+  return installedNodes(state).filter((node) => Math.abs(now - (lastPollOn(state, node) ?? 0)) < TAKEOVER_MS);
 }
 
 async function renewIfDue(session: Session, run: FinishedRun, wait: LockWait): Promise<void> {
   const { runtime, args, invocation } = session;
   const { clock } = wait;
+  // `init` starts the first node before the others, and until then its guests would appear unprotected.
+  const isInstalling = installedNodes(run.state).length === 1 && readMembership().online.length > 1;
   // The requests for backups and predictions must not compete with a failover.
-  const mayInspect = run.busy.size === 0 && isSettled(run, clock.now());
+  const mayInspect = !isInstalling && run.busy.size === 0 && isSettled(run, clock.now());
   const digest = digestOf(session, run, mayInspect);
   // The stamp is in the file, because a save in the web interface can bring an old block back.
   const stamp = stampOf(readBlock());
@@ -94,6 +98,7 @@ function digestOf(
   const facts = [
     inventory.digest,
     mayInspect,
+    pollingNodes(stored, observation.at),
     Object.values(observation.clusters).map(({ nodes }) =>
       nodes.flatMap(({ name, online }) => (online ? [name] : [])).toSorted(),
     ),
