@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { decideOwnVmid, replacesRetiredCopy } from '../../../../lib/act/copy/own-vmid.ts';
+import { replacesRetiredCopy } from '../../../../lib/act/copy/overwrite-check.ts';
+import { decideOwnVmid } from '../../../../lib/act/copy/own-vmid.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
 import type { TaskListEntry } from '../../../../lib/pve/replies/guest.ts';
 import { at, configOf, guestOf, HOUR, lineOf, NOW } from '../../../unit/decide/parts.ts';
