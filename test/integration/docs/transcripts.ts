@@ -17,7 +17,7 @@ import { password } from '../../secrets.ts';
 
 const SHOW = /<!-- show\n([\s\S]*?)-->\n(?:\n?```console\n[\s\S]*?\n```\n)?/g;
 const ONLY = /^only \/(.*?)\/(?: until \/(.*)\/)?$/;
-const REPLY = /^reply \/(.*)\/ (.+)$/;
+const REPLY = /^reply \/(.*)\/(?: (.+))?$/;
 const POLL = /^poll (\d+)$/;
 const LOG_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d (?=\w+:)/;
 const COLUMNS = 80;
@@ -34,6 +34,9 @@ interface Shown {
 }
 
 type Reply = readonly [question: RegExp, answer: string];
+
+/** An installation would change the machine that runs the tests. */
+const NO_INSTALLATION: Reply = [/from all nodes|boot hold|Install the service/, 'no'];
 
 export interface OpenStage {
   readonly stage: Stage;
@@ -101,7 +104,7 @@ export function openStage(directory = FOLDER): OpenStage {
     // Without this flag, `init` would write its secrets to this machine's /etc/proxwarden.
     const isFirstInit = command === 'init' && !existsSync(inventory);
     const argv = isFirstInit ? [...start.argv, '--token-file', 'home.token'] : start.argv;
-    const owner = replies.length === 0 ? null : ownerWith(replies.splice(0), say);
+    const owner = replies.length === 0 ? null : ownerWith([NO_INSTALLATION, ...replies.splice(0)], say);
     return (world.onNodes ? here : plain)({
       ...start,
       argv,
@@ -129,6 +132,24 @@ function onThePhone({ ntfy }: Stage): Shown {
   return { title: `(phone) ${last.title}`, lines: [...last.message.split('\n'), ...buttons] };
 }
 
+/** The heading and the table of the status block. */
+function inProxmox({ machines, who }: Stage): Shown {
+  const file =
+    machines.clusterFs?.real(who, '/etc/pve/datacenter.cfg') ?? assert.fail('ProxWarden runs on no node');
+  const markup = decodeURIComponent(readFileSync(file, 'utf8'));
+  const [[heading] = [], ...rows] = (markup.match(/<(h2|tr)>.*?<\/\1>/g) ?? []).map((element) =>
+    element.split(/\s*<[^>]*>\s*/).filter((text) => text !== ''),
+  );
+  const width = (column: number): number => Math.max(...rows.map((row) => row[column]?.length ?? 0));
+  const table = rows.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(width(column)))
+      .join('  ')
+      .trimEnd(),
+  );
+  return { title: heading ?? assert.fail('the notes have no status block'), lines: ['…', ...table] };
+}
+
 /** `poll 3` runs the service on all nodes for three minutes. Any other step is that of a scenario. */
 async function perform(stage: Stage, step: string): Promise<void> {
   const [, minutes] = POLL.exec(step) ?? [];
@@ -139,7 +160,7 @@ async function perform(stage: Stage, step: string): Promise<void> {
   stage.who = who;
 }
 
-/** Executes the steps of one comment, and returns what its `run` and `phone` steps show. */
+/** Executes the steps of one comment, and returns what its `run`, `phone` and `notes` steps show. */
 export async function transcriptOf(
   steps: readonly string[],
   { stage, shown, replies }: OpenStage,
@@ -154,6 +175,7 @@ export async function transcriptOf(
       transcript.push({ title, lines: trimmed(lines, new RegExp(only), end) });
     } else if (question !== undefined) replies.push([new RegExp(question), answer]);
     else if (step === 'phone') transcript.push(onThePhone(stage));
+    else if (step === 'notes') transcript.push(inProxmox(stage));
     else {
       shown.length = 0;
       await perform(stage, step).catch((error: unknown) => {

@@ -7,14 +7,16 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import * as z from 'zod';
+import { editInventory } from '../../../lib/cli/edit-inventory.ts';
 import { withMembers } from '../../../lib/features/setup/install/nodes/own-cluster.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import type { Stage } from '../../scenarios/harness/stage.ts';
 import { assertCurrent, executed, transcriptOf, type OpenStage } from './transcripts.ts';
 
 const FILE = 'docs/walkthrough.md';
 const PAGE = readFileSync(FILE, 'utf8');
 
-/** The installation is declined, because it would change the machine that runs the tests. */
 const INIT = [
   'as pve1',
   'reply /Address of one node/ 10.0.0.11',
@@ -22,10 +24,9 @@ const INIT = [
   'reply /Where should alerts/ ntfy',
   'reply /URL of the topic/ TOPIC',
   'reply /fingerprint match|Enable the buttons/ yes',
-  'reply /from all nodes|boot hold|Install the service/ no',
   'run init',
 ];
-const QUESTION = /\? [[(]|\(not shown\):$|^Address of|^Press Enter/;
+const QUESTION = /[?)] [[(]|\(not shown\):$|^Address of|^Press Enter/;
 /** A real node knows its certificate, and the installation on all nodes includes the other two. */
 const ONLY_IN_THE_LAB = /fingerprint match|boot hold|Install the service/;
 
@@ -39,7 +40,17 @@ function assertSameDialogue(printed: readonly string[]): void {
   assert.deepEqual(shown, asOnANode);
 }
 
-/** Runs `init`, and adds the effects of the installation on all nodes. */
+/** All endpoints of a stage present one certificate, so `init` has not pinned those of the nodes. */
+async function pinNodes(stage: Stage, file: string): Promise<void> {
+  const { data } = z
+    .object({ data: z.array(z.object({ ssl_fingerprint: z.string() })) })
+    .parse(JSON.parse(await stage.run(stage.lab.admin('GET', '/nodes', []))));
+  editInventory(
+    data.map((node) => ({ file, path: ['api', 'tls', 'fingerprint'], append: node.ssl_fingerprint })),
+  );
+}
+
+/** Runs `init`, which may install nothing here, and adds the effects of the installation on all nodes. */
 async function setUp(lab: OpenStage): Promise<void> {
   const [init] = await transcriptOf(INIT, lab);
   assertSameDialogue(init?.lines ?? []);
@@ -49,7 +60,12 @@ async function setUp(lab: OpenStage): Promise<void> {
     loadInventory(join(folder, 'inventory')).clusters['home'] ?? assert.fail('init wrote no inventory');
   const local = { name: cluster.name, self: 'pve1', members };
   writeFileSync(cluster.file, withMembers(readFileSync(cluster.file, 'utf8'), cluster, local));
-  await transcriptOf([...members.map(({ name }) => `boot hold of ${name} installed`), 'poll 2'], lab);
+  await pinNodes(lab.stage, cluster.file);
+  writeFileSync(join(folder, 'inventory', 'home-status.yaml'), 'notify: { showInProxmox: true }\n');
+  await transcriptOf(
+    members.map(({ name }) => `boot hold of ${name} installed`),
+    lab,
+  );
 }
 
 test('the walkthrough shows the real output of its commands, and the real notifications', async () => {

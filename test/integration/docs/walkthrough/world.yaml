@@ -1,6 +1,7 @@
 rootLogin: true
 onNodes: true
 storages:
+  - { id: local, type: dir, content: [backup] }
   - { id: local-lvm, type: lvmthin, content: [rootdir, images] }
   - { id: nas, type: nfs, content: [backup], shared: true, server: 10.0.0.20 }
 outside: ['10.0.0.1:0', '10.0.0.20:0', '10.0.0.20:2049']
@@ -11,4 +12,4 @@ backups:
   - { vmid: 101, age: 15h }
   - { vmid: 102, age: 15h }
 jobs:
-  - { id: nightly, vmids: [101, 102] }
+  - { id: nightly }
