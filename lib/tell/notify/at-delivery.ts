@@ -37,7 +37,10 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
     ...rest
   } = notice;
   const earlier = { ...rest, urgency: 'info', title: `${EARLIER}${notice.title}` } as const;
-  const past = claims?.map((claim) => ({ ...claim, state: 'past' as const }));
+  // The end of an alert proves nothing about the guests that it could not see.
+  const past = claims
+    ?.filter(({ state }, index) => index === 0 || state !== 'unknown')
+    .map((claim) => ({ ...claim, state: 'past' as const }));
   const outage = claims?.find(
     ({ condition, subject }) => condition === 'node-down' && isOffline(subject ?? ''),
   );

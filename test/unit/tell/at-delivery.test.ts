@@ -74,6 +74,14 @@ test('of a condition that has returned, only the newest alert is delivered', () 
   assert.deepEqual(deliver(queued, stored()), [{ ...queued.at(-1), remedies: undefined }]);
 });
 
+test('a quorum that has returned does not end the outage of a guest', () => {
+  const [sent] = deliver(play({ alert: { key: 'sight', container: null, parts: [PLACE, 'web'] } }), BACK);
+  assert.deepEqual(
+    sent?.claims?.map(({ condition, state }) => `${condition} ${state}`),
+    ['monitoring-impaired past', 'node-down past'],
+  );
+});
+
 test('events and all-clears are delivered unchanged', () => {
   const queued = [
     createNotice(NOW, 'needs-person', 'urgent', null, 'cannot delete CT 101', ''),

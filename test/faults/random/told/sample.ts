@@ -48,7 +48,7 @@ export const SAMPLE: readonly Story[] = [
   story('two', 'phone', [['power', 300]], { isFullRate: true }),
   story('two', 'phone', [['half-dead', 420]]),
   story('two', 'terminal', [['crash', 0]]),
-  story('two', 'phone', [['early-return', 300]]),
+  story('two', 'phone', [['early-return', 250, 0, 'pve2']], { prelude: 'returned' }),
   story('watchdog', 'away', [['sentinel', 20]]),
   // ProxWarden's own service and files.
   story('two', 'terminal', [['timer', LONG]]),
@@ -62,5 +62,5 @@ export const SAMPLE: readonly Story[] = [
   // Procedures.
   story('two', 'away', [['ran-alone', 90]]),
   story('two', 'away', [['maintenance-late', 90]]),
-  story('two', 'away', [['new-node', 20]]),
+  story('two', 'terminal', [['new-node-old-configs', 120]], { isCheckDue: true }),
 ];
