@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { predictionRows } from '../../../lib/features/doctor/tell/consequences.ts';
 import { restored } from '../../unit/decide/times/journals.ts';
 import { visit, type Patient } from './clinic.ts';
 import { crowded } from './crowd.ts';
@@ -34,13 +35,17 @@ test('a node with memory for two guests takes two, in automatic and in manual fa
   assert.deepEqual(await fates(byHand), wanted('by-hand'));
 });
 
-test('the downtime of a confirmed failover includes the time until the alert', async () => {
-  const found = await fates((p) => {
+test('the downtime of a confirmed failover includes the time until the alert, but not the response', async () => {
+  const { diagnosis, facts } = await visit((p) => {
     crowded(p, 9);
     p.journals.push(restored('other', 0.5));
     p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
   });
-  assert.equal(found['ct1'], 'by-hand, 5 min');
+  const failure = diagnosis.consequences.filter(
+    ({ event, container }) => event === 'node-dies' && container === 'ct1',
+  );
+  const [row] = predictionRows(failure, facts.observation.at);
+  assert.match(row?.back ?? '', / in about 5 min 30 s, plus your response time$/);
 });
 
 test('predicts downtimes from measured restores, which run one after the other', async () => {

@@ -125,13 +125,13 @@ function singleGuestCommands(group: readonly Consequence[]): string[] {
   return all.length - others.length > 1 ? [...others, failoverCommand('NAME')] : all;
 }
 
-/** The recovery time of the last guest: `back in about 4 min`. */
+/** The time from the failure until the last guest is back: `back online in about 4 min`. */
 function recoveryTimeText(group: readonly Consequence[]): string | null {
   const known = group.flatMap(({ back }) => back ?? []).toSorted((a, b) => b.ms - a.ms);
   const [last] = known;
   if (last === undefined || known.length < group.length) return null;
-  const after = group[0]?.outcome === 'by-hand' ? ' after that' : '';
-  return `${group.length > 1 ? 'all ' : ''}${recoveryEstimateText(last.ms, last)}${after}`;
+  const response = group[0]?.outcome === 'by-hand' ? ', plus your response time' : '';
+  return `${group.length > 1 ? 'all ' : ''}${recoveryEstimateText(last.ms, last)}${response}`;
 }
 
 /** The largest loss: `data loss: 4 h, at worst 1 d`. */
