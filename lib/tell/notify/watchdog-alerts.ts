@@ -71,7 +71,10 @@ function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null 
     text: canArm
       ? 'the cluster has a spare vote, but no watchdog would fence a failed node'
       : 'Proxmox HA is frozen, and the cluster has no spare vote',
-    next: rearmingAdvice(state, cluster),
+    // A command in an alert is one to run now.
+    next: canArm
+      ? rearmingAdvice(state, cluster)
+      : 'bring the missing node or QDevice back; another alert then has the command to arm them',
     // The return of the vote is news.
     parts: canArm ? ['spare vote'] : [],
     delayMs: UNARMED_MS,

@@ -97,6 +97,8 @@ test('the missing spare vote is reported after the failover, and so is its retur
     'cron',
     'wait 10m',
     'cron',
+    'expect 1 mails of /are disarmed/',
+    'expect 0 mails of /fence arm/',
     'revive pve1',
     'cron 2',
     'expect 1 mails of /has a spare vote[^]*fence arm/',
