@@ -69,7 +69,7 @@ export const wholeNode = new Sequence('whole-node', OPTIONS, async (t) => {
 });
 
 async function editInventory(t: Context, host: string, queues: readonly Queue[]): Promise<void> {
-  const file = await paste(t, host, 'ls /etc/proxwarden/inventory/*.yaml');
+  const file = await paste(t, host, 'grep -l ^guests: /etc/proxwarden/inventory/*.yaml');
   const document = parseDocument(await paste(t, host, `cat ${file}`));
   document.setIn(['defaults', 'failover', 'auto'], true);
   for (const { node, guests } of queues)
