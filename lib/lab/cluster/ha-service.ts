@@ -19,6 +19,7 @@ export function crmState({ core, cfs, nodes, guests }: World, resource: HaResour
   const owner = cfs.find(resource.vmid);
   const node = owner === null ? undefined : nodes.find(owner);
   if (resource.state === 'ignored' || owner === null || node === undefined) return null;
+  if (resource.isMisplaced === true) return 'error';
   const age = core.since(resource.since);
   const dead = !node.member;
   if (dead && resource.enrolledAlive && core.since(node.silentSince ?? core.now()) >= TIMES.fence)

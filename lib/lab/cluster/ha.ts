@@ -17,6 +17,8 @@ export interface HaResource {
   enrolledAlive: boolean;
   /** The entry has no effect, because its node has no active LRM. */
   inert: boolean;
+  /** The manager seeks the guest on another node, and has put the entry into its error state. */
+  isMisplaced?: boolean;
   /** When the entry was added or its requested state changed. */
   since: number;
 }
@@ -76,6 +78,8 @@ export class Ha {
   disarmed: 'freeze' | 'ignore' | null = null;
   /** Called when entries are added, removed or changed. */
   onChange: () => void = () => undefined;
+  /** The node of each entry that was removed while HA was disarmed. The manager forgets it a round after it is armed. */
+  readonly #remembered = new Map<string, string | null>();
   readonly #world: World;
 
   constructor(world: World) {
@@ -107,11 +111,13 @@ export class Ha {
   }
 
   /**
-   * Arms or disarms HA immediately; the real manager takes 15 to 30 s. Changes to entries while HA is frozen are not
+   * Arms or disarms HA immediately; the real manager takes 15 to 30 s. Most changes to entries while HA is frozen are not
    * simulated.
    */
   arm(mode: 'freeze' | 'ignore' | null): void {
     this.disarmed = mode;
+    if (mode === null && this.#remembered.size > 0)
+      this.#world.core.after(TIMES.act, () => this.#remembered.clear());
     this.#world.core.event(mode === null ? 'HA: armed' : `HA: disarmed, resource mode: ${mode}`);
     this.#world.watchdog.look();
     this.rebalance();
@@ -145,7 +151,8 @@ export class Ha {
     const node = nodes.get(owner);
     const alive = node.member && node.network === 'up' && node.api;
     const inert = !alive && resource.state !== 'started';
-    const added = { ...resource, enrolledAlive: alive, inert, since: core.now() };
+    const isMisplaced = (this.#remembered.get(resource.sid) ?? owner) !== owner;
+    const added = { ...resource, isMisplaced, enrolledAlive: alive, inert, since: core.now() };
     this.resources.set(resource.sid, added);
     const guard = added.state === 'disabled' ? ' (guard)' : '';
     core.event(`HA: ${resource.sid} added, ${added.state}${guard}`);
@@ -158,6 +165,7 @@ export class Ha {
   setState(resource: HaResource, state: string): void {
     resource.state = state === 'enabled' ? 'started' : state;
     resource.since = this.#world.core.now();
+    if (state === 'disabled') resource.isMisplaced = false;
     // For an entry that the node's LRM does not know, only a start activates the LRM.
     if (resource.state === 'started') resource.inert = false;
     this.#world.core.event(`HA: ${resource.sid} set to ${resource.state}`);
@@ -166,7 +174,10 @@ export class Ha {
   }
 
   remove(sid: string): void {
-    if (!this.resources.delete(sid)) return;
+    const resource = this.resources.get(sid);
+    if (resource === undefined) return;
+    this.resources.delete(sid);
+    if (this.disarmed !== null) this.#remembered.set(sid, this.#world.cfs.find(resource.vmid));
     this.#world.core.event(`HA: ${sid} removed`);
     this.onChange();
   }

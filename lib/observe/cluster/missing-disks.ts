@@ -10,7 +10,7 @@ import { shellOutput, type ShellReadDeps } from '../nodes/shell-reads.ts';
 export async function readMissingDisks(
   { inventory, runtime, signal }: Omit<ShellReadDeps, 'cluster'> & { readonly inventory: Inventory },
   view: ClusterView | undefined,
-  guest: GuestDetail | undefined,
+  guest: Pick<GuestDetail, 'node' | 'vmid' | 'config'> | undefined,
 ): Promise<string[] | null> {
   const cluster = inventory.clusters[view?.cluster ?? ''];
   if (cluster === undefined || view?.via == null || guest === undefined) return null;

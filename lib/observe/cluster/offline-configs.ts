@@ -65,7 +65,7 @@ export async function readOfflineMacs(
 }
 
 /** Reads through the first online node that provides a shell; null: the config can't be read. */
-async function readOfflineConfig(
+export async function readOfflineConfig(
   view: ClusterView,
   { node, ...guest }: GuestRef & { readonly node: string },
   { cluster: { shell }, runtime, signal }: ViewDeps,

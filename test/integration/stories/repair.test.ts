@@ -9,7 +9,8 @@ import { withSession } from '../../../lib/cli/session.ts';
 import { nameLeftovers } from '../../../lib/features/setup/cli/leftovers.ts';
 import { withHostKeys } from '../../../lib/features/setup/install/ssh-key.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import type { ShellRequest, ShellResult } from '../../../lib/model/runtime.ts';
+import type { Runtime, ShellRequest, ShellResult } from '../../../lib/model/runtime.ts';
+import { FingerprintError } from '../../../lib/util/errors.ts';
 import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
 import { runners } from '../../scenarios/harness/runner.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
@@ -171,6 +172,45 @@ for (const [size, node, hasWatchdogs] of [
     await play('run init --dry-run');
     assert.doesNotMatch(stage.log.recent(), /has changed/);
   });
+
+test('init needs no API of the new node, whose certificate the others reject for a minute', async (t) => {
+  const { play, aside } = await afterOutage(t);
+  await play(
+    'pvecm delnode pve1',
+    'always /nodes.pve1/ answers 596 certificate verify failed',
+    ...joining('pve1'),
+    ...INIT,
+  );
+  assert.equal(aside(), 2);
+});
+
+test('an alert and doctor lead from the rejected certificate to init', async (t) => {
+  const { stage, play, pins } = await afterOutage(t);
+  await play('pvecm delnode pve1', ...joining('pve1'));
+  const [shown, { program }] = [(await pins()).map(String), stage];
+  const pinOf = (url: string): string => shown[Number(new URL(url).hostname.at(-1)) - 1] ?? '';
+  stage.program = (start) => {
+    const runtime: Runtime = {
+      ...start.runtime,
+      certificate: async (url, options) => ({
+        ...(await start.runtime.certificate(url, options)),
+        sha256: pinOf(url),
+      }),
+      dispatcher: (url, tls) =>
+        tls.kind === 'fingerprint' && tls.sha256.includes(pinOf(url))
+          ? start.runtime.dispatcher(url, tls)
+          : Promise.reject(new FingerprintError('another certificate', { outcome: 'not-sent' })),
+    };
+    return program({ ...start, runtime });
+  };
+  await play(
+    'cron',
+    'expect 1 mails of /`proxwarden init`/',
+    'run doctor',
+    'expect said /tls-mismatch[^]*`proxwarden init`/',
+  );
+  await play(...INIT, 'cron', 'expect said /Resolved: the inventory matches/');
+});
 
 test('an autostart block stays until its config is gone', async (t) => {
   const { stage, play, column } = await afterOutage(t, { shell: '' });

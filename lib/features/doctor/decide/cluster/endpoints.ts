@@ -108,7 +108,8 @@ function isOfFailedNode(
 /** Whether the endpoints could share a pinned certificate. Every node has its own certificate. */
 function couldShareCertificate({ config, facts }: ClusterContext): boolean {
   const { tls } = config;
-  if (tls.kind !== 'fingerprint') return false;
+  // With a pin for each endpoint, a certificate has changed.
+  if (tls.kind !== 'fingerprint' || tls.sha256.length >= facts.endpoints.length) return false;
   const shown = facts.endpoints.flatMap(({ certificate }) =>
     certificate === null ? [] : [acceptedBy(tls, certificate)],
   );

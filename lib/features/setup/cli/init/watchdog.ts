@@ -23,7 +23,7 @@ import { formatDuration } from '../../../../util/units.ts';
 import { readQdeviceByNode, summarizeQdevice } from '../../../doctor/observe/qdevice.ts';
 import { checkRootShells } from '../../../doctor/observe/shells.ts';
 import { planSentinels, watchdogObstacles, type WatchdogFacts } from '../../decide/watchdog-setup.ts';
-import { ensureSentinel, findSentinelVms } from '../../install/sentinels.ts';
+import { ensureSentinel, findSentinelVms, removeSentinels } from '../../install/sentinels.ts';
 import { changeBootHold, manualStepLines } from '../boot-hold.ts';
 import { editFences, withQuorateView } from '../watchdog.ts';
 import { withRootClient } from './access/update-privileges.ts';
@@ -57,17 +57,35 @@ export function setUpWatchdog(inventory: Inventory, cluster: Cluster, context: I
   });
 }
 
-/** For a new node in a cluster that has watchdog fencing, which may be disarmed. Returns a report. */
-export function renewWatchdog(inventory: Inventory, cluster: Cluster, context: InitContext): Promise<string> {
-  return withQuorateView(cluster, context.invocation, async (api, polled) => {
+/**
+ * For a new node in a cluster that has watchdog fencing, which may be disarmed. `orphans`: the sentinels of removed
+ * nodes. Returns a report.
+ */
+export async function renewWatchdog(
+  inventory: Inventory,
+  cluster: Cluster,
+  orphans: readonly Sentinel[],
+  context: InitContext,
+): Promise<string> {
+  const { invocation, flags } = context;
+  const obstacles = await withQuorateView(cluster, invocation, async (api, polled) => {
     const facts = await readFacts({ inventory, cluster, api, view: polled }, context);
     const { view } = facts;
     const armed = { ...view, lrms: view.lrms && { ...view.lrms, disarm: undefined } };
-    const obstacles = watchdogObstacles(cluster, { ...facts, view: armed });
-    return obstacles.length === 0
-      ? install({ inventory, cluster, api, view }, context)
-      : `Action required for watchdog fencing: ${obstacles.join('; ')}. Then run \`${commandFor(cluster)}\`.`;
+    const found = watchdogObstacles(cluster, { ...facts, view: armed });
+    if (found.length > 0) return found;
+    await requireBootHold({ inventory, cluster, api, view }, context);
+    // A disarmed manager remembers a removed entry, and would seek the next sentinel with that vmid on the wrong node.
+    if (view.lrms?.disarm !== undefined) await api.setHaArmed(true, { signal: invocation.signal });
+    await waitUntilArmed(invocation, api, []);
+    for (const { vmid } of orphans) await removeSentinels(invocation, api, view, vmid);
+    return [];
   });
+  if (obstacles.length > 0)
+    return `Action required for watchdog fencing: ${obstacles.join('; ')}. Then run \`${commandFor(cluster)}\`.`;
+  return withQuorateView(cluster, invocation, (api, view) =>
+    install({ inventory, cluster, api, view }, { ...context, flags: { ...flags, hasBootHold: true } }),
+  );
 }
 
 /** Offers the watchdog to each suitable cluster in which a node has no automatic fence. A failure is only reported. */
@@ -176,7 +194,6 @@ async function install(setup: Setup, context: InitContext): Promise<string> {
     ),
     log,
   );
-  if (view.lrms?.disarm !== undefined) await api.setHaArmed(true, { signal: invocation.signal });
   for (const sentinel of sentinels) {
     await ensureSentinel(invocation, api, sentinel, { view, vms });
     log(`VM ${sentinel.vmid} is the sentinel of ${sentinel.node}.`);

@@ -7,7 +7,6 @@ import { isSharedInventory } from '../../../../../inventory/read/shared-inventor
 import { sentinelsIn } from '../../../../../model/cluster/sentinel.ts';
 import { EXIT, FailedError, type ExitCode } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
-import { removeSentinels } from '../../../install/sentinels.ts';
 import { selectCluster } from '../access/update-privileges.ts';
 import { INSTALL_ON_ALL_NODES } from '../all-nodes.ts';
 import { installBootHold } from '../boot-hold.ts';
@@ -16,7 +15,7 @@ import type { Change, Survey } from './change.ts';
 
 export type RunCommand = (words: readonly string[]) => Promise<ExitCode>;
 
-/** `bare`: the nodes that lack the boot hold of the others. */
+/** `bare`: the nodes that lack the boot hold or the service of the others. */
 export function installationChanges(
   { context, cluster }: Survey,
   bare: readonly string[],
@@ -36,19 +35,16 @@ export function installationChanges(
 
 /** The owner has accepted the resets for this cluster before. They need every vote. */
 export function watchdogChanges(survey: Survey, hasNewNode: boolean): Change[] {
-  const { context, session, cluster, api, view } = survey;
+  const { context, session, cluster, view } = survey;
   const isComplete =
     view.nodes.every(({ online }) => online) && hasSpareVote(session.state.read(), cluster.name);
   if (watchdogNodes(cluster).length === 0 || sentinelsIn(view.ha).length === 0 || !isComplete) return [];
   const orphans = sentinelsIn(view.ha).filter(({ node }) => !view.nodes.some(({ name }) => name === node));
   if (!hasNewNode && orphans.length === 0) return [];
-  const removals = orphans.map(({ node, vmid }) => ({
-    text: `remove the sentinel of ${node}`,
-    apply: async () => void (await removeSentinels(context.invocation, api, view, vmid)),
-  }));
+  const removals = orphans.map(({ node }) => ({ text: `remove the sentinel of ${node}` }));
   const apply = async (): Promise<void> => {
     const inventory = loadInventory(context.dir, { env: session.runtime.env });
-    context.log(await renewWatchdog(inventory, selectCluster(inventory, cluster.name), context));
+    context.log(await renewWatchdog(inventory, selectCluster(inventory, cluster.name), orphans, context));
   };
   return [
     ...removals,

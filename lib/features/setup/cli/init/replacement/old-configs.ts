@@ -11,9 +11,9 @@ import {
 } from '../../../../../decide/leftovers/lost-disks.ts';
 import { guestLabel } from '../../../../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../../../../model/cluster/guest-lookup.ts';
-import { apiResponds } from '../../../../../model/cluster/node-online.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { readMissingDisks } from '../../../../../observe/cluster/missing-disks.ts';
+import { readOfflineConfig } from '../../../../../observe/cluster/offline-configs.ts';
 import { BlockedError } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
 import type { Change, Survey } from './change.ts';
@@ -60,16 +60,16 @@ function unusedCopies({ session, view, guests }: Survey): { guest: ProtectedGues
 }
 
 async function whyLost(
-  { session, api, view }: Survey,
+  { session, api, cluster, view }: Survey,
   place: ConfigPlace,
   mayLackDisks: readonly string[],
 ): Promise<string | null> {
   const { node, vmid } = place;
   if (!view.nodes.some(({ name }) => name === node)) return `${node} has left the cluster`;
-  const missing =
-    mayLackDisks.includes(node) && apiResponds(view, node)
-      ? await readMissingDisks(session, view, await api.guestDetail(node, vmid, { signal: session.signal }))
-      : null;
+  if (!mayLackDisks.includes(node)) return null;
+  // For a minute after the join, the other nodes reject the new certificate and forward no API request.
+  const file = await readOfflineConfig(view, place, { ...session, api, cluster });
+  const missing = file && (await readMissingDisks(session, view, { node, vmid, config: file.config }));
   return missing === null || missing.length === 0
     ? null
     : `${node} does not list ${listed(missing, Infinity)}`;

@@ -10,8 +10,10 @@ import { displacedGuests } from '../../../../../decide/copies/home.ts';
 import { assess } from '../../../../../decide/decide.ts';
 import { successionIn } from '../../../../../decide/nodes/replaced.ts';
 import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
+import { lastPollOn } from '../../../../../state/installed-nodes.ts';
 import { BlockedError, InputError } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
+import { MINUTE_MS } from '../../../../../util/units.ts';
 import { checkRootShells } from '../../../../doctor/observe/shells.ts';
 import { readExistingState } from '../add-guests.ts';
 import { askOrDecline } from '../ask.ts';
@@ -111,12 +113,12 @@ async function planCluster(survey: Survey, run: RunCommand): Promise<Change[]> {
   ];
   const changed = identity.flatMap(({ newNode }) => newNode ?? []);
   const usesHold = shells.some(({ hasHold }) => hasHold === true);
-  // The installation on all nodes includes the hold, so its absence shows a new node even with `tls.ca`.
   const bare = shells
     .filter(({ node, hasHold }) =>
-      changed.includes(node)
-        ? usesHold && hasHold !== true
-        : isSharedInventory(context.dir) && hasHold === false,
+      // The installation on all nodes includes the hold, so its absence shows a new node even with `tls.ca`.
+      isSharedInventory(context.dir)
+        ? hasHold === false || (changed.includes(node) && !hasJustPolled(session, node))
+        : usesHold && hasHold !== true && changed.includes(node),
     )
     .map(({ node }) => node);
   const newNodes = new Set([...changed, ...bare]);
@@ -127,9 +129,13 @@ async function planCluster(survey: Survey, run: RunCommand): Promise<Change[]> {
     ...endpointChanges(survey, newNodes),
     ...(await oldConfigChanges(survey, mayLackDisks)),
     ...installationChanges(survey, bare, run),
-    // A node that still has its hold has only renewed its certificate.
+    // A node that lacks nothing has only renewed its certificate.
     ...watchdogChanges(survey, (usesHold ? bare : changed).length > 0),
   ];
+}
+
+function hasJustPolled({ state, runtime }: Session, node: string): boolean {
+  return runtime.clock.now() - (lastPollOn(state.read(), node) ?? 0) < 2 * MINUTE_MS;
 }
 
 function failbackAdvice({ guests, observation, view, succession }: Survey): string[] {
