@@ -11,7 +11,7 @@ import { findWorldWritable } from '../../inventory/read/files.ts';
 import { nodeOfHost } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { emptyState } from '../../model/state/empty-state.ts';
-import type { Need } from '../../model/state/need.ts';
+import { type Need, inheritSent, sentOf } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { probeAll } from '../../observe/checks/probe-pool.ts';
 import { stateLocation } from '../../state/directory/location.ts';
@@ -87,7 +87,10 @@ async function sendAlert(error: unknown, args: CommonArgs, invocation: Invocatio
   const offline = Object.keys(members).filter((node) => !up.has(node));
   const host = hostOf(runtime);
   const now = runtime.clock.now();
-  const earlier = readFailedRun(place.local)?.need ?? state.failedRuns?.[host];
+  const copy = state.failedRuns?.[host];
+  // A reboot has emptied the outbox, perhaps before the alert could be delivered, so it is sent again.
+  const earlier =
+    readFailedRun(place.local)?.need ?? (copy && inheritSent({ ...copy, toldAt: null }, sentOf(copy)));
   // Failing checks take seconds, which must not delay the next poll after a passing error.
   const isDue = now - (earlier?.since ?? now) >= failedRunDelayMs(error);
   const failing = isDue ? await failingGuests(inventory, state, invocation) : [];

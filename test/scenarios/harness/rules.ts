@@ -95,7 +95,7 @@ export class Rules {
       return;
     }
     // These calls change nothing, though Proxmox VE takes them as a POST. Only test copies are asked to run programs.
-    if (/\/agent\/ping$|\/qemu\/999\d{6}\/agent\/exec$/.test(call)) return;
+    if (/\/access\/ticket$|\/agent\/ping$|\/qemu\/999\d{6}\/agent\/exec$/.test(call)) return;
     const form = new URLSearchParams(request.body);
     this.data.called(runner.command, call, form, now);
     const kinds = () => this.#journals(runner).map(({ kind }) => kind);

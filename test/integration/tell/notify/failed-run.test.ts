@@ -5,6 +5,8 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Home } from '../../../faults/random/default-setup/home.ts';
+import { atTerminal } from '../../../faults/random/default-setup/terminal.ts';
+import { password } from '../../../secrets.ts';
 
 process.umask(0o077);
 const home = new Home({ topology: 'on-two', alerts: 'buttons', job: 'all guests', isLarge: false });
@@ -73,6 +75,21 @@ test('a node with a full disk reports the failure of the other, and a reboot doe
   repair();
   await home.step('revive pve1', 'wait 3m');
   assert.equal(titles(await poll(3)).filter((title) => title.includes('working again')).length, 2);
+});
+
+test('a reboot does not lose an undelivered alert, and a new token waits for quorum', async () => {
+  const repair = damage(token, () => rmSync(token));
+  await home.step('ntfy answers 503');
+  await poll(1);
+  await home.step('kill pve1', 'wait 20s', 'as pve2');
+  const { code, output } = await atTerminal(stage, 'init --new-token', [[/Password/, password('root')]]);
+  await home.step('revive pve1', 'wait 3m', 'ntfy answers 200');
+  const alerts = await poll(2);
+  repair();
+  await poll(2);
+  assert.deepEqual(titles(alerts), ['ProxWarden is failing on pve1']);
+  assert.equal(code, 1);
+  assert.match(output, /no node has quorum/);
 });
 
 test('an alert that a node without quorum could not send arrives as past, with its all-clear', async () => {

@@ -8,7 +8,7 @@ import { backupStoragesIn } from '../../../../../model/inventory/backup-storages
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { createPveClient } from '../../../../../pve/client.ts';
 import { isLoginRefused, pendingLogin } from '../../../../../pve/http/tickets.ts';
-import { InputError, PveError } from '../../../../../util/errors.ts';
+import { FailedError, InputError, PveError } from '../../../../../util/errors.ts';
 import { getOwn } from '../../../../../util/lists.ts';
 import { privilegeCommands } from '../../../install/privileges/text.ts';
 import { ROOT_PAM, askSecondFactor, obtainRootPassword } from '../../root-password.ts';
@@ -192,6 +192,14 @@ async function useQuorateEndpoint(
 ): Promise<void> {
   // Unlike a view, this throws for a wrong password.
   await api.version({ signal });
-  for (const endpoint of api.endpoints)
-    if ((await api.endpointView(endpoint, { signal })).quorate) return api.useEndpoint(endpoint);
+  let lacksQuorum = false;
+  for (const endpoint of api.endpoints) {
+    const { quorate, error } = await api.endpointView(endpoint, { signal });
+    if (quorate) return api.useEndpoint(endpoint);
+    lacksQuorum ||= error === null;
+  }
+  if (lacksQuorum)
+    throw new FailedError('no node has quorum, so the cluster configuration is read-only', {
+      hint: 'check the votes with `pvecm status`, bring the missing nodes back online, then repeat this command',
+    });
 }
