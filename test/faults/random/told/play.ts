@@ -145,6 +145,8 @@ class Play {
 
   onCommand(command: string): void {
     this.#changedAt = this.#now;
+    // This may set up watchdogs, which need the service's real rate.
+    if (command === 'proxwarden init --auto') this.home.service = SERVICE;
     this.#suspensions.notice(command, this.#now);
     for (const script of this.#scripts) script.notice(command);
   }
