@@ -25,6 +25,7 @@ const INVENTORY: Readonly<Record<string, Fault>> = {
       edit(/#old /g, ''),
     ],
     [],
+    { risk: 'identity hass' },
   ),
   'check-replaced': edited('http: http://10.0.0.101/', 'tcp: 10.0.0.101:80'),
   'targets-reordered': edited(/\[ (pve\d), (pve\d)/g, '[ $2, $1'),

@@ -101,6 +101,7 @@ export const VARIANTS: Readonly<Record<string, Fault>> = {
   ),
   'pve-maintenance': fault('power', ['maintain NODE', 70, ...SHUT_DOWN], [...BOOT, 'unmaintain NODE'], {
     trouble: 'maintenance NODE',
+    endedBy: /node-maintenance disable/,
     only: 'watchdog',
   }),
   'pause-late': fault('network pause', ['cut ALL', 60, '$ pause --for 2h'], ['$ unpause', 'mend ALL']),
