@@ -113,6 +113,7 @@ describe("an operator's commands in sequence", () => {
       node: 'pve3',
       vmid: 901,
       started: false,
+      dryRun: false,
     });
     const copy = stage.lab.status().containers.find((c) => c.vmid === 901);
     assert.deepEqual([copy?.node, copy?.state, copy?.onboot], ['pve3', 'stopped', false]);

@@ -56,7 +56,7 @@ if (isMainThread)
         worker.once('message', resolve).once('error', reject),
       );
       await worker.terminate();
-      assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: '' });
+      assert.deepEqual(result, { kind: 'ended', exitCode: 0, output: '', sharesLimits: true });
       assert.equal(readFileSync(join(bin, 'called'), 'utf8'), WORDS.map((word) => `${word}\0`).join(''));
     });
   }
