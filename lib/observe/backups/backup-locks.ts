@@ -6,11 +6,14 @@
 import { isLockedForBackup, mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
+import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ViewDeps } from '../cluster/view.ts';
 
 /** An open console is a task of the guest, but holds no lock. */
-const CONSOLE_TASK = /proxy$/;
+export function mayHoldLock({ id, type }: Pick<TaskListEntry, 'id' | 'type'>, vmid: number): boolean {
+  return id === String(vmid) && !type.endsWith('proxy');
+}
 
 /** Reads the backup locks of the guests in `details`. If they can't be read, they stay unknown. */
 export async function readBackupLocks(view: ClusterView, deps: ViewDeps): Promise<Reading> {
@@ -38,7 +41,7 @@ async function readBackupLock(
       if (!isLockedForBackup(snapshots) && !isGone) return null;
     }
     if (isBackingUp) return { node, vmid, cut: false };
-    if (running.some((task) => task.id === String(vmid) && !CONSOLE_TASK.test(task.type))) return null;
+    if (running.some((task) => mayHoldLock(task, vmid))) return null;
     const after = await api.guestDetail(node, vmid, { signal });
     // A frequent job may have locked the guest again since the tasks were read.
     const isStale = after.lock === lock && (await api.runningTasks(node, 'vzdump', { signal })).length === 0;

@@ -49,6 +49,13 @@ for (const kind of ['lxc', 'qemu'] as const)
     assert.match(home.mails().join('\n'), /could not start it \(.*(vmbr3|failed)/);
   });
 
+for (const kind of ['lxc', 'qemu'] as const)
+  test(`doctor does not advise to unlock a guest during its migration (${kind})`, async (t) => {
+    const home = await homeWith(t, kind);
+    await home.steps('migrate 101 to pve2 &', 'wait 4s', 'run doctor --verbose');
+    await home.steps('expect said /is locked .migrate/', 'expect not said /unlock 101/');
+  });
+
 test("a node in place of a guest's name leads to the right command", async (t) => {
   const { stage } = await homeWith(t, 'lxc');
   for (const [line, advice] of [

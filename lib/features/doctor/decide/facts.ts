@@ -58,6 +58,8 @@ export interface ReadGap {
 
 export interface ClusterFacts extends VoteFacts {
   readonly gaps?: readonly ReadGap[] | undefined;
+  /** The vmids that a running task has locked. */
+  readonly heldLocks?: readonly number[] | undefined;
   /** Why there is no usable token; null: there is one. */
   readonly credentialProblem: { readonly text: string; readonly fix: string | null } | null;
   /** `proxwarden@pve!cli`, or the user who logs in with a password; null: not known. */

@@ -22,6 +22,7 @@ import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } f
 import { backupDirectories } from './backup-directories.ts';
 import { tryReadCertificate } from './certificate.ts';
 import { readGaps, sparingStorages } from './failed-reads.ts';
+import { readHeldLocks } from './held-locks.ts';
 import { readRoutes, readRunningGuests } from './network.ts';
 import { readSecretHosts } from './notify-hosts.ts';
 import { withFreshPairChecks } from './pair-checks.ts';
@@ -100,7 +101,8 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       const options = { signal, timeoutMs: READ_TIMEOUT_MS };
       const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
       const running = await readRunningGuests(api, tested, options);
-      return [[name, { view: tested, ...running, gaps: readGaps(api, tested) }] as const];
+      const heldLocks = await readHeldLocks(api, tested, options);
+      return [[name, { view: tested, ...running, heldLocks, gaps: readGaps(api, tested) }] as const];
     }),
   ).then((all) => new Map(all.flat()));
   const observation = withViews(polled, ...[...examined.values()].map(({ view }) => view));
@@ -131,6 +133,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
         {
           ...facts,
           gaps: examined.get(name)?.gaps,
+          heldLocks: examined.get(name)?.heldLocks,
           unread: [
             ...facts.unread,
             ...(examined.get(name)?.unread ?? []),

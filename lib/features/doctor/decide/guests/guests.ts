@@ -56,16 +56,21 @@ function missingGuestFindings(
   ];
 }
 
-/** Unlocking a guest during its backup would let others change or stop it, so that is never advised. */
-function lockFinding({ view }: ClusterContext, detail: GuestDetail, about: Subject): DoctorFinding {
+/** Unlocking a guest during its task would let others change or stop it, so that is never advised. */
+function lockFinding({ view, facts }: ClusterContext, detail: GuestDetail, about: Subject): DoctorFinding {
   const { node, vmid, lock } = detail;
   const what = `${guestLabel(detail)} on ${node} is locked (${lock ?? ''})`;
   const staleLock = view?.backupLocks?.find(
     (backupLock) => backupLock.node === node && backupLock.vmid === vmid,
   )?.cut;
-  if (staleLock === false)
+  if (staleLock === false || facts.heldLocks?.includes(vmid) === true)
     return {
-      ...finding('container-locked', about, `${what} by a running backup`, null),
+      ...finding(
+        'container-locked',
+        about,
+        `${what} by a running ${staleLock === false ? 'backup' : 'task'}`,
+        null,
+      ),
       level: 'note',
     };
   if (staleLock === undefined && lock === 'backup')
