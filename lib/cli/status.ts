@@ -118,7 +118,12 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
         const { verdict, current } = state.containers[container] ?? {};
         // The observation may be older than a failback.
         const isAway = current?.cluster !== home?.cluster || current?.node !== home?.node;
-        const canReturn = isAway && isHomeOnline && verdict?.kind === 'healthy';
+        const isCutOff = nodes.some(
+          (row) =>
+            row.lacksQuorum === true &&
+            [home, current].some((at) => at != null && nodeKey(at) === nodeKey(row)),
+        );
+        const canReturn = isAway && isHomeOnline && !isCutOff && verdict?.kind === 'healthy';
         return home !== null && canReturn && !busy.has(container) && isSelected(container)
           ? [{ container, home: nodeKey(home) }]
           : [];

@@ -7,7 +7,7 @@ import { showsSignOfLife } from '../../decide/nodes/unreachable-since.ts';
 import { maintenanceGate, nodeInMaintenance } from '../../decide/suspensions.ts';
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -27,6 +27,8 @@ export interface NodeRow {
   readonly node: string;
   /** `unknown`: the node's cluster is unreachable. */
   readonly state: 'online' | 'offline' | 'unknown';
+  /** The node responds, but is not part of a quorum. */
+  readonly lacksQuorum?: true;
   /** Epoch ms; null: the node has never been seen. */
   readonly lastAnswerAt: number | null;
   /** The last power reading from the node's fence, if any. */
@@ -159,7 +161,15 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
         : (view?.guests ?? []).filter((g) => g.node === node && g.status === 'running' && isOther(g.vmid))
             .length,
   };
-  return { ...row, detail: detailOf(row, input, own?.quorate === false) };
+  const lacksQuorum = row.state === 'online' && isOutsideQuorum(view, node);
+  return { ...row, ...(lacksQuorum ? { lacksQuorum } : {}), detail: detailOf(row, input, lacksQuorum) };
+}
+
+function isOutsideQuorum(view: ClusterView | undefined, node: string): boolean {
+  if (view === undefined) return false;
+  return view.via === null
+    ? view.endpoints.some((endpoint) => endpoint.ok && endpoint.node === node && !endpoint.quorate)
+    : view.nodes.some((seen) => seen.name === node && !seen.online && showsSignOfLife(seen));
 }
 
 /** Combines the power readings of the node's fences. */
@@ -176,7 +186,7 @@ function powerOf(reads: readonly FenceStatus[]): NodeRow['power'] {
 function detailOf(
   row: Omit<NodeRow, 'detail'>,
   { inventory, state, observation, now }: NodesInput,
-  isAlone: boolean,
+  lacksQuorum: boolean,
 ): string {
   const { containers, switchedOffAt, maintenance } = row;
   const names = listed(containers.map(({ container }) => container));
@@ -192,7 +202,11 @@ function detailOf(
       ? ['shut down manually']
       : []),
     ...(row.state === 'online'
-      ? [isAlone ? 'no quorum; running guests keep running, but none can be started' : nodeFailureText(row)]
+      ? [
+          lacksQuorum
+            ? 'no quorum; running guests keep running, but none can be started'
+            : nodeFailureText(row),
+        ]
       : names === ''
         ? []
         : [`was running ${names}`]),

@@ -55,3 +55,25 @@ test('cleanup does not take a failed listing for a lack of backups', async (t) =
     'expect copies web 2',
   );
 });
+
+test('status on the other nodes shows a node that has left the quorum, and advises no failback', async (t) => {
+  const play = await clusterOf(t, 3);
+  const advice = 'said /proxwarden failback/';
+  await play(
+    'as pve3',
+    'run failover web --planned --to pve2 --yes',
+    1,
+    'as pve3',
+    'run status',
+    `expect ${advice}`,
+  );
+  for (const node of ['pve1', 'pve2']) {
+    await play(`link of ${node} cut`, 2, 'as pve3', 'run status');
+    await play(
+      `expect said /${node} +online .* no quorum/`,
+      `expect not ${advice}`,
+      `link of ${node} mended`,
+      1,
+    );
+  }
+});
