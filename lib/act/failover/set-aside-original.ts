@@ -26,17 +26,12 @@ async function setAside(context: OperationContext, original: Copy): Promise<Step
   // If another guest has the vmid by now, the restore refuses it.
   if (!copies.superseded.some((old) => isSameLocation(old, original) && old.epoch === original.epoch))
     return { note: 'its config is already gone', result: 'skipped' };
-  const why =
-    whyNotRemovable({ guest, copies, observation, inventory, state, now: runtime.clock.now() }, original) ??
-    ((
-      await readMissingDisks(
-        context,
-        observation.clusters[original.cluster],
-        detailOfCopy(observation, original),
-      )
-    )?.length === 0
-      ? 'its disks are back'
-      : null);
-  if (why !== null) throw new BlockedError(`${guest.name}: cannot replace ${copyName(original)}: ${why}`);
+  const refusal = `${guest.name}: cannot replace ${copyName(original)}`;
+  const now = runtime.clock.now();
+  const why = whyNotRemovable({ guest, copies, observation, inventory, state, now }, original);
+  if (why !== null) throw new BlockedError(`${refusal}: ${why}`);
+  const view = observation.clusters[original.cluster];
+  const missing = await readMissingDisks(context, view, detailOfCopy(observation, original));
+  if (missing?.length === 0) throw new BlockedError(`${refusal}: its disks are back`);
   return setConfigAside(context, original);
 }
