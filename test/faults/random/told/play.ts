@@ -6,7 +6,7 @@ import { Claim, type Item } from '../../../../lib/model/items.ts';
 import { Remedy } from '../../../../lib/model/remedy.ts';
 import { outgoingMessages } from '../../../../lib/tell/notify/deliver.ts';
 import { forgetSecrets } from '../../../../lib/util/redact.ts';
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
+import { DAY_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
 import { Home, SERVICE } from '../default-setup/home.ts';
 import { NAMES } from '../default-setup/setups.ts';
 import { atTerminal } from '../default-setup/terminal.ts';
@@ -25,6 +25,14 @@ const PlainCommand = z.object({ kind: z.literal('run'), command: z.string(), run
 const WithItems = z.object({
   items: z.array(Claim.extend({ remedies: z.array(z.union([Remedy, PlainCommand])) })).default([]),
 });
+const Status = WithItems.extend({
+  nodes: z.array(z.object({ node: z.string(), lacksQuorum: z.boolean().default(false) })).default([]),
+}).transform(({ items, nodes }): Item[] => [
+  ...items,
+  ...nodes
+    .filter(({ lacksQuorum }) => lacksQuorum)
+    .map(({ node }): Item => ({ condition: 'node-down', subject: node, state: 'present', remedies: [] })),
+]);
 const Outgoing = WithItems.extend({
   title: z.string(),
   text: z.string(),
@@ -33,6 +41,10 @@ const Outgoing = WithItems.extend({
 
 /** Polls cost CPU time. The service runs this long after each change, and longer while a message is owed. */
 const POLLING = { leastMs: 3 * MINUTE_MS, mostMs: 9 * MINUTE_MS } as const;
+
+/** With the first stop, this reaches the next daily check. */
+const LONGEST_SKIP_MS = DAY_MS - 20 * MINUTE_MS;
+const REPEAT_MS = 20 * MINUTE_MS;
 
 const ONE_POLL = 'check-and-failover --detach';
 
@@ -119,7 +131,7 @@ class Play {
     for (let skips = 0; this.#nextAt < Infinity; skips += 1) {
       assert.ok(skips < 30, 'the story does not end');
       // The first stop is for the alerts that wait out a reboot.
-      const longestMs = this.#now - this.#changedAt < 16 * MINUTE_MS ? 16 * MINUTE_MS : 23 * HOUR_MS;
+      const longestMs = this.#now - this.#changedAt < 16 * MINUTE_MS ? 16 * MINUTE_MS : LONGEST_SKIP_MS;
       const isLast = this.#nextAt - this.#now <= longestMs + 10 * MINUTE_MS;
       await this.#skip(isLast ? this.#nextAt - this.#now - this.#warmUpMs - MINUTE_MS : longestMs);
       if (isLast) await this.#look();
@@ -212,6 +224,14 @@ class Play {
   async #skip(ms: number): Promise<void> {
     await this.home.stage.clock.advance(ms - ((this.#now + ms) % MINUTE_MS));
     for (const end = this.#now + this.#warmUpMs; this.#now < end;) await this.tick();
+    if (ms > REPEAT_MS && this.#isCheckUndecided) await this.#skip(REPEAT_MS);
+  }
+
+  /** A daily check has failed to read something, and only its repetition shows whether that lasts. */
+  get #isCheckUndecided(): boolean {
+    if (has(this.#sample(), 'state') || this.#nextAt < this.#now + 2 * REPEAT_MS) return false;
+    const { claimedAt, incompleteSince = claimedAt ?? -Infinity } = this.home.stage.state().dailyCheck ?? {};
+    return this.#now - incompleteSince < REPEAT_MS;
   }
 
   async #untilQuiet(): Promise<void> {
@@ -255,7 +275,7 @@ class Play {
       stage.who = host;
       const json =
         via === 'status' ? /^\{[^]*^\}/m.exec((await type('status --json')).output)?.[0] : undefined;
-      const items = this.#byHostname(WithItems.parse(JSON.parse(json ?? '{}')).items);
+      const items = this.#byHostname(Status.parse(JSON.parse(json ?? '{}')));
       const { output, code } = await type(lines[via]);
       const text = via === 'page' ? topOfPage(output) : output;
       this.trace.told.push({ at, via, urgency: code === 0 ? 'info' : 'warning', items, text, buttons: [] });
