@@ -126,8 +126,10 @@ export async function mergeRecord(shared: StateStore, deps: Deps): Promise<void>
     if (ownNode?.forkedFrom === undefined) return;
     for (const [place, confirmation] of Object.entries(own.fenceConfirmed))
       if (confirmation.at === ownNode.lowering?.at) state.fenceConfirmed[place] = confirmation;
-    // The next run reports the end of the isolation.
-    keepSentAlerts(state, own, ['sight', `boot-hold ${ownNode.name}`]);
+    // The next poll reports the end of the isolation. A record on a full disk is merged again before each later one.
+    const hasPolledSince =
+      (lastPollOn(state, ownNode.name) ?? 0) > (lastPollOn(own, ownNode.name) ?? Infinity);
+    if (!hasPolledSince) keepSentAlerts(state, own, ['sight', `boot-hold ${ownNode.name}`]);
   });
   await store.update(({ ownNode }) => void delete ownNode?.forkedFrom);
 }

@@ -8,7 +8,7 @@ import { copyName } from '../../decide/copies/names.ts';
 import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
@@ -80,12 +80,7 @@ export function returnedCopyFinding(
   if (outdated !== undefined && !runsWithoutConfig(observation, outdated)) return null;
   const guard = findGuard(view, old);
   const todo = requiredActions(detail, guard);
-  if (todo.length === 0) return null;
-  // A node that its watchdog has reset responds, but can change and start nothing until it rejoins.
-  const isReset =
-    sentinelsIn(view.ha).some(({ node }) => node === old.node) &&
-    view.nodes.some(({ name, online }) => name === old.node && !online);
-  if (isReset && detail.status === 'stopped' && !isHaStartRequested(guard?.entry)) return null;
+  if (todo.length === 0 || canAwaitRejoin(view, detail, guard)) return null;
   const what = `${copyName(old, guest.cluster)} is an old copy (superseded by ${copyName(current, guest.cluster)})`;
   const isSaved = view.backupLocks?.some(
     ({ node, vmid, cut }) => node === old.node && vmid === old.vmid && !cut,
@@ -125,6 +120,15 @@ export function returnedCopyFinding(
     act: (context) => keepStopped(context, guest, { old, current, unlock, oldCopy, runsTwice }),
     neverTwo: true,
   };
+}
+
+/** A node may respond before it rejoins the cluster, as after a watchdog reset. Until then, its configs are read-only. */
+function canAwaitRejoin(view: ClusterView, detail: GuestDetail, guard: GuardParts | null): boolean {
+  if (detail.status !== 'stopped' || isHaStartRequested(guard?.entry)) return false;
+  if (!view.nodes.some(({ name, online }) => name === detail.node && !online)) return false;
+  const lacksQuorum = view.endpoints.some(({ node, ok, quorate }) => node === detail.node && ok && !quorate);
+  const staysStopped = !detail.onboot || guard?.entry != null;
+  return (lacksQuorum && staysStopped) || sentinelsIn(view.ha).some(({ node }) => node === detail.node);
 }
 
 function runningText(detail: GuestDetail, guard: GuardParts | null): string {

@@ -94,3 +94,17 @@ test('without /etc/pve, a node alerts with its copy of the inventory and the sec
   clusterFs?.stopped.clear();
   await play(2, 'expect phone /audit|working normally/', 'expect no calls');
 });
+
+test('a node that cannot write its record reports the end of its isolation only once', async (t) => {
+  const play = await clusterOf(t, 3);
+  await play('link of pve3 cut', 4, 'expect subjects pve3 has no quorum');
+  await play('disk full for pve3:/var/lib/', 'link of pve3 mended', 4);
+  await play('expect 1 mails of /monitoring again|working normally/');
+});
+
+test('an old copy that cannot start requires no action while its node has yet to rejoin', async (t) => {
+  const play = await clusterOf(t, 3);
+  await play('kill pve1', 4, 'as pve2', 'run failover --node pve1 --confirm-off pve1', 1);
+  await play('link of pve1 cut', 'revive pve1', 4, 'expect 0 mails of /is an old copy/');
+  await play('link of pve1 mended', 2, 'expect 1 mails of /old copy .* stays stopped/');
+});
