@@ -72,7 +72,9 @@ export class Script {
   }
 
   #isPossible(action: string): boolean {
-    if (/CURRENT|VMID/.test(action) && this.#running === undefined) return false;
+    // A change is also reverted if it keeps the guest from starting.
+    const needsGuest = action.includes('VMID') || (action.includes('CURRENT') && this.#copy === '');
+    if (needsGuest && this.#running === undefined) return false;
     return !/^(api|stop|#) /.test(action) || this.#isManageable();
   }
 
@@ -90,7 +92,7 @@ export class Script {
     const home = this.#home;
     const { node } = this.#place;
     const running = this.#running;
-    if (step.startsWith('stop of') && running !== undefined) this.#copy = guestPath(running.node, running);
+    if (/^stop of|CURRENT/.test(step) && running !== undefined) this.#copy = guestPath(running.node, running);
     if (step.startsWith('stop of') && running === undefined) this.#actions.length = 0;
     if (step.includes('COPY') && running !== undefined) return;
     for (const one of home.nodes) {
@@ -109,8 +111,7 @@ export class Script {
       .replace('GUEST', guest)
       .replace('SENTINEL', `99998000${node.slice(-1)}`)
       .replace('VMID', () => String(this.#running?.vmid))
-      .replace('CURRENT', () => (this.#running ? guestPath(this.#running.node, this.#running) : ''))
       .replace('ARCHIVE', () => this.#home.stage.backup(102, 1))
-      .replace('COPY', this.#copy);
+      .replace(/COPY|CURRENT/, this.#copy);
   }
 }
