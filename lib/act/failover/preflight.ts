@@ -102,18 +102,18 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
 }
 
 /**
- * A node is fenced only if none of its guests responds. Starting their checks now lets them time out together with the
- * preflight's. The fence still reads all of them itself.
+ * A node is fenced, or proven off, only if none of its guests responds. Starting their checks now lets them time out
+ * together with the preflight's. The fence and the proof still read all of them.
  */
 function startChecksEarly(
   { op, inventory, state, runtime, timeouts }: OperationContext,
-  { fence }: FailoverAction,
+  { fence, from, sourceAlive }: FailoverAction,
 ): void {
-  const isPastFence = hasBegun(op, 'fence');
-  if (fence.length === 0 || isPastFence || timeouts === undefined) return;
+  if (hasBegun(op, 'fence') || timeouts === undefined) return;
+  const failed = sourceAlive ? fence : [...fence, nodeKey(from)];
   for (const [name, { current }] of Object.entries(state.read().containers)) {
     const guest = inventory.guests[name];
-    const isOnNode = current !== null && fence.includes(nodeKey(current));
+    const isOnNode = current !== null && failed.includes(nodeKey(current));
     if (isOnNode && name !== op.container && guest !== undefined && guest.mode !== 'off')
       prestartChecks(guest, runtime, timeouts);
   }

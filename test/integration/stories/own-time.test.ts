@@ -13,6 +13,7 @@ import { readInventory } from '../../scenarios/harness/inventory.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
+import { playHome } from './one-guest.ts';
 
 const GOAL_MS = 5_000;
 
@@ -91,3 +92,21 @@ test('a poll takes only slightly longer when one of three nodes is down', async 
     assert.ok(second <= alive + 250, `${second} ms, ${alive} ms with all nodes online`);
   });
 });
+
+test('the proof does not wait a second time for the other guests of a confirmed node', () =>
+  playHome(
+    {
+      world: { containers: [{ vmid: 102, name: 'db', node: 'pve1', serves: ['http 10.0.0.102:80'] }] },
+      failover: 'auto: true',
+      more: `  db: { vmid: 102, nodes: [pve2], checks: [http: 'http://10.0.0.102/'] }`,
+    },
+    [
+      'cron',
+      'kill pve1',
+      'cron 3',
+      'run fence confirm pve1',
+      'cron',
+      'expect running web on pve2',
+      (stage) => assert.ok(ownMs(stage) <= GOAL_MS, `${ownMs(stage)} ms`),
+    ],
+  ));
