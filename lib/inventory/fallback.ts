@@ -99,8 +99,8 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
   };
   for (const last of Object.values(old.inventory.guests)) {
     const { name } = last;
-    // All files are readable, so the entry was removed deliberately, or a typo hides it. That must not prevent its autostart.
-    if (!currentIndex.hasEntry(name) && unread.length === 0 && last.failover.autostart !== 'proxwarden')
+    // All files are readable, so the entry was removed, perhaps by mistake. That must not prevent its autostart.
+    if (!currentIndex.mentions(name) && unread.length === 0 && last.failover.autostart !== 'proxwarden')
       continue;
     const why = whySuspended(last);
     const fresh = hasNoProblems(name) ? getOwn(now.inventory.guests, name) : undefined;

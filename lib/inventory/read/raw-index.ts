@@ -54,6 +54,11 @@ export class RawInventoryIndex {
     return this.#entries.has(guest);
   }
 
+  /** Whether the name occurs anywhere, as it does if a mistyped key or a wrong indentation hides its entry. */
+  mentions(guest: string): boolean {
+    return this.hasEntry(guest) || JSON.stringify(this.#files).includes(JSON.stringify(guest));
+  }
+
   /** The one entry of that name; null: there is none, or several differ. */
   entry(guest: string): string | null {
     const [only, second] = this.#entries.get(guest) ?? [];

@@ -107,6 +107,21 @@ const CASES: readonly (readonly [name: string, changes: Files, expected: string]
     'web wiki | ',
   ],
   [
+    'guests below a mistyped key are still monitored',
+    { 'home.yaml': HOME.replace('containers:', 'contianers:') },
+    'wiki | web db',
+  ],
+  [
+    'an entry that is indented too far is still monitored',
+    { 'home.yaml': HOME.replace(container('db', 102), (entry) => entry.replaceAll(/^ /gm, '   ')) },
+    'wiki | web db',
+  ],
+  [
+    'an entry that is not indented is still monitored',
+    { 'home.yaml': HOME.replace('  db:', 'db:') },
+    'web wiki | db',
+  ],
+  [
     'a missing guest is only suspended while a file is unparsable',
     { 'home.yaml': HOME.replace(container('db', 102), ''), 'more.yaml': '{' },
     'web | db wiki',
