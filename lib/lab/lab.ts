@@ -47,6 +47,10 @@ export class Lab implements LabControl {
     return this.#world.checker.violations;
   }
 
+  get isHaDisarmed(): boolean {
+    return this.#world.ha.disarmed !== null;
+  }
+
   get events(): readonly LabEvent[] {
     return this.#world.core.events;
   }

@@ -22,6 +22,7 @@ export function troublesOf(
   for (const node of all)
     if (!nodes.some(({ name }) => name === node)) add(node, { off: true, removed: true });
   if (!nodes.some(({ quorate }) => quorate)) troubles.push('quorum-lost');
+  if (lab.isHaDisarmed) troubles.push('disarmed');
   for (const name of NAMES) {
     const copy = silence.serving(name);
     const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
@@ -37,10 +38,9 @@ export function troublesOf(
 const SUSPENSIONS = [
   { trouble: 'paused', begin: /^proxwarden pause/, end: /^proxwarden unpause/ },
   { trouble: 'maintenance', begin: /^proxwarden maintenance (?!end)/, end: /^proxwarden maintenance end/ },
-  { trouble: 'disarmed', begin: /^proxwarden fence disarm/, end: /^proxwarden fence arm/ },
 ];
 
-/** The pauses, maintenance and disarming that the owner has ordered. */
+/** The pauses and maintenance that the owner has ordered. */
 export class Suspensions {
   readonly #ends = new Map<string, number>();
 
