@@ -77,3 +77,13 @@ test('status on the other nodes shows a node that has left the quorum, and advis
     );
   }
 });
+
+for (const size of [2, 3])
+  test(`the first of ${size} nodes to poll after a network outage expects the others, but not forever`, async (t) => {
+    const play = await clusterOf(t, size, { to: PHONE });
+    const links = (state: string) => ['pve1', 'pve2'].map((node) => `link of ${node} ${state}`);
+    await play(...links('cut'), 'wait 25h', 'cron on pve1, 5 times', 'join', ...links('mended'), 'wait 20s');
+    await play('as pve1', 'cron');
+    assert.deepEqual(play.stage.state().ahead?.ifNodeDies, { web: 'by-hand', db: 'by-hand' });
+    await play('wait 10m', 'cron', 'expect audit web stays-down');
+  });

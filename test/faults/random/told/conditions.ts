@@ -73,6 +73,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   'backup-job-rare': { holds: any('schedule') },
   'backup-job-missing': { holds: any('schedule') },
   'backup-job-elsewhere': { holds: any('schedule backup-storage') },
+  'state-unusable': { holds: any('state record disk') },
   inconclusive: { holds: any(UNREADABLE) },
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
 };

@@ -229,7 +229,7 @@ class Play {
 
   /** A daily check has failed to read something, and only its repetition shows whether that lasts. */
   get #isCheckUndecided(): boolean {
-    if (has(this.#sample(), 'state') || this.#nextAt < this.#now + 2 * REPEAT_MS) return false;
+    if (has(this.#sample(), 'state record') || this.#nextAt < this.#now + 2 * REPEAT_MS) return false;
     const { claimedAt, incompleteSince = claimedAt ?? -Infinity } = this.home.stage.state().dailyCheck ?? {};
     return this.#now - incompleteSince < REPEAT_MS;
   }

@@ -2,10 +2,11 @@
 
 import { isIP } from 'node:net';
 import { haSid } from '../../../../model/cluster/guest-kind.ts';
+import { isNodeOnline } from '../../../../model/cluster/node-online.ts';
 import type { Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import type { HostRoute } from '../../../../model/runtime.ts';
-import { installedNodes, lastPollOn } from '../../../../state/installed-nodes.ts';
+import { lastPollOn } from '../../../../state/installed-nodes.ts';
 import { isInNetwork, isLocalhost, isLoopback, isPublic } from '../../../../util/address.ts';
 import { hostIn } from '../../../../util/url.ts';
 import type { DoctorFacts, Machine } from '../facts.ts';
@@ -172,11 +173,14 @@ export function isRestartedByHa({ observation }: DoctorFacts, { cluster, guest }
 }
 
 /** Whether the nodes share the state, and this one polls. Before the installation, all are expected to. */
-export function pollsOn({ runner, state, at }: DoctorFacts, node: string): boolean {
+export function pollsOn({ runner, state, at, observation }: DoctorFacts, node: string): boolean {
   if (runner.stateFs.kind !== 'cluster') return false;
-  // After a gap, some node is the first to poll again.
-  const since = Math.min(at, state.recentRuns.at(-installedNodes(state).length - 1) ?? at) - RECENT_POLL_MS;
-  return state.lastRunAt === null || (lastPollOn(state, node) ?? -Infinity) >= since;
+  const polledAt = lastPollOn(state, node);
+  if (polledAt === undefined) return state.lastRunAt === null;
+  // After a gap or a loss of quorum, some node is the first to poll again. The others are late once it has missed them.
+  const isOnline = Object.values(observation.clusters).some((view) => isNodeOnline(view, node));
+  const lateSince = isOnline ? (state.needs[`service ${node}`]?.since ?? at) : polledAt;
+  return at - Math.max(polledAt, lateSince) < RECENT_POLL_MS;
 }
 
 /** Whether several nodes poll. */
