@@ -41,7 +41,7 @@ import { decideRetirement } from './proof/autostart-block.ts';
 import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
 import { adviceToRaiseProof, isProofSufficient, proofOf } from './proof/proof.ts';
 import { failoverCommand } from './refusal.ts';
-import { afterCableCheck, ensureOff, failOver } from './remedies/failed-node.ts';
+import { afterCableCheck, confirmOff, ensureOff, failOver } from './remedies/failed-node.ts';
 import { sourceStoppedBy } from './source-gate.ts';
 import type { Blocker, RestoreIssue } from './target/issue.ts';
 import type { Placement } from './target/placement.ts';
@@ -155,12 +155,19 @@ export function proofGate(
       },
       flip,
     );
+  const confirmed = withConfirmation(input, other);
   const due = pendingWatchdog(view, other.node);
   if (
     due !== null &&
     isProofSufficient(prove(withWatchdogOff(observation, view, other.node)), guest.failover)
-  )
-    return unproven(waitGate, due.detail, advice`wait, or ${ensureOff(input, other)}`);
+  ) {
+    const sooner = advice`${ensureOff(input, other)}, then ${confirmOff(input, [other])}`;
+    return unproven(
+      waitGate,
+      due.detail,
+      confirmed === null ? 'wait until then' : advice`wait, or ${sooner}`,
+    );
+  }
   const gate = unproven(
     fail,
     `${fenced}${watchdogText(view, other.node)}`,
@@ -170,7 +177,6 @@ export function proofGate(
     const step = advice`${failOver(input, other)}, which powers ${other.node} off`;
     return withFlip({ ...gate, confirms: where }, afterCableCheck(other.node, step));
   }
-  const confirmed = withConfirmation(input, other);
   if (confirmed === null || !isProofSufficient(prove(confirmed), guest.failover)) return gate;
   return awaitingConfirmation(gate, input, other);
 }

@@ -129,7 +129,7 @@ async function resumeVm(context: OperationContext, record: StepRecord, at: Copy)
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.standstill === 'no-room')
     throw new FailedError(
-      `${guestLabel(at)} is paused on ${node} because ${fullStorageText(after)} is full; free some space, then run \`${guestCommand(at, 'resume')}\``,
+      `${guestLabel(at)} is paused on ${node} because ${fullStorageText(after)} is full; free some space, then run \`${guestCommand(at, 'resume')}\` on ${node}`,
     );
   return `${guestLabel(at)} resumed`;
 }

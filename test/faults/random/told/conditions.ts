@@ -57,7 +57,8 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
 
 /** The findings of the daily check, by the first word of their subject. */
 const FINDINGS: Readonly<Record<string, Meaning>> = {
-  backup: { holds: any('nas old-backup backup-storage schedule'), persists: any('nas') },
+  // The backups from an outage do not count as usable.
+  backup: { holds: any('nas broken old-backup backup-storage schedule'), persists: any('nas') },
   'backup-job-disabled': exactly(any('job')),
   target: { holds: any(`full nas targets ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
