@@ -9,9 +9,11 @@ import {
   isSharedInventory,
   NODE_INVENTORY,
 } from '../inventory/read/shared-inventory.ts';
+import { inventoryWriters } from '../inventory/read/writers.ts';
 import { installedDirs } from '../system/service-paths.ts';
 import { ALL_NODES_DIRS } from '../system/shared-files.ts';
 import { fileExists } from '../util/cluster-files.ts';
+import { realPath } from '../util/directory.ts';
 import { InputError, trySyscall } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
 import type { LogLevel } from './arguments/options.ts';
@@ -38,9 +40,11 @@ export function inventoryPath(
   system?: DirectoryPair,
 ): string {
   const { runtime, cwd } = invocation;
+  const named = args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'];
   const path =
-    systemDirs(args, invocation, system)?.inventory ??
-    resolve(cwd, args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'] ?? 'inventory');
+    named === undefined
+      ? (systemDirs(args, invocation, system)?.inventory ?? foundInventory(invocation, system))
+      : resolve(cwd, named);
   if (!isSingleFile(path)) return path;
   const dir = dirname(path);
   // These inventories have a state, in which the guests of their other files would count as removed.
@@ -53,13 +57,38 @@ export function inventoryPath(
   return isInUse || trySyscall(() => readdirSync(dir).filter(isInventoryFile).length) === 1 ? dir : path;
 }
 
-/** The same for commands that work on the whole directory. Throws InputError for one file among several. */
+/** `./inventory`. An inventory runs programs, so this throws InputError if root could be given another user's. */
+function foundInventory({ runtime: { env }, cwd, runAs }: Invocation, system?: DirectoryPair): string {
+  const dir = resolve(cwd, 'inventory');
+  const caller = { uid: Number(env['SUDO_UID']), gid: Number(env['SUDO_GID']) };
+  if (runAs === undefined || inventoryWriters(dir, caller).length === 0) return dir;
+  // A link to the installed inventory does not count, since its owner could redirect it.
+  if (dir === realPath((system ?? installedDirs() ?? SYSTEM_DIRS).inventory)) return dir;
+  throw new InputError(
+    `${dir} was not used, because another user can write to it, and its programs would run as root`,
+    {
+      hint: `run the command in another directory; if you trust that inventory, add --inventory ${shellWord(dir)}`,
+    },
+  );
+}
+
+/** `inventoryPath` for commands that work on the whole directory. Throws InputError for one file among several. */
 export function inventoryDir(...given: Parameters<typeof inventoryPath>): string {
   const path = inventoryPath(...given);
   if (!isSingleFile(path)) return path;
   throw new InputError(`this command uses all YAML files in a directory, and ${path} is one of several`, {
     hint: `move it to a separate directory, or use all of them with --inventory ${shellWord(dirname(path))}`,
   });
+}
+
+/** Whether a command finds this inventory without a flag. */
+export function isDefaultInventory(dir: string, invocation: Invocation): boolean {
+  try {
+    return inventoryPath({}, invocation) === dir;
+  } catch (error) {
+    if (error instanceof InputError) return false;
+    throw error;
+  }
 }
 
 /** The state directory: from the flags or environment, else the one that belongs to the inventory. */

@@ -1,20 +1,16 @@
 /** The setup commands stay root. So a program that another user could have named or written runs as that user. */
 
-import { existsSync, readdirSync, statSync } from 'node:fs';
-import { isAbsolute, join, resolve } from 'node:path';
-import { isInventoryFile } from '../inventory/read/files.ts';
+import { isAbsolute, resolve } from 'node:path';
+import { inventoryWriters, UNPRIVILEGED, writersOf } from '../inventory/read/writers.ts';
 import { allowedPrograms } from '../inventory/resolve/programs.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { asUser, NOBODY, type User } from '../system/as-user.ts';
+import { asUser } from '../system/as-user.ts';
 import { installedDirs } from '../system/service-paths.ts';
-import { realPath, withAncestors } from '../util/directory.ts';
-import { trySyscall } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 import { directoryArgs, inventoryPath } from './directories.ts';
 
 /** It runs ProxWarden's own calls to Proxmox VE, which need root. */
 const PERL = '/usr/bin/perl';
-const UNPRIVILEGED: User = { uid: NOBODY, gid: NOBODY };
 
 /** `init` runs `install`, and the user can be switched only once. */
 const guarded = new WeakSet<Runtime>();
@@ -30,9 +26,7 @@ export function withForeignProgramsUnprivileged(
     inventoryPath(directoryArgs(flags), invocation),
     flags['output'],
     installedDirs()?.inventory,
-  ]
-    .flatMap((dir) => (typeof dir === 'string' ? inventoryPaths(resolve(cwd, dir)) : []))
-    .flatMap(writersOf);
+  ].flatMap((dir) => (typeof dir === 'string' ? inventoryWriters(resolve(cwd, dir)) : []));
 
   async function commandFor(file: string, args: readonly string[]): Promise<[string, ...string[]]> {
     const [first, ...others] = [...authors, ...(isAbsolute(file) ? writersOf(file) : [])];
@@ -57,23 +51,4 @@ export function withForeignProgramsUnprivileged(
   };
   guarded.add(safe);
   return { ...invocation, runtime: safe };
-}
-
-function inventoryPaths(dir: string): string[] {
-  const names = trySyscall(() => readdirSync(dir))?.filter(isInventoryFile) ?? [];
-  return existsSync(dir) ? [dir, ...names.map((name) => join(dir, name))] : [];
-}
-
-/** Who, besides root, can change or replace the file. */
-function writersOf(path: string): User[] {
-  return [path, realPath(path)].flatMap(withAncestors).flatMap((part) => {
-    const found = trySyscall(() => statSync(part));
-    if (found === undefined) return [];
-    const { uid, gid } = found;
-    // In a directory with the sticky bit, users can't replace each other's files.
-    const mode = part !== path && found.isDirectory() && (found.mode & 0o1000) !== 0 ? 0 : found.mode;
-    if ((mode & 0o002) !== 0) return [UNPRIVILEGED];
-    if (uid !== 0) return [{ uid, gid: gid === 0 ? NOBODY : gid }];
-    return gid !== 0 && (mode & 0o020) !== 0 ? [UNPRIVILEGED] : [];
-  });
 }

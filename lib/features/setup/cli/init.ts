@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve, dirname, relative } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
-import { inventoryDir } from '../../../cli/directories.ts';
+import { isDefaultInventory } from '../../../cli/directories.ts';
 import { main, type Commands } from '../../../cli/main.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
@@ -208,7 +208,7 @@ function shown(path: string, { invocation: { cwd } }: InitContext): string {
 
 /** The flag that other commands need to find this inventory, or an empty text. */
 function inventoryFlag({ file }: InitResult, context: InitContext): string {
-  const isDefault = inventoryDir({}, context.invocation) === context.dir;
+  const isDefault = isDefaultInventory(context.dir, context.invocation);
   return isDefault ? '' : ` --inventory ${shellWord(dirname(shown(file, context)))}`;
 }
 

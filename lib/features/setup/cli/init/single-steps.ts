@@ -1,6 +1,6 @@
 /** The steps of `init` that a flag runs alone, most of them on an existing inventory. */
 
-import { inventoryDir } from '../../../../cli/directories.ts';
+import { isDefaultInventory } from '../../../../cli/directories.ts';
 import type { Io } from '../../../../cli/terminal/io.ts';
 import { printErr, printOut } from '../../../../cli/terminal/print.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
@@ -109,7 +109,7 @@ async function repository(args: InitArgs, context: InitContext): Promise<ExitCod
   const branch = await connectRepository(args.git, inventory, context).finally(() => process.umask(umask));
   const isRoot = process.geteuid?.() === 0;
   // Naming the inventory would also change the default of the state directory.
-  const isDefault = inventoryDir({}, invocation) === dir;
+  const isDefault = isDefaultInventory(dir, invocation);
   const defaults = { systemd: false, cron: false, dir: undefined, user: undefined, every: undefined };
   if (isRoot)
     await runInstall(
