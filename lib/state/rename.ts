@@ -2,6 +2,7 @@
 
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { conditionOf } from '../model/conditions.ts';
 import type { State } from '../model/state/state.ts';
 import { errnoOf } from '../util/errors.ts';
 import { getOwn } from '../util/lists.ts';
@@ -21,8 +22,6 @@ const TABLES = new Set(
     ' ',
   ),
 );
-/** The start of the keys in `told` and `needs` that end with a guest's name. */
-const SUBJECT = /^(again|decision|container|down|jobs|stopped-by-hand|maintenance) $/;
 
 /** Changes the shared files first. If the process is killed, the state still has the old name and this is repeated. */
 export function renameInState(state: State, dir: string, rename: Rename, now: number): void {
@@ -96,6 +95,14 @@ function renameInFile(path: string, rename: Rename): void {
   writeDurable(path, documents.join('\n'));
 }
 
+/** Whether a key in `told` or `needs` ends with the guest's name. */
+function isKeyOfGuest(key: string, guest: string): boolean {
+  const { subject, name } = conditionOf(key) ?? {};
+  return (
+    key === `decision ${guest}` || (name === guest && (subject === 'guest' || subject === 'guest-or-node'))
+  );
+}
+
 /** `field`: the key under which the value is stored. Sentences keep the name that the guest had at the time. */
 function renamed(value: unknown, rename: Rename, field = ''): unknown {
   const { from, to } = rename;
@@ -107,9 +114,8 @@ function renamed(value: unknown, rename: Rename, field = ''): unknown {
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
       if (isTable) return [key === from ? to : key, renamed(item, rename)];
-      const start = key.slice(0, -from.length);
       return [
-        key.endsWith(from) && SUBJECT.test(start) ? start + to : key,
+        isKeyOfGuest(key, from) ? key.slice(0, -from.length) + to : key,
         renamed(item, rename, isInventoryEntry && key === 'name' ? 'container' : key),
       ];
     }),

@@ -17,6 +17,7 @@ import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { powerOffOutdated } from '../../decide/remedies/running-node.ts';
 import { lowStorages } from '../../decide/target/low-space.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { ConditionKey } from '../../model/conditions.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -66,13 +67,6 @@ export function alertsOf(
   return withUnverified(withDowntime(alerts, result, { inventory, running, now }), result);
 }
 
-/** Whether `status` lists the alert at its top. The other alerts are visible in its tables and notes. */
-export function isShownInStatus(key: string): boolean {
-  return /^(container|down|sight|split|boot-hold|ahead|again|space|distrusted|disarmed|unarmed|no-spare-vote|slow-polls|reset|service)( |$)/.test(
-    key,
-  );
-}
-
 /** Why a guest is not protected, and the operator's next step. */
 type AlertReason = Pick<
   Alert,
@@ -117,7 +111,7 @@ function guestAlerts(
   for (const { container, text, later, isHarmless, part } of findings)
     if (later !== true)
       addTo(reasons, container, { text, isHarmless, parts: part === undefined ? [] : [part] });
-  const urgent = [...reasons].map(([container, all]) => {
+  const urgent = [...reasons].map(([container, all]): Alert => {
     const { next, remedies = [] } = all.find((why) => why.next !== undefined) ?? {};
     return {
       key: `container ${container}`,
@@ -139,22 +133,23 @@ function guestAlerts(
     };
   });
   const ofPeer = new Set(decisions.filter(isLeftToPeer).map(({ container }) => container));
-  const stopped = Object.entries(state.containers).flatMap(([container, { verdict, stoppedByHand }]) =>
-    verdict?.kind === 'stopped-by-hand' &&
-    verdict.until === undefined &&
-    stoppedByHand !== null &&
-    !ofPeer.has(container)
-      ? [
-          {
-            key: `stopped-by-hand ${container}`,
-            container,
-            title: `${container} was stopped manually`,
-            text: `ProxWarden takes no action until the guest is started again (${stoppedByHand})`,
-            delayMs: DAY_MS,
-            reminderMs: DAY_MS,
-          },
-        ]
-      : [],
+  const stopped = Object.entries(state.containers).flatMap(
+    ([container, { verdict, stoppedByHand }]): Alert[] =>
+      verdict?.kind === 'stopped-by-hand' &&
+      verdict.until === undefined &&
+      stoppedByHand !== null &&
+      !ofPeer.has(container)
+        ? [
+            {
+              key: `stopped-by-hand ${container}`,
+              container,
+              title: `${container} was stopped manually`,
+              text: `ProxWarden takes no action until the guest is started again (${stoppedByHand})`,
+              delayMs: DAY_MS,
+              reminderMs: DAY_MS,
+            },
+          ]
+        : [],
   );
   return [...urgent, ...stopped, ...flappingAlerts(state, now)];
 }
@@ -181,7 +176,7 @@ function nodeDownReasons(
 /** Alerts for flapping guests, whose outages end before any action can be taken. */
 function flappingAlerts({ containers, needs }: RunResult['state'], now: number): Alert[] {
   return Object.entries(containers).flatMap(([container, record]) => {
-    const key = `again ${container}`;
+    const key = `again ${container}` as const;
     const text = repeatedOutagesText(record, Object.hasOwn(needs, key), now);
     const next = `check \`proxwarden history ${container}\` and the logs of the guest's node`;
     return text === null
@@ -280,7 +275,7 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
 function lowSpaceAlerts({ observation, state }: RunResult, inventory: Inventory): Alert[] {
   return Object.values(observation.clusters).flatMap((view) => {
     if (inventory.mutual !== undefined && view.cluster !== ownMember(inventory)?.cluster) return [];
-    const keyOf = (place: string): string => `space ${view.cluster}/${place}`;
+    const keyOf = (place: string): ConditionKey => `space ${view.cluster}/${place}`;
     return lowStorages(view, { wasLow: (place) => Object.hasOwn(state.needs, keyOf(place)) }).map(
       ({ place, text, fix }) => ({
         key: keyOf(place),

@@ -55,21 +55,19 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
 }
 
 /** The key in `needs` of an alert or its all-clear. In every release, their own keys are `KEY [over] TIME`. */
-function conditionOf({ topic, key, at }: Notice): string | undefined {
+function needKeyOf({ topic, key, at }: Notice): string | undefined {
   const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)$/.exec(key) ?? [];
   return topic === 'needs-person' && Number(time) === at ? condition : undefined;
 }
 
 function isAlert(notice: Notice): boolean {
   const { urgency, topic, action } = notice;
-  return (
-    urgency !== 'info' && (topic === 'down' || action !== undefined || conditionOf(notice) !== undefined)
-  );
+  return urgency !== 'info' && (topic === 'down' || action !== undefined || needKeyOf(notice) !== undefined);
 }
 
 function supersedes(newer: Notice, older: Notice): boolean {
-  const condition = conditionOf(older);
-  return condition !== undefined && newer.at > older.at && conditionOf(newer) === condition && isAlert(newer);
+  const condition = needKeyOf(older);
+  return condition !== undefined && newer.at > older.at && needKeyOf(newer) === condition && isAlert(newer);
 }
 
 /** Whether the question about a failed node is settled, because the node has returned or the failover has begun. */
@@ -87,7 +85,7 @@ function isAnswered({ action, container, at }: Notice, { state, running }: Progr
 
 /** Null: the condition has ended. */
 function refresh(notice: Notice, { state }: Progress): Notice | null {
-  const key = conditionOf(notice);
+  const key = needKeyOf(notice);
   if (key === undefined) {
     const guest = getOwn(state.containers, notice.container ?? '');
     return guest?.verdict?.kind === 'healthy' && !guest.down ? null : notice;

@@ -1,6 +1,7 @@
 /** Builds the alerts about a host's inventory. If it is invalid, they go to the targets of the last valid one. Pure. */
 
 import { createHash } from 'node:crypto';
+import { conditionOf, kindOf } from '../../model/conditions.ts';
 import { isSyncOverdue } from '../../model/inventory/checkout.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -8,14 +9,12 @@ import { groupBy } from '../../util/lists.ts';
 import { DAY_MS, formatAgo, MINUTE_MS } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
-/** The key is `inventory HOST DIGEST`, because hosts that share the state each have their own inventory files. */
-const KEY = /^inventory (.*) ([0-9a-f]{12})$/;
-const SYNC_KEY = /^sync (.*)$/;
 /** After a boot, the first poll precedes the first sync. */
 const SYNC_DELAY_MS = 5 * MINUTE_MS;
 /** The alerts of a host that has not run for this long are ignored. */
 const HOST_STALE_MS = 15 * MINUTE_MS;
 const MAX_NAMES = 5;
+const DIGEST_LENGTH = 12;
 /** The start of the fingerprint of a missing inventory. */
 const WITHDRAWN = 'withdrawn ';
 
@@ -79,6 +78,7 @@ export function stoppedSyncAlerts({ checkout }: Inventory, host: string, now: nu
   ];
 }
 
+/** The key is `inventory HOST DIGEST`, because hosts that share the state each have their own inventory files. */
 function inventoryAlert(
   host: string,
   content: Pick<Alert, 'title' | 'text' | 'next' | 'fingerprint' | 'isHarmless'>,
@@ -87,7 +87,7 @@ function inventoryAlert(
 }
 
 export function digestOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 12);
+  return createHash('sha256').update(text).digest('hex').slice(0, DIGEST_LENGTH);
 }
 
 /**
@@ -100,18 +100,19 @@ export function mergeAcrossHosts(
   found: readonly Alert[],
   { host, now }: { readonly host: string; readonly now: number },
 ): { readonly needs: Alert[]; readonly known: State['needs']; readonly others: State['needs'] } {
-  const mine = found.find(({ key }) => KEY.test(key));
-  const [reportedKey] =
+  const mine = found.find(({ key }) => kindOf(key) === 'inventory');
+  const [sameError = ''] =
     Object.entries(needs).find(([key, need]) => mine !== undefined && isSameError(mine, { ...need, key })) ??
     [];
+  const reportedKey = conditionOf(sameError)?.key;
   const known: State['needs'] = {};
   const others: State['needs'] = {};
   for (const [key, need] of Object.entries(needs)) {
-    const [, whose] = KEY.exec(key) ?? SYNC_KEY.exec(key) ?? [];
-    if (whose === undefined || key === reportedKey) known[key] = need;
+    const { kind, name: whose = '' } = conditionOf(key) ?? {};
+    if ((kind !== 'inventory' && kind !== 'sync') || key === reportedKey) known[key] = need;
     else if (whose !== host && now - (runners[whose] ?? 0) < HOST_STALE_MS) others[key] = need;
     // If a new error replaced this one, the alert is not resolved. The new error is reported separately.
-    else if (mine === undefined || SYNC_KEY.test(key)) known[key] = need;
+    else if (mine === undefined || kind === 'sync') known[key] = need;
   }
   return {
     needs: found.map((need) =>
@@ -127,15 +128,14 @@ function isSameError(
   stored: Pick<State['needs'][string], 'title' | 'fingerprint'> & { readonly key: string },
 ): boolean {
   if (found.fingerprint !== undefined && found.fingerprint === stored.fingerprint) return true;
-  const [, host, digest] = KEY.exec(found.key) ?? [];
-  const [, storedHost, storedDigest] = KEY.exec(stored.key) ?? [];
-  if (digest === storedDigest) return true;
+  if (kindOf(stored.key) !== 'inventory') return false;
+  if (found.key.slice(-DIGEST_LENGTH) === stored.key.slice(-DIGEST_LENGTH)) return true;
   // Versions without `fingerprint` stored only a digest of their own wording, so this host's open alert is taken to be
   // about the same error. They wrote this title. Never reword it.
   const wasWithdrawn = stored.title === 'the inventory is gone';
   return (
     stored.fingerprint === undefined &&
-    host === storedHost &&
+    conditionOf(found.key)?.name === conditionOf(stored.key)?.name &&
     wasWithdrawn === found.fingerprint?.startsWith(WITHDRAWN)
   );
 }

@@ -1,5 +1,6 @@
 /** The alert of a host whose runs cannot finish. It may be that host's only alert, so it names what is down. Pure. */
 
+import type { ConditionKey } from '../../model/conditions.ts';
 import { InputError, LockedError, messageOf, ProxwardenError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { listed } from '../../util/text.ts';
@@ -11,7 +12,7 @@ import { ALERT_DELAY_MS } from './visibility-alerts.ts';
 const DELAY_MS = 45_000;
 const LIST_MAX = 30;
 
-export function failedRunKey(host: string): string {
+export function failedRunKey(host: string): ConditionKey {
   return `run ${host}`;
 }
 

@@ -1,38 +1,22 @@
 /** Describes alerts and notices as `items`, so that programs need not read sentences. Pure. */
 
 import { isDangerousCommand } from '../../decide/remedies/dangerous-command.ts';
+import { conditionOf } from '../../model/conditions.ts';
 import type { Claim, Item, PlainCommand } from '../../model/items.ts';
 import type { Remedy } from '../../model/remedy.ts';
-import { getOwn } from '../../util/lists.ts';
-
-/** By the first word of an alert's key. Any other word is the condition's name already. */
-const CONDITIONS: Readonly<Record<string, string>> = {
-  container: 'action-required',
-  down: 'guest-down',
-  again: 'flapping',
-  'stopped-by-hand': 'stopped-manually',
-  sight: 'monitoring-impaired',
-  ahead: 'daily-check',
-  boot: 'boot-order',
-  off: 'node-fenced',
-  reset: 'node-reset',
-  distrusted: 'fence-distrusted',
-  space: 'low-space',
-  service: 'service-stopped',
-  run: 'run-failed',
-};
 
 /** The alert's own condition, followed by the outages that it reports while it lasts. */
 export function claimsOf(
   { key, parts = [] }: { readonly key: string; readonly parts?: readonly string[] | undefined },
   state: Claim['state'],
 ): Claim[] {
-  const [kind = '', ...rest] = key.split(' ');
-  const subject = kind === 'ahead' ? rest.join(' ') : rest.at(kind === 'inventory' ? 0 : -1);
-  const own = { condition: getOwn(CONDITIONS, kind) ?? kind, subject: subject ?? null, state };
+  // A later release has stored a key that is unknown here.
+  const { kind, item = key, name = '' } = conditionOf(key) ?? {};
+  const subject = kind === 'space' ? name.slice(name.lastIndexOf(' ') + 1) : name;
+  const own = { condition: item, subject: subject === '' ? null : subject, state };
   // The first part identifies the error.
   if (kind === 'run')
-    return [own, ...parts.slice(1).map((name) => ({ condition: 'not-responding', subject: name, state }))];
+    return [own, ...parts.slice(1).map((part) => ({ condition: 'not-responding', subject: part, state }))];
   if (state !== 'present' || (kind !== 'sight' && kind !== 'container')) return [own];
   const outages = parts.flatMap((part): Claim[] => {
     if (/^[\w.-]+\/[\w-]+$/.test(part)) return [{ condition: 'node-down', subject: part, state }];

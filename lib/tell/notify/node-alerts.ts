@@ -32,7 +32,7 @@ const LIST_MAX = 30;
 export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[] {
   const nodes = Object.values(observation.clusters).flatMap((view) => view.nodes);
   return nodes.flatMap(({ name, online }) => {
-    const key = `service ${name}`;
+    const key = `service ${name}` as const;
     const polledAt = lastPollOn(state, name) ?? Infinity;
     if (observation.at - polledAt < LATE_MS || (!online && state.needs[key]?.toldAt == null)) return [];
     return {

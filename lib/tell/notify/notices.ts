@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
+import type { ConditionKey } from '../../model/conditions.ts';
 import type { Event } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Topic } from '../../model/inventory/notify.ts';
@@ -306,7 +307,7 @@ export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedi
 /** A condition that requires operator action. */
 export interface Alert extends AlertContent {
   /** Identifies the alert across runs. */
-  readonly key: string;
+  readonly key: ConditionKey;
   /** For a broken inventory: identifies the error, whatever its wording. */
   readonly fingerprint?: string;
   /** What the alert covers, such as guests. It is sent again as soon as it covers more. */

@@ -32,7 +32,7 @@ export function pauseAlerts(
       ? []
       : [
           {
-            key: 'paused',
+            key: 'paused' as const,
             container: null,
             title:
               own === null
@@ -44,14 +44,14 @@ export function pauseAlerts(
             ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
           },
         ]),
-    ...Object.entries(maintenance).map(([name, brake]) => ({
+    ...Object.entries(maintenance).map(([name, brake]): Alert => ({
       key: `maintenance ${name}`,
       container: name.includes('/') ? null : name,
       title: `${name.includes('/') ? `node ${name}` : name} is in maintenance`,
       text: maintenanceLine(name, brake, now),
       ...patience(brake),
     })),
-    ...ofProxmox.map(({ cluster, name }) => ({
+    ...ofProxmox.map(({ cluster, name }): Alert => ({
       key: `maintenance mode ${cluster}/${name}`,
       container: null,
       title: `node ${name} is in maintenance mode`,

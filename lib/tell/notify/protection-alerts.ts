@@ -14,7 +14,7 @@ import { unverifiedAlert } from './unverified.ts';
 export function dailyCheckAlerts({ state }: RunResult): Alert[] {
   return (state.ahead?.found ?? []).map(({ key, title, text, guests, isUnknown }) => {
     const alert = {
-      key: `ahead ${key}`,
+      key: `ahead ${key}` as const,
       container: null,
       title,
       text,

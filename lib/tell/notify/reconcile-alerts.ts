@@ -1,6 +1,7 @@
 /** Decides which alerts are sent, repeated or resolved in a run. Pure. */
 
 import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
+import { kindOf } from '../../model/conditions.ts';
 import { inheritSent, sentOf } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
@@ -55,14 +56,14 @@ export function reconcileAlerts(
     if (notice !== null) notices.push(notice);
   }
   const raised = needs.flatMap(({ key, parts = [] }) =>
-    key.startsWith('ahead ') && !Object.hasOwn(known, key) ? parts : [],
+    kindOf(key) === 'ahead' && !Object.hasOwn(known, key) ? parts : [],
   );
   for (const [key, entry] of Object.entries(known)) {
     const { container, title, parts } = entry;
     const toldAt = sentOf(entry)?.at;
     if (toldAt === undefined || Object.hasOwn(ledger, key)) continue;
     // Another obstacle has taken this one's place, and may only hide it.
-    if (key.startsWith('ahead ') && parts?.every((part) => raised.includes(part)) === true) continue;
+    if (kindOf(key) === 'ahead' && parts?.every((part) => raised.includes(part)) === true) continue;
     if (container === null ? key === 'sight' && down.length > 0 : unsettled.has(container)) {
       ledger[key] = { ...entry, dormant: true };
       continue;

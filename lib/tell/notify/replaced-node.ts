@@ -12,7 +12,7 @@ export function replacedNodeAlerts(
   inventory: Inventory,
 ): Alert[] {
   return Object.values(observation.clusters).flatMap((view): Alert[] => {
-    const common = { key: `replaced ${view.cluster}`, container: null, reminderMs: DAY_MS };
+    const common = { key: `replaced ${view.cluster}`, container: null, reminderMs: DAY_MS } as const;
     const next = 'run `proxwarden init`, which shows what it would change and asks first';
     const succession = successionIn(inventory, view);
     if (succession !== null) {

@@ -1,5 +1,6 @@
 /** Describes what is true once an alert has ended. It goes by the alert's key, which is the same in all versions. Pure. */
 
+import { conditionOf, kindOf, type ConditionKind } from '../../model/conditions.ts';
 import { listed } from '../../util/text.ts';
 import { RESOLVED } from '../progress/group-messages.ts';
 import { failbackAdvice, nodeIsBackTitle, type Notice } from './notices.ts';
@@ -32,23 +33,20 @@ export function resolutionOf(
   present: Present,
 ): Resolution | null {
   const { up, down } = present;
-  const [kind = '', ...rest] = key.split(' ');
-  const subject = rest.at(-1) ?? '';
+  const { kind = '', name: subject = '' } = conditionOf(key) ?? {};
   // Good news that is not about one guest must not read as an all-clear.
   const resolved = (now: string, text = ''): Resolution =>
     down.length === 0 || (up.has(subject) && !subject.includes('/'))
       ? { title: `${RESOLVED}${now}`, text }
       : { title: now, text: [text, `not healthy: ${listed(down)}`].filter(Boolean).join('; ') };
-  const ended: EndedAlert = { kind, subject, hasQualifier: rest.length > 1, title, toldAt, resolved };
+  const ended: EndedAlert = { kind, subject, title, toldAt, resolved };
   const specific = guestOrNodeResolution(ended, present);
   return specific === undefined ? generalResolution(ended, present) : specific;
 }
 
 interface EndedAlert {
-  /** The first and the last word of the key, and whether there is one in between. */
   readonly kind: string;
   readonly subject: string;
-  readonly hasQualifier: boolean;
   readonly title: string;
   readonly toldAt: number;
   /** Words what is true now. */
@@ -57,7 +55,7 @@ interface EndedAlert {
 
 /** Undefined: the alert is not about one guest or node. */
 function guestOrNodeResolution(
-  { kind, subject, hasQualifier, toldAt, resolved }: EndedAlert,
+  { kind, subject, toldAt, resolved }: EndedAlert,
   present: Present,
 ): Resolution | null | undefined {
   const { up, movedAt } = present;
@@ -79,7 +77,8 @@ function guestOrNodeResolution(
     case 'again':
       return up.has(subject) ? resolved(`${name} is stable`) : otherwise;
     case 'maintenance':
-      return resolved(`${name} is out of maintenance${hasQualifier ? ' mode' : ''}`);
+    case 'maintenance mode':
+      return resolved(`${name} is out of ${kind}`);
     case 'off':
       return up.has(subject)
         ? { ...resolved(nodeIsBackTitle(node)), next: failbackAdvice(`--node ${subject}`), joins: 'return' }
@@ -127,7 +126,7 @@ function generalResolution(
         `cluster ${subject} is no longer split`,
         'Check the changes that were made during the split.',
       );
-    case 'boot':
+    case 'boot order':
       return resolved(`no node of cluster ${subject} has to be powered off first`);
     case 'sight':
       return monitoringResumed(toldAt, present, resolved('ProxWarden is working normally'));
@@ -171,6 +170,6 @@ function monitoringResumed(toldAt: number, present: Present, allClear: Resolutio
   };
 }
 
-function hasOpen({ open }: Present, kind: string): boolean {
-  return open.some((key) => key.startsWith(`${kind} `));
+function hasOpen({ open }: Present, kind: ConditionKind): boolean {
+  return open.some((key) => kindOf(key) === kind);
 }

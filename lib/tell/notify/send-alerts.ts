@@ -5,6 +5,7 @@ import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { ownUptimeMs } from '../../decide/instances.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { conditionOf, kindOf } from '../../model/conditions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Runtime } from '../../model/runtime.ts';
@@ -15,7 +16,7 @@ import type { StateStore } from '../../state/store.ts';
 import { LockedError, messageOf, StateError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { DAY_MS } from '../../util/units.ts';
-import { isShownInStatus, alertsOf } from './alerts.ts';
+import { alertsOf } from './alerts.ts';
 import { mergeAcrossHosts, inventoryAlerts, stoppedSyncAlerts } from './broken-inventory.ts';
 import { stoppedServiceAlerts } from './node-alerts.ts';
 import { noticesOfOperation, type Alert } from './notices.ts';
@@ -241,7 +242,7 @@ function comparisonKey(needs: State['needs']): string {
         key,
         { since, toldAt, container, title, text, next, fingerprint, dormant, parts, sent, isUnknown },
       ]) =>
-        isShownInStatus(key) || key.startsWith('jobs ')
+        conditionOf(key)?.inStatus === 'top' || kindOf(key) === 'jobs'
           ? [key, since, toldAt, container, title, text, next, fingerprint, dormant, parts, sent, isUnknown]
           : [key, since, toldAt, fingerprint, isUnknown],
     ),

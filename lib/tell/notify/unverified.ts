@@ -3,6 +3,7 @@
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { isUnmeasured } from '../../decide/target/low-space.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { conditionOf, type Condition } from '../../model/conditions.ts';
 import type { Need } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { DAY_MS } from '../../util/units.ts';
@@ -19,8 +20,10 @@ const UNSEEN = 'no node with quorum responds';
 export function withUnverified(alerts: readonly Alert[], poll: Poll): Alert[] {
   const present = new Set(alerts.map(({ key }) => key));
   const unknown = Object.entries(poll.state.needs).flatMap(([key, need]) => {
-    const why = present.has(key) || need.dormant === true ? null : whyUnknown(key, need, poll);
-    return why === null ? [] : [unverifiedAlert({ ...need, key }, why)];
+    const condition = conditionOf(key);
+    if (condition === null || present.has(condition.key) || need.dormant === true) return [];
+    const why = whyUnknown(condition, need, poll);
+    return why === null ? [] : [unverifiedAlert({ ...need, key: condition.key }, why)];
   });
   return [...alerts, ...unknown];
 }
@@ -51,37 +54,37 @@ export function unverifiedAlert(
   };
 }
 
-/** Null: the poll would have shown the condition. The kinds that are not listed come from the state, or from checks. */
-function whyUnknown(key: string, need: Need, { state, observation }: Poll): string | null {
-  const [, kind, name = '', place = ''] =
-    /^(maintenance mode|boot order|\S+) ([^/]+)\/?(.*)$/.exec(key) ?? [];
+/** Null: the poll would have shown the condition. */
+function whyUnknown(
+  { seenIn, name: subject }: Condition,
+  need: Need,
+  { state, observation }: Poll,
+): string | null {
+  const [name = '', place = ''] = subject.split('/');
   const inCluster = (cluster: string, why: (view: ClusterView) => string | null): string | null => {
     const view = observation.clusters[cluster];
     if (view === undefined) return null;
     return view.via === null ? UNSEEN : why(view);
   };
-  switch (kind ?? '') {
-    case 'space':
+  switch (seenIn) {
+    case 'state':
+      return null;
+    case 'storage':
       return inCluster(name, (view) => (isUnmeasured(view, place) ? 'its free space cannot be read' : null));
-    case 'maintenance mode':
+    case 'ha':
       return inCluster(name, ({ haProblem }) => haProblem ?? null);
-    case 'unarmed':
-    case 'replaced':
-    case 'reset':
-    case 'split':
+    case 'cluster':
       return inCluster(name, () => null);
-    case 'boot order':
+    case 'network':
       return hasConnectivity(observation) ? null : inCluster(name, () => null);
-    case 'service':
+    case 'any-cluster':
       return Object.values(observation.clusters).every(({ nodes }) => nodes.length === 0) ? UNSEEN : null;
-    case 'container': {
+    case 'copies': {
       const { current, verdict } = state.containers[name] ?? {};
       // The alert of a guest that is not healthy stays anyway.
       if (need.isAboutCopies !== true || current == null || verdict?.kind !== 'healthy') return null;
       return inCluster(current.cluster, whyCopiesUnread);
     }
-    default:
-      return null;
   }
 }
 

@@ -60,7 +60,7 @@ export function watchdogAlerts(
 }
 
 function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null {
-  const key = `disarmed ${cluster}`;
+  const key = `disarmed ${cluster}` as const;
   // The network work itself hides the cluster, which must not read as "armed again".
   if (lrms === null ? !Object.hasOwn(state.needs, key) : lrms.disarm === undefined) return null;
   const canArm = hasSpareVote(state, cluster);
@@ -88,7 +88,7 @@ function spareVoteAlert(
   isRecovering: boolean,
 ): Alert | null {
   const { cluster } = view;
-  const key = `no-spare-vote ${cluster}`;
+  const key = `no-spare-vote ${cluster}` as const;
   const disarm = disarmWithoutSpareVote(state, cluster);
   // Disarming would withdraw a proof that has not expired yet.
   const isEarly = isRecovering || reads.some(({ dueAt }) => dueAt !== undefined);
@@ -136,7 +136,7 @@ function nodeAlert(input: Input, { name: node, online, isIsolated }: NodeView): 
       next: armingAdvice(view, node),
       delayMs: UNARMED_MS,
     };
-  const reset = { ...common, key: `reset ${place}`, joins: 'move' as const };
+  const reset = { ...common, key: `reset ${place}`, joins: 'move' } as const;
   // Neither a failed read nor another host's slower poll ends the alert.
   const isOpen = !online && Object.hasOwn(input.state.needs, reset.key);
   if (power !== 'off' && !isOpen) return null;

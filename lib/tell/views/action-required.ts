@@ -1,12 +1,13 @@
 /** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
 
 import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
+import { conditionOf, kindOf } from '../../model/conditions.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Claim, Item } from '../../model/items.ts';
 import type { Remedy } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
-import { isShownInStatus, errorStateReason } from '../notify/alerts.ts';
+import { errorStateReason } from '../notify/alerts.ts';
 import { failedRunKey } from '../notify/failed-run-alert.ts';
 import { claimsOf, itemsOf } from '../notify/items.ts';
 import {
@@ -58,9 +59,9 @@ export function requiredActions(
   const hasEnded = (key: string, container: string | null): boolean => {
     if (container !== null) return moved.includes(container);
     // An isolated node does not see the polls of the others.
-    if (key.startsWith('service ')) return ownNode !== undefined;
+    if (kindOf(key) === 'service') return ownNode !== undefined;
     // `doctor` has seen the repair.
-    if (key.startsWith('ahead ') && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
+    if (kindOf(key) === 'ahead' && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
       return true;
     // A node has returned since the daily check found it missing.
     if (key === 'ahead quorum' || key === 'ahead inconclusive')
@@ -69,7 +70,7 @@ export function requiredActions(
   };
   const others = Object.entries(needs).flatMap(
     ([key, { since, container, title, text, next, remedies, dormant, isUnknown, parts }]): RequiredAction[] =>
-      isShownInStatus(key) &&
+      conditionOf(key)?.inStatus === 'top' &&
       dormant !== true &&
       !hasEnded(key, container) &&
       !known.has(container) &&

@@ -101,7 +101,7 @@ test('an inventory error is reported once, whatever its wording', () => {
 
   // The release identifies an error by its text alone.
   const same = Object.entries(storedNeeds()).map(([key, { title, text }]) => ({
-    key: key.replace('host-a', 'host-b'),
+    key: `inventory host-b ${key.slice(-12)}` as const,
     container: null,
     title,
     text,

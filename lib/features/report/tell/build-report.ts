@@ -4,6 +4,7 @@ import { runningTwice } from '../../../decide/copies/old-copies.ts';
 import { decide } from '../../../decide/decide.ts';
 import { blockerFromObservation, standbyOverview } from '../../../decide/standby/overview.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
+import { kindOf } from '../../../model/conditions.ts';
 import type { Decision } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import { revisionOf } from '../../../model/inventory/checkout.ts';
@@ -225,9 +226,7 @@ function guestOf(
 /** `status` shows the advice for the jobs among its notes. */
 function jobActions({ state, only }: ReportInput): RequiredAction[] {
   return Object.entries(state.needs).flatMap(([key, { since, container, title, text }]) =>
-    key.startsWith('jobs ') && (only?.has(container ?? '') ?? true)
-      ? [{ since, container, title, text }]
-      : [],
+    kindOf(key) === 'jobs' && (only?.has(container ?? '') ?? true) ? [{ since, container, title, text }] : [],
   );
 }
 

@@ -18,7 +18,7 @@ const ENDED = { ...WEB, kind: 'operation-ended', operation: 'op', of: 'failover'
 const ofEvent = (event: Event): Notice => noticeOf(event, NOW) ?? assert.fail('no notice');
 
 function ofAlert(more: Partial<Alert>): Notice {
-  const alert = { ...WEB, key: 'container web', title: 'web requires action', ...more };
+  const alert: Alert = { ...WEB, key: 'container web', title: 'web requires action', ...more };
   const { notices } = reconcileAlerts({}, [alert], { now: NOW, repeatMs: null, unsettled: new Set() });
   return notices[0] ?? assert.fail('no notice');
 }

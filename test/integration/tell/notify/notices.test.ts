@@ -100,7 +100,7 @@ test('a restarted failure count does not resolve an alert', () => {
 
 test('a delayed alert is sent only if it lasts, and is not resolved if it was never sent', () => {
   const patient: Alert = {
-    key: 'net',
+    key: 'sight',
     container: null,
     title: 'nothing can be seen',
     text: '',
@@ -114,7 +114,7 @@ test('a delayed alert is sent only if it lasts, and is not resolved if it was ne
 test('a non-urgent alert is a warning, and its reminder interval doubles', () => {
   const DAY = 24 * HOUR;
   const pause: Alert = {
-    key: 'p',
+    key: 'paused',
     container: null,
     title: 'paused',
     text: '',
@@ -138,7 +138,7 @@ test('a non-urgent alert is a warning, and its reminder interval doubles', () =>
 
 test('an alert is sent at most once per interval, whatever other alerts and the clock do', () => {
   const need = fc.record({
-    key: fc.constantFrom('a', 'b', 'c'),
+    key: fc.constantFrom('again a', 'down b', 'jobs c'),
     container: fc.constantFrom('web', null),
     title: fc.string(),
     text: fc.string(),
