@@ -11,6 +11,7 @@ import {
   whyRestoreWaits,
   pendingCopyOf,
 } from '../../decide/target/restore-slots.ts';
+import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -30,7 +31,7 @@ const SLOT_POLL_MS = 2_000;
 const OWN_POLL_MS = 30_000;
 /** How often a waiting failover checks that it is still needed. Matches the cron interval. */
 const RECHECK_MS = 60_000;
-/** After this time the failover is cancelled and decided again. */
+/** If the restores ahead make no progress for this long, the failover is cancelled and decided again. */
 const WAIT_MAX_MS = HOUR_MS;
 
 /** An operation that no process has executed for this long is not merely being handed over. */
@@ -70,7 +71,7 @@ export function whyQueued(
 /**
  * Waits until this failover may restore, and journals its slot. Failovers get slots in the order in which they started.
  * `recheck` is called periodically during the wait, and throws if the failover must no longer proceed. Throws
- * CancelledError on a pause or maintenance, or after an hour of waiting.
+ * CancelledError on a pause or maintenance, or if the queue stands still for an hour.
  */
 export async function acquireRestoreSlot(
   context: OperationContext,
@@ -93,18 +94,20 @@ async function waitForSlot(
   const { clock } = runtime;
   const from = clock.now();
   let checkedAt = from;
+  let progressAt = from;
   let leftAt: number | null = null;
   for (;;) {
     const now = clock.now();
     const suspension = suspensionGate(state.read(), op, now);
     if (suspension !== null) throw new CancelledError(`${suspension.evidence}; nothing was restored`);
-    const { why, alone, left } = tryAcquireSlot(context, action);
+    const { why, alone, left, ahead } = tryAcquireSlot(context, action);
     if (why === null) return `waited ${formatDuration(now - from)} for other restores`;
     leftAt = left ? (leftAt ?? now) : null;
     // An operation that has stopped in this process can be resumed only after the process exits.
     if (leftAt !== null && now - leftAt >= UNOWNED_AFTER_MS)
       throw new DeferredError(`${op.container}: ${why}, and this run does not resume that operation`);
-    if (now - from >= WAIT_MAX_MS)
+    progressAt = lastProgressAt(ahead, progressAt);
+    if (now - progressAt >= WAIT_MAX_MS)
       throw new CancelledError(`timed out after ${formatDuration(WAIT_MAX_MS)} in the restore queue: ${why}`);
     if (now - checkedAt >= RECHECK_MS) {
       await recheck();
@@ -120,26 +123,27 @@ interface SlotStatus {
   readonly alone: boolean;
   /** None of the earlier operations is still being executed. */
   readonly left: boolean;
+  readonly ahead: readonly Operation[];
 }
 
 /** Acquires a slot, or returns why none is available yet. */
 function tryAcquireSlot(context: OperationContext, { target, from, takes }: FailoverAction): SlotStatus {
   const { op, operations, inventory, runtime, turns } = context;
   let [alone, left] = [true, false];
+  let ahead: readonly Operation[] = [];
   op.data.turn = true;
   try {
     operations.save(op, (running) => {
       const now = runtime.clock.now();
       alone = running.every((other) => sameOwner(other.lease, op.lease));
-      const others = running
+      ahead = running
         .filter(
           (other) =>
             other.id !== op.id &&
             (other.data.turn || (holdsQueuePosition(other, now) && byQueueOrder(other, op) < 0)),
         )
-        .toSorted(byQueueOrder)
-        .map(pendingCopyOf)
-        .filter((copy) => copy !== null);
+        .toSorted(byQueueOrder);
+      const others = ahead.map(pendingCopyOf).filter((copy) => copy !== null);
       left = alone && !others.some((copy) => copy.restoring && turns.isCarried(copy.operation));
       const why =
         takes === undefined
@@ -147,10 +151,10 @@ function tryAcquireSlot(context: OperationContext, { target, from, takes }: Fail
           : whyRestoreWaits(inventory.limits, others, target, `${from.cluster}/${takes.backups}`);
       if (why !== null) throw new QueuedError(why);
     });
-    return { why: null, alone, left };
+    return { why: null, alone, left, ahead };
   } catch (error) {
     op.data.turn = false;
-    if (error instanceof QueuedError) return { why: error.message, alone, left };
+    if (error instanceof QueuedError) return { why: error.message, alone, left, ahead };
     throw error;
   }
 }

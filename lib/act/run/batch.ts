@@ -4,6 +4,7 @@
  */
 
 import { byRecoveryOrder, type Ordered } from '../../decide/target/boot-order.ts';
+import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -23,9 +24,9 @@ export interface DueAction {
 
 /**
  * Starts the decisions and runs them concurrently with `execute`, which returns undefined if it hands one to a separate
- * process. A decision that gets no slot while this run's operations are running, or within `waitMs`, is left to that
- * process or to the next run. After an error nothing new starts, and the first error is thrown once all
- * operations have ended.
+ * process. A decision that gets no slot while this run's operations are running, or within `waitMs` of the last
+ * progress of the others, is left to that process or to the next run. After an error nothing new starts, and the first
+ * error is thrown once all operations have ended.
  */
 export async function executeDecisions(
   context: ActContext,
@@ -34,7 +35,7 @@ export async function executeDecisions(
   { waitMs = 0 }: { readonly waitMs?: number } = {},
 ): Promise<void> {
   const { clock } = context.runtime;
-  const until = clock.now() + waitMs;
+  let progressAt = clock.now();
   const running = new Set<Promise<void>>();
   const errors: unknown[] = [];
   const reported = new Set<string>();
@@ -48,11 +49,18 @@ export async function executeDecisions(
     if (run === undefined) hasHandedOver = true;
     else running.add(run);
   };
+  const mayWait = (): boolean => {
+    if (waitMs === 0) return false;
+    const active = context.operations.running();
+    progressAt = lastProgressAt(active, progressAt);
+    // An operation that has stopped here keeps its slot, and can be resumed only after this process exits.
+    return clock.now() - progressAt < waitMs && !active.some(({ id }) => ownIds.has(id));
+  };
   let waiting = inRecoveryOrder(context, decisions);
   try {
     for (;;) {
       waiting = await beginAll(context, waiting, begun);
-      if (waiting.length === 0 || (running.size === 0 && clock.now() >= until)) break;
+      if (waiting.length === 0 || (running.size === 0 && !mayWait())) break;
       const active = reportWaiting(context, waiting, reported, WHEN_FREE);
       await waitForSlotChange(
         context,
