@@ -202,8 +202,16 @@ test('--print shows the units even if they cannot be installed, and gives the re
   const slow = await inProcess(['install', '--systemd', '--print', '--every', '1m', ...at]);
   assert.doesNotMatch(slow.stdout, /--every/);
   assert.match(slow.stderr, /dns has `interval: 10s`.* detected after 3 min instead of 30 s/);
-  const installed = await inProcess(['install', '--systemd', ...at]);
+  const installed = await inProcess(['install', '--systemd', '--dir', tempFolder(t), ...at]);
   assert.deepEqual([installed.code, /a private \/tmp/.test(installed.stderr)], [2, true]);
+});
+
+test('a command in the process of a test cannot install anything on this machine', async (t) => {
+  const at = ['--inventory', resolve('inventory/example'), '--state', tempFolder(t)];
+  for (const flags of [['--systemd', ...at], ['--cron', ...at], ['--refresh']]) {
+    const { code, stderr } = await inProcess(['install', ...flags]);
+    assert.deepEqual([code, /only root may write to \/etc\//.test(stderr)], [2, true], stderr);
+  }
 });
 
 test('the package and `install` have the same repair', () => {

@@ -10,6 +10,7 @@ import type { Lab } from '../../../lib/lab/lab.ts';
 
 const ROOT = '/etc/pve';
 const LOCAL = '/var/lib/proxwarden';
+const CONFIG = '/etc/proxwarden';
 const LOCKS = 'priv/lock/';
 const EXPIRY_MS = 120_000;
 /** How long a change of membership blocks all writes. */
@@ -126,6 +127,8 @@ export class ClusterFs {
   real(node: string, path: string): string | null {
     if (path === LOCAL || path.startsWith(`${LOCAL}/`))
       return join(this.#folder, node, 'var', path.slice(LOCAL.length));
+    if (path === CONFIG || path.startsWith(`${CONFIG}/`))
+      return join(this.#folder, node, 'etc', path.slice(CONFIG.length));
     if (!this.holds(path)) return null;
     if (this.stopped.has(node)) return join(this.#folder, node, 'unmounted', path.slice(ROOT.length));
     if (path === `${ROOT}/.members`) return this.#members(node);

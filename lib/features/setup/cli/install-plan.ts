@@ -34,6 +34,7 @@ import {
 import { planSync, scheduledInventory } from '../install/sync-schedule.ts';
 import { isSystemdRunning } from '../install/systemd.ts';
 import { SERVICE_USER, userName } from '../install/users.ts';
+import { assertRealRoot, isRealRoot } from './real-root.ts';
 import { rootShellWarnings } from './root-shell-warning.ts';
 import { kindOf } from './service-kind.ts';
 
@@ -76,12 +77,10 @@ export async function planInstall(args: InstallArgs, invocation: Invocation): Pr
   const replaced = own && isShared ? manualCronFiles() : [];
   const kind = replaced.length > 0 && !args.cron && isSystemdRunning() ? 'systemd' : kindOf(args);
   const dir = args.dir ?? SERVICE_DIRS[kind];
-  const isRoot = process.geteuid?.() === 0;
-  if (own && !args.print && !isRoot)
-    throw new InputError(`only root may write to ${dir}`, { hint: 'run the command with sudo' });
+  if (own && !args.print) assertRealRoot(dir, invocation);
   // A repeated `install` keeps the installed scheduler kind and settings.
   const there = replaced.length > 0 ? null : readInstalledSettings(dir, kind);
-  if ((own || wanted === SYSTEM_DIRS.inventory) && !args.print && isRoot)
+  if ((own || wanted === SYSTEM_DIRS.inventory) && !args.print && isRealRoot(invocation))
     for (const user of new Set([SERVICE_USER, there?.user ?? SERVICE_USER]))
       printWarnings(io, await repairOwners(runtime, user));
   const inventory = await openInventory(args, invocation);

@@ -9,14 +9,17 @@ import { refreshFiles } from '../install/refresh.ts';
 import { checkedShell } from '../install/run.ts';
 import { isSystemdRunning } from '../install/systemd.ts';
 import type { InstallArgs } from './install-plan.ts';
+import { assertRealRoot } from './real-root.ts';
 
 /** Starts and stops nothing, so that a running operation continues, and a stopped timer stays stopped. */
-export async function runRefresh(args: InstallArgs, { io, runtime }: Invocation): Promise<ExitCode> {
+export async function runRefresh(args: InstallArgs, invocation: Invocation): Promise<ExitCode> {
+  const { io, runtime } = invocation;
   const settings = [args.user, args.every, args.sync, args.allNodes, args.inventory, args.state];
   if (args.print || args.json || args.cron || settings.some((value) => value !== undefined))
     throw new InputError('--refresh keeps the installed settings, and takes only --dir', {
       hint: 'run `proxwarden install --refresh`',
     });
+  if (args.dir === undefined) assertRealRoot(SERVICE_DIRS.systemd, invocation);
   const { written, kept } = refreshFiles(
     args.dir ?? SERVICE_DIRS.systemd,
     realpathSync(process.argv[1] ?? ''),

@@ -9,7 +9,7 @@ import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { installedDirs, SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { isOnClusterFs } from '../../../util/cluster-files.ts';
-import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../../util/errors.ts';
+import { BlockedError, EXIT, FailedError, type ExitCode } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { removeManagedFile, managedFileStatus } from '../install/managed-files.ts';
 import { uncheckedShell, checkedShell } from '../install/run.ts';
@@ -20,6 +20,7 @@ import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { removeWrapper } from '../install/wrapper.ts';
 import { selectCluster } from './init/access/update-privileges.ts';
 import { cleanUpAfterLastService, isLastNode, leaveNodes, otherInstalledNodes } from './leave-nodes.ts';
+import { assertRealRoot, isRealRoot } from './real-root.ts';
 import { forgetOnboot, printObstacles, type Obstacle, restoreOnboot } from './restore-onboot.ts';
 import { kindOf } from './service-kind.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
@@ -80,8 +81,7 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
   );
   const removed = [...there, ...installedSyncFiles(dir, kind)];
   const isOwn = args.dir === undefined && there.length > 0;
-  if (isOwn && process.geteuid?.() !== 0)
-    throw new InputError(`only root may write to ${dir}`, { hint: 'run the command with sudo' });
+  if (args.dir === undefined && removed.length > 0) assertRealRoot(dir, invocation);
   const service = {
     dir,
     files: there,
@@ -103,7 +103,7 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
       ', if it is still installed there',
     );
   await removeSync(invocation.runtime, dir, kind, args.dir === undefined && isSystemdRunning());
-  if (args.dir === undefined) removeWrapper();
+  if (args.dir === undefined && isRealRoot(invocation)) removeWrapper();
   if (args.json) io.out(toJson({ kind, dir, removed }));
   else
     printOut(

@@ -23,6 +23,7 @@ import { sharedConfigOf } from '../../install/nodes/shared-config.ts';
 import { checkRootOwns, repairOwners } from '../../install/root-owned.ts';
 import { serviceEnvironment, whileStopped } from '../../install/service-runs.ts';
 import { SERVICE_USER } from '../../install/users.ts';
+import { isRealRoot } from '../real-root.ts';
 import { ROOT_SHELL_WARNING } from '../root-shell-warning.ts';
 import { applyEdits, targetEdits } from './add-nodes.ts';
 import { askOrDecline } from './ask.ts';
@@ -177,7 +178,7 @@ async function moveToCluster({ inventory, cluster, local }: Offer, context: Init
   const { stateDir, invocation, log } = context;
   const { io, runtime, signal } = invocation;
   assertQuorum();
-  printWarnings(io, await repairOwners(runtime, SERVICE_USER));
+  if (isRealRoot(invocation)) printWarnings(io, await repairOwners(runtime, SERVICE_USER));
   printWarnings(io, await checkRootOwns(runtime, inventory.files, { isScheduled: true }));
   const config = sharedConfigOf(inventory, { ...serviceEnvironment(), ...runtime.env }, (name, text) =>
     name === basename(cluster.file) ? withMembers(text, cluster, local) : text,

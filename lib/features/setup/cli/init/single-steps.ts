@@ -6,6 +6,7 @@ import { printErr, printOut } from '../../../../cli/terminal/print.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 import { EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
 import { runInstall } from '../install.ts';
+import { isRealRoot } from '../real-root.ts';
 import { replaceToken } from './access/replace-token.ts';
 import {
   selectCluster,
@@ -107,7 +108,7 @@ async function repository(args: InitArgs, context: InitContext): Promise<ExitCod
   // The service's user must be able to read what git writes.
   const umask = process.umask(0o022);
   const branch = await connectRepository(args.git, inventory, context).finally(() => process.umask(umask));
-  const isRoot = process.geteuid?.() === 0;
+  const isRoot = isRealRoot(invocation);
   // Naming the inventory would also change the default of the state directory.
   const isDefault = isDefaultInventory(dir, invocation);
   const defaults = { systemd: false, cron: false, dir: undefined, user: undefined, every: undefined };
