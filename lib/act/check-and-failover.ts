@@ -12,11 +12,10 @@ import type { Decision, Gate } from '../model/decision.ts';
 import type { State } from '../model/state/state.ts';
 import { openCheckSchedule } from '../observe/checks/schedule.ts';
 import { observe } from '../observe/observe.ts';
-import { addPartialObservation, writeObservation } from '../state/observation.ts';
 import { protectPreOutageBackups } from './backup/pre-outage.ts';
 import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
 import type { ActContext } from './operation/context.ts';
-import { busyGuests } from './operation/running.ts';
+import { busyGuests, operationsSince } from './operation/running.ts';
 import type { ReconcileFinding } from './original/finding.ts';
 import { executeDecisions } from './run/batch.ts';
 import { acknowledgeBoot } from './run/instance-notes.ts';
@@ -25,7 +24,7 @@ import type { Executor, RunOperations } from './run/operations.ts';
 import { reconcileFindings, reconcile } from './run/reconcile.ts';
 import { stateWithSavedPolls } from './run/record-watchdogs.ts';
 import { continueRecoveries } from './run/recoveries.ts';
-import { applyObservation, markFailoversDown } from './run/update-state.ts';
+import { applyObservation, markFailoversDown, saveObservation } from './run/update-state.ts';
 
 export interface RunOptions {
   readonly dryRun: boolean;
@@ -55,7 +54,6 @@ export interface RunResult extends Pick<DecidedPoll, 'observation' | 'decisions'
 
 /** Checks the services and the clusters, and records the result. `count`: toward the failure thresholds. */
 export async function checkGuests(context: ActContext, options: RunOptions, count: boolean): Promise<Poll> {
-  const running = busyGuests(context);
   const { inventory, apis, runtime, signal, timeouts, state } = context;
   const alone = options.dryRun ? null : loneNodeOf(context);
   if (alone !== null) await recordNewerCopies(context, alone);
@@ -63,6 +61,7 @@ export async function checkGuests(context: ActContext, options: RunOptions, coun
   const poll = { now: runtime.clock.now(), everyMs: options.everyMs };
   const schedule =
     count && !options.dryRun ? openCheckSchedule(state.local, { inventory, state: before }, poll) : null;
+  const running = busyGuests(context);
   let observation = await observe({
     inventory,
     state: stateWithSavedPolls(context),
@@ -76,10 +75,8 @@ export async function checkGuests(context: ActContext, options: RunOptions, coun
   if (!options.dryRun)
     await applyObservation(context, observation, { count, everyMs: options.everyMs, moving: running.moving });
   schedule?.record(observation.probes);
-  if (!options.dryRun && options.only !== undefined)
-    addPartialObservation(state.local, observation, inventory);
+  if (!options.dryRun) saveObservation(context, observation, options.only);
   if (!options.dryRun && options.only === undefined) {
-    writeObservation(state.local, observation);
     if (count) await recordPeerPower(context, observation, before);
     if (before.ownNode === undefined) observation = await regainQuorum(context, observation);
   }
@@ -93,7 +90,9 @@ export async function decideOnGuests(
   poll: Poll,
 ): Promise<DecidedPoll> {
   const { inventory, runtime, state } = context;
-  const { observation, busy, pendingCopies } = poll;
+  const { observation, pendingCopies } = poll;
+  const busy = new Map(poll.busy);
+  for (const { container, id } of operationsSince(context, observation)) busy.set(container, id);
   const assess = sharedAssess();
   const found = reconcileFindings(context, withoutSurvivorGuests(observation), busy, assess);
   const left = options.dryRun
@@ -103,6 +102,9 @@ export async function decideOnGuests(
   const finalState = options.dryRun
     ? state.read()
     : await protectPreOutageBackups(context, observation, busy, assess);
+  // This run's own clean-up does not postpone its decisions.
+  for (const { container, id, kind } of operationsSince(context, observation))
+    if (kind !== 'reconcile') busy.set(container, id);
   const all = decide({ inventory, observation, state: finalState, now, busy, pendingCopies }, assess);
   const requested = options.dryRun ? [] : await continueRecoveries(context, observation);
   const decisions = all
@@ -110,7 +112,7 @@ export async function decideOnGuests(
     .map((d) => requested.findLast(({ container }) => container === d.container) ?? d);
   if (!options.dryRun) await markFailoversDown(context, decisions);
   await reportDecisions(context, decisions, options);
-  return { ...poll, decisions, findings: left };
+  return { ...poll, busy, decisions, findings: left };
 }
 
 /** Starts the operations that the decisions require. */

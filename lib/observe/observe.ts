@@ -26,18 +26,19 @@ import { withFreshEvidence } from './refresh.ts';
  */
 export async function observe(input: ObserveInput): Promise<Observation> {
   const timeouts = input.timeouts ?? createTimeoutCache(input.runtime.clock, input.signal);
+  const startedAt = input.runtime.clock.now();
   try {
     const machine = input.inventory.mutual === undefined ? undefined : await input.runtime.machine?.();
     const now = input.runtime.clock.now();
     const state =
       machine === undefined ? input.state : withConfirmationsSince(input.state, now - machine.upMs);
-    return await timeouts.during(() => observeWith({ ...input, state, timeouts }));
+    return await timeouts.during(() => observeWith({ ...input, state, timeouts }, startedAt));
   } finally {
     if (input.timeouts === undefined) timeouts.close();
   }
 }
 
-async function observeWith(input: ResolvedInput): Promise<Observation> {
+async function observeWith(input: ResolvedInput, startedAt: number): Promise<Observation> {
   const { inventory, state, runtime, signal, timeouts, lineages } = input;
   const guests = Object.values(inventory.guests).filter(
     (c) => c.mode !== 'off' && (input.only?.has(c.name) ?? true),
@@ -84,6 +85,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
   ]);
   let observation: Observation = {
     version: 2,
+    startedAt,
     at: runtime.clock.now(),
     inventory: inventory.digest,
     canaries: withLastUpsState(probes.canaries, input.state.batteries, runtime.clock.now()),

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { Observation } from '../model/cluster/observation.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
+import { isLater } from '../model/state/clock-skew.ts';
 import { StateError, InconclusiveError } from '../util/errors.ts';
 import type { Immutable } from '../util/immutable.ts';
 import { formatDuration } from '../util/units.ts';
@@ -33,6 +34,16 @@ function observationFile(dir: string): DurableJson<Observation> {
  */
 export function writeObservation(dir: string, observation: Observation): void {
   observationFile(dir).write(observation);
+}
+
+/** Whether the saved observation began after this one. False if it can't be read, so that it is replaced. */
+export function hasLaterObservation(dir: string, { at, startedAt = at }: Observation, now: number): boolean {
+  try {
+    return isLater(observationFile(dir).read()?.startedAt, startedAt, now);
+  } catch (error) {
+    if (error instanceof StateError) return false;
+    throw error;
+  }
 }
 
 /** The last observation, however old; null if there is none or its timestamp is in the future. */

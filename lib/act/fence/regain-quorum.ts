@@ -11,6 +11,7 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { withViews } from '../../model/cluster/reading.ts';
 import type { BootedAlone } from '../../model/cluster/two-node.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
+import { isLater } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { FailedError, messageOf } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -41,7 +42,9 @@ export async function recordPeerPower(
     });
     await state.update((s) => {
       const known = s.clusters[cluster];
-      if (known !== undefined) known.otherOff = otherOff;
+      if (known === undefined) return;
+      if (otherOff === undefined || !isLater(known.otherOff?.at, now, runtime.clock.now()))
+        known.otherOff = otherOff;
     });
   }
 }

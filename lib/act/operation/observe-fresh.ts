@@ -1,7 +1,12 @@
 /** Observes guests again during an operation, because the data from the start of the run is stale. */
 
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
-import { recordReachability } from '../../decide/nodes/unreachable-since.ts';
+import {
+  endsSilence,
+  isOvertaken,
+  readTimeOf,
+  recordReachability,
+} from '../../decide/nodes/unreachable-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -72,14 +77,16 @@ export async function observeGuestsFresh(
   const views = Object.values(seen.clusters);
   // The cluster's offline report alone counts only after the node has been unreachable for some time, and an operation
   // outlasts the runs that were tracking that time.
-  if (guests.some(({ failover }) => failover.proof === 'offline-accepted'))
+  const needsSilence = guests.some(({ failover }) => failover.proof === 'offline-accepted');
+  if (needsSilence || views.some((view) => endsSilence(state.read(), view)))
     await state.update((s) => {
-      for (const view of views) recordReachability(s, view, inventory, seen.at);
+      for (const view of views)
+        recordReachability(s, view, inventory, readTimeOf(seen, view), runtime.clock.now());
     });
   // A node that went down with another node's fence may recover before the next poll.
   if (views.some((view) => wrongPlugAlarm(state.read(), view) !== null))
     await state.update((s) => {
-      for (const view of views) recordWrongPlugs(s, view);
+      for (const view of views) if (!isOvertaken(s, view, runtime.clock.now())) recordWrongPlugs(s, view);
     });
   context.onObserved?.(seen, guests);
   return seen;

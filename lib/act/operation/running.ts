@@ -9,6 +9,7 @@ import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
+import { isLater } from '../../model/state/clock-skew.ts';
 import { operationLabel } from '../../model/step-names.ts';
 import { LockedError, withSubject } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
@@ -33,6 +34,22 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
   const pendingCopies = running.map(pendingCopyOf).filter((copy) => copy !== null);
   const moving = new Set(running.filter(isPlannedDowntime).map((op) => op.container));
   return { busy, moving, pendingCopies, cut: running, problems: problems.map((p) => p.message) };
+}
+
+/**
+ * The operations that have begun, verified their copy or ended since the observation began. It does not describe their
+ * guests.
+ */
+export function operationsSince(
+  { operations, runtime }: Pick<ActContext, 'operations' | 'runtime'>,
+  { at, startedAt = at }: Observation,
+): Operation[] {
+  const now = runtime.clock.now();
+  return operations
+    .recent()
+    .operations.filter(({ createdAt, endedAt, data }) =>
+      [createdAt, data.verifiedAt, endedAt].some((time) => isLater(time, startedAt, now)),
+    );
 }
 
 /** Whether a healthy guest is being moved, and the move is going as planned. */

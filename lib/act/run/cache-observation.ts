@@ -79,13 +79,17 @@ function onbootBeforeOf(
 
 /**
  * Records which nodes lack the config of each current copy. Call it before the nodes of this observation are noted as
- * seen.
+ * seen. `outdated`: the guests that it does not describe.
  */
-export function recordMissedFailovers(state: State, { clusters }: Observation): void {
-  for (const record of Object.values(state.containers)) {
+export function recordMissedFailovers(
+  state: State,
+  { clusters }: Observation,
+  outdated: ReadonlySet<string>,
+): void {
+  for (const [guest, record] of Object.entries(state.containers)) {
     const { current } = record;
     if (current === null || current.epoch === 0) continue;
-    const view = clusters[current.cluster];
+    const view = outdated.has(guest) ? undefined : clusters[current.cluster];
     const inSync =
       view?.quorate === true &&
       missedFailoversIn(view).length === 0 &&

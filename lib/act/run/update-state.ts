@@ -12,7 +12,12 @@ import { isStopReminderDue } from '../../decide/health/counts.ts';
 import { appendRunTime } from '../../decide/health/poll-rate.ts';
 import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
-import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
+import {
+  isOvertaken,
+  readTimeOf,
+  recordReachability,
+  recordUnreachableStandalone,
+} from '../../decide/nodes/unreachable-since.ts';
 import { setupMarks } from '../../decide/setup-marks.ts';
 import { endExpiredSuspensions, type EndedSuspension } from '../../decide/suspensions.ts';
 import { updateKnownVmids } from '../../decide/unlisted-guests.ts';
@@ -23,12 +28,15 @@ import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { toStoredGuest } from '../../model/inventory/protected-guest-schema.ts';
+import { isLater } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
+import { addPartialObservation, hasLaterObservation, writeObservation } from '../../state/observation.ts';
 import { formatSince, WEEK_MS } from '../../util/units.ts';
 import { VERSION } from '../../util/version.ts';
 import type { ActContext } from '../operation/context.ts';
+import { operationsSince } from '../operation/running.ts';
 import { updateKnownNodes, recordMissedFailovers, lastQuorumOf } from './cache-observation.ts';
 import { recordNetworkPosition } from './network-position.ts';
 import { recordWatchdogs, saveWatchdogPolls } from './record-watchdogs.ts';
@@ -54,25 +62,34 @@ export async function applyObservation(
   const after = await state.update((s) => {
     // Another host may have recorded and reported a transition while this one waited for the lock.
     before = state.read();
-    if (count) ended = endExpiredSuspensions(s, { inventory, observation, now });
+    const latest = withoutOvertakenViews(observation, s, runtime.clock.now());
+    if (count) ended = endExpiredSuspensions(s, { inventory, observation: latest, now });
     const assessments = assess(inventory, observation, s).filter(
       (a) => observation.probes[a.guest.name] !== undefined,
     );
     const poll: Poll = { inventory, observation, state: s, assessments, moving, now };
-    for (const assessment of assessments) {
+    const outdated = outdatedGuests(context, observation, s);
+    const current = assessments.filter(({ guest }) => !outdated.has(guest.name));
+    for (const assessment of current) {
       const { name } = assessment.guest;
       const refreshed = refreshedRecord(assessment, poll, state);
+      // A host that sees nothing must not displace the results of a slower one.
+      if (assessment.verdict.kind !== 'inconclusive')
+        refreshed.readAt = observation.startedAt ?? observation.at;
       const record = count ? countedRecord(refreshed, assessment, poll) : refreshed;
       const isReminderDue = count && isStopReminderDue(record, now);
       if (isReminderDue) reminders.push(name);
       s.containers[name] = isReminderDue ? { ...record, stoppedToldAt: now } : record;
     }
-    trackFailedOverGuests(s, context.inventory, observation, assessments);
-    recordCanaries(s, observation);
-    recordMissedFailovers(s, observation);
-    recordClusters(s, inventory, observation, now);
+    const isLate = assessments.length > 0 && current.length === 0;
+    trackFailedOverGuests(s, context.inventory, latest, current);
+    if (!isLate) recordCanaries(s, observation);
+    recordMissedFailovers(s, latest, outdated);
+    recordClusters(s, context, observation, now);
     recordWatchdogs(s, context, observation, everyMs);
     if (count) recordRun(poll, context, everyMs);
+    if (count && !isLate)
+      s.inconclusive = isAllInconclusive(poll) ? (s.inconclusive ?? { since: now, told: false }) : null;
   });
   for (const { container, text } of ended) reporter.report({ kind: 'brake', container, text });
   if (before.lastRunAt === null && after.lastRunAt !== null) reportAdoptedCopies(context, before, after);
@@ -102,6 +119,33 @@ export async function applyObservation(
   return after;
 }
 
+/** The guests for which a later poll has been recorded, or that an operation has changed since this one began. */
+function outdatedGuests(context: ActContext, observation: Observation, { containers }: State): Set<string> {
+  const [startedAt, now] = [observation.startedAt ?? observation.at, context.runtime.clock.now()];
+  return new Set([
+    ...operationsSince(context, observation).map(({ container }) => container),
+    ...Object.keys(containers).filter((name) => isLater(containers[name]?.readAt, startedAt, now)),
+  ]);
+}
+
+function withoutOvertakenViews(observation: Observation, state: State, now: number): Observation {
+  const views = Object.entries(observation.clusters).filter(([, view]) => !isOvertaken(state, view, now));
+  return { ...observation, clusters: Object.fromEntries(views) };
+}
+
+/** Saves the observation for the commands that read no cluster, unless a later one is saved. `only`: its guests. */
+export function saveObservation(
+  { inventory, state, runtime }: ActContext,
+  observation: Observation,
+  only: ReadonlySet<string> | undefined,
+): void {
+  if (only !== undefined) return addPartialObservation(state.local, observation, inventory);
+  const now = runtime.clock.now();
+  const mayBeLate = Object.values(observation.clusters).some((view) => isOvertaken(state.read(), view, now));
+  if (!mayBeLate || !hasLaterObservation(state.local, observation, now))
+    writeObservation(state.local, observation);
+}
+
 function recordCanaries(state: State, observation: Observation): void {
   const internetNames = internetCanaryNames(observation, state.namesOutside);
   if (state.namesOutside !== undefined || internetNames.length > 0) state.namesOutside = internetNames;
@@ -109,7 +153,7 @@ function recordCanaries(state: State, observation: Observation): void {
   if (state.batteries !== undefined || Object.keys(batteries).length > 0) state.batteries = batteries;
 }
 
-/** Records that a counted run has taken place, and whether it could judge any guest. */
+/** Records that a counted run has taken place. */
 function recordRun(poll: Poll, context: ActContext, everyMs: number | undefined): void {
   const { inventory, observation, state, now } = poll;
   state.lastRunAt = now;
@@ -119,7 +163,6 @@ function recordRun(poll: Poll, context: ActContext, everyMs: number | undefined)
   state.everyMs = everyMs;
   forgetRemovedGuests(state, inventory, now);
   recordHostHeartbeat(state, context, now);
-  state.inconclusive = isAllInconclusive(poll) ? (state.inconclusive ?? { since: now, told: false }) : null;
 }
 
 function isAllInconclusive({ assessments, observation, state }: Poll): boolean {
@@ -154,10 +197,19 @@ export async function markFailoversDown(context: ActContext, decisions: readonly
 }
 
 /** Records what each cluster reports about its nodes: versions, stops, quorum. */
-function recordClusters(s: State, inventory: Inventory, observation: Observation, now: number): void {
+function recordClusters(
+  s: State,
+  { inventory, runtime }: ActContext,
+  observation: Observation,
+  now: number,
+): void {
+  // The wait for the state's lock may have been long.
+  const lockedAt = runtime.clock.now();
   for (const view of Object.values(observation.clusters)) {
-    recordNodeStops(s, view, observation.at);
-    recordReachability(s, view, inventory, observation.at);
+    const [at, isLate] = [readTimeOf(observation, view), isOvertaken(s, view, lockedAt)];
+    if (!isLate) recordNodeStops(s, view, at);
+    recordReachability(s, view, inventory, at, lockedAt);
+    if (isLate) continue;
     for (const node of view.nodes)
       if (node.version !== undefined)
         s.nodeVersions[nodeKey({ cluster: view.cluster, node: node.name })] = node.version;
@@ -167,12 +219,13 @@ function recordClusters(s: State, inventory: Inventory, observation: Observation
       const quorum = lastQuorumOf(view, s.clusters[view.cluster]?.quorum, now);
       s.clusters[view.cluster] = {
         at: now,
+        readAt: view.at,
         standalone,
         nodes: updateKnownNodes(view, s.clusters[view.cluster]?.nodes),
         ...(quorum === undefined ? {} : { quorum }),
         ...(view.hasQdevice === undefined ? {} : { hasQdevice: view.hasQdevice }),
       };
-    } else if (isUnreachableStandalone(view)) recordUnreachableStandalone(s, view, inventory, observation.at);
+    } else if (isUnreachableStandalone(view)) recordUnreachableStandalone(s, view, inventory, at, lockedAt);
   }
 }
 

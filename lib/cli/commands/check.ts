@@ -2,12 +2,11 @@
 
 import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
 import { busyGuests } from '../../act/operation/running.ts';
-import { applyObservation } from '../../act/run/update-state.ts';
+import { applyObservation, saveObservation } from '../../act/run/update-state.ts';
 import { runningTwice } from '../../decide/copies/old-copies.ts';
 import { decide } from '../../decide/decide.ts';
 import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
 import { observe } from '../../observe/observe.ts';
-import { addPartialObservation, writeObservation } from '../../state/observation.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { statusList, statusRows } from '../../tell/views/status-table.ts';
@@ -33,8 +32,7 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
       count: args.count,
       moving: busyGuests(session).moving,
     });
-    if (only === undefined) writeObservation(state.local, observation);
-    else addPartialObservation(state.local, observation, inventory);
+    saveObservation(session, observation, only);
     const now = runtime.clock.now();
     const decisions = decide({
       inventory,

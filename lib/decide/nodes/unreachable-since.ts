@@ -1,9 +1,10 @@
 /** Tracks how long nodes have been unreachable, as observed by this host's runs. Pure. */
 
 import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
-import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
+import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
+import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { isLater, MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { wasShutDownManually } from './shutdown.ts';
@@ -23,26 +24,61 @@ export function showsSignOfLife(node: NodeView): boolean {
   return node.online || node.apiAnswers === true || node.pingAnswers === true;
 }
 
-/** Records in the state which nodes of a view were reachable and which were not. `now`: the observation's timestamp. */
+/** Whether the view shows a sign of life of a node that the state has as silent. The next poll may miss it. */
+export function endsSilence({ silent }: Pick<State, 'silent'>, { cluster, nodes }: ClusterView): boolean {
+  return nodes.some(
+    (node) => showsSignOfLife(node) && silent[nodeKey({ cluster, node: node.name })] !== undefined,
+  );
+}
+
+/** When a view of this observation had been read. A slow poll reads it again at its end. */
+export function readTimeOf(observation: Pick<Observation, 'at'>, view: ClusterView): number {
+  return Math.max(observation.at, view.at);
+}
+
+/** Whether a view that was read later has been recorded. */
+export function isOvertaken({ clusters }: Pick<State, 'clusters'>, view: ClusterView, now: number): boolean {
+  return isLater(clusters[view.cluster]?.readAt, view.at, now);
+}
+
+/**
+ * Records in the state which nodes of a view were reachable and which were not. `at`: when the view had been read. A
+ * sign of life counts however late it is recorded, but silence does not replace a newer result.
+ */
 export function recordReachability(
   state: ReachabilityState,
   view: ClusterView,
   inventory: Pick<Inventory, 'guests'>,
-  now: number,
+  at: number,
+  now = at,
 ): void {
   if (view.via === null) {
-    for (const place of poweredNodes(state, view)) delete state.fenced[place]?.offAt;
+    for (const place of poweredNodes(state, view))
+      if (!isLater(state.fenced[place]?.offAt, at, now)) delete state.fenced[place]?.offAt;
     return;
   }
+  const isLate = isOvertaken(state, view, now);
   for (const node of view.nodes) {
     const place = nodeKey({ cluster: view.cluster, node: node.name });
     const before = state.silent[place] ?? state.clusters[view.cluster]?.silent;
     if (showsSignOfLife(node)) {
-      if (before !== undefined) recordReturn(state, place, before.since, now);
-      state.lastSeenOnline[place] = now;
-      delete state.silent[place];
-    } else state.silent[place] = extendSilence(before, maxPollGapMs(inventory, view.cluster), now);
+      if (!isLater(state.lastSeenOnline[place], at, now)) state.lastSeenOnline[place] = at;
+      if (at > (state.fenced[place]?.offAt ?? Infinity) + MEMBERSHIP_LAG_MS)
+        delete state.fenced[place]?.offAt;
+      if (before === undefined) continue;
+      if (isLate || isLater(before.at, at, now)) restartSilence(before, at);
+      else {
+        recordReturn(state, place, before.since, at);
+        delete state.silent[place];
+      }
+    } else if (!isLate && !isLater(state.lastSeenOnline[place], at, now))
+      state.silent[place] = extendSilence(before, maxPollGapMs(inventory, view.cluster), at, now);
   }
+}
+
+/** After a late sign of life, only the last poll is known to have found the node silent since. */
+function restartSilence(silence: Silence, aliveAt: number): void {
+  if (silence.since <= aliveAt) silence.since = silence.at = Math.max(silence.at, aliveAt);
 }
 
 function recordReturn(state: ReachabilityState, place: string, silentSince: number, now: number): void {
@@ -74,16 +110,18 @@ export function recordUnreachableStandalone(
   { clusters }: Pick<State, 'clusters'>,
   { cluster }: ClusterView,
   inventory: Pick<Inventory, 'guests'>,
+  at: number,
   now: number,
 ): void {
   const known = clusters[cluster];
-  if (known !== undefined) known.silent = extendSilence(known.silent, maxPollGapMs(inventory, cluster), now);
+  if (known !== undefined)
+    known.silent = extendSilence(known.silent, maxPollGapMs(inventory, cluster), at, now);
 }
 
-function extendSilence(before: Silence | undefined, gap: number, now: number): Silence {
-  return before !== undefined && isStillValid(before, gap, now)
-    ? { since: before.since, at: Math.max(before.at, now) }
-    : { since: now, at: now };
+function extendSilence(before: Silence | undefined, gap: number, at: number, now: number): Silence {
+  return before !== undefined && (isLater(before.at, at, now) || isStillValid(before, gap, at))
+    ? { since: before.since, at: Math.max(before.at, at) }
+    : { since: at, at };
 }
 
 /**

@@ -261,6 +261,9 @@ export type ClusterView = Immutable<z.infer<typeof ClusterView>>;
 export const Observation = z.object({
   /** Version 1 lacked much of what decisions need now. */
   version: z.literal(2),
+  /** When the checks began; absent: at `at`. */
+  startedAt: z.number().optional(),
+  /** When the checks and the first views had been read. A view that was read again is newer. */
   at: z.number(),
   inventory: z.string(),
   canaries: z.array(ProbeResult),

@@ -74,6 +74,8 @@ export const StoredState = z.object({
       z.string(),
       z.object({
         at: z.number(),
+        /** When the read of that view began. */
+        readAt: z.number().optional(),
         standalone: z.boolean(),
         nodes: z.array(
           z.object({

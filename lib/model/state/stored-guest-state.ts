@@ -46,6 +46,8 @@ export const StoredGuestState = z.object({
   successes: z.number().int().min(0),
   /** When a count last changed; null: never. */
   countedAt: z.number().nullable(),
+  /** When the latest poll with a conclusive result began. */
+  readAt: z.number().optional(),
   /** Absent: not known. */
   streak: Streak.optional(),
   /** Absent: no start has been seen to take time. */
