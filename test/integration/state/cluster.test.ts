@@ -70,8 +70,8 @@ class Cluster implements Membership {
     return { online, quorate: online.size > NODES.length / 2 };
   }
 
-  status() {
-    const nodes = NODES.map((name) => ({
+  nodeStatus() {
+    return NODES.map((name) => ({
       name,
       power: 'on' as const,
       network: 'up' as const,
@@ -79,7 +79,6 @@ class Cluster implements Membership {
       hung: false,
       quorate: this.clusterView(name).quorate,
     }));
-    return { qdevice: null, nodes, containers: [], backups: [], violations: [] };
   }
 
   lose(node: string): void {

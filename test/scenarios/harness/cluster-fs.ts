@@ -18,7 +18,7 @@ const MEMBERSHIP_MS = 8_000;
 export const FILE_MAX_BYTES = 1_048_576;
 
 /** The parts of the lab that show the cluster's state. */
-export type Membership = Pick<Lab, 'clusterWrite' | 'clusterView' | 'status'> &
+export type Membership = Pick<Lab, 'clusterWrite' | 'clusterView' | 'nodeStatus'> &
   Partial<Pick<Lab, 'databases'>>;
 
 /** The line of a mount in /proc/self/mountinfo; `fs`: `nfs4 rw,nocto`. */
@@ -57,6 +57,7 @@ export class ClusterFs {
    */
   duringRename: ((node: string, path: string) => void) | null = null;
   #wins = 0;
+  readonly #memberTexts = new Map<string, string>();
   readonly #apart = new Set<string>();
   readonly #folder: string;
   readonly #lab: Membership;
@@ -71,7 +72,7 @@ export class ClusterFs {
     this.#folder = folder;
     this.#lab = lab;
     mkdirSync(join(this.#shared, 'priv'), { recursive: true });
-    for (const { name } of lab.status().nodes) mkdirSync(join(folder, name, 'var'), { recursive: true });
+    for (const { name } of lab.nodeStatus()) mkdirSync(join(folder, name, 'var'), { recursive: true });
   }
 
   get #shared(): string {
@@ -90,7 +91,7 @@ export class ClusterFs {
       rmSync(this.#shared, { recursive: true });
       cpSync(join(this.#folder, winner, 'pve'), this.#shared, { recursive: true, preserveTimestamps: true });
     }
-    for (const { name } of this.#lab.status().nodes) {
+    for (const { name } of this.#lab.nodeStatus()) {
       const kept = join(this.#folder, name, 'pve');
       const { quorate } = this.#view(name);
       const isSplit = this.#isSplit(name);
@@ -105,8 +106,8 @@ export class ClusterFs {
   /** Whether the node has quorum apart from the first node that has it. It writes to a tree that is lost when they rejoin. */
   #isSplit(node: string): boolean {
     const [first = node, ...others] = this.#lab
-      .status()
-      .nodes.flatMap(({ name, quorate }) => (quorate ? [name] : []));
+      .nodeStatus()
+      .flatMap(({ name, quorate }) => (quorate ? [name] : []));
     const sees = (viewer: string, name: string): boolean => this.#lab.clusterView(viewer).online.has(name);
     return others.includes(node) && !sees(node, first) && !sees(first, node);
   }
@@ -189,7 +190,7 @@ export class ClusterFs {
   /** The node's `.members`, as recorded in 11-no-quorum-minority. */
   #members(node: string): string {
     const { online, quorate } = this.#view(node);
-    const names = this.#lab.status().nodes.map(({ name }) => name);
+    const names = this.#lab.nodeStatus().map(({ name }) => name);
     const nodelist = Object.fromEntries(
       names.map((name, index) => [
         name,
@@ -198,7 +199,10 @@ export class ClusterFs {
     );
     const path = join(this.#folder, node, 'members');
     const cluster = { name: 'home', version: 3, nodes: names.length, quorate: Number(quorate) };
-    writeFileSync(path, JSON.stringify({ nodename: node, version: 6, cluster, nodelist }, null, 1));
+    const text = JSON.stringify({ nodename: node, version: 6, cluster, nodelist }, null, 1);
+    // Every poll reads it many times.
+    if (this.#memberTexts.get(node) !== text) writeFileSync(path, text);
+    this.#memberTexts.set(node, text);
     return path;
   }
 }

@@ -80,9 +80,10 @@ export function runtimeOf(
     });
   const plugsAt = (origin: string, saved?: SavedAddress): string => {
     const { hostname } = new URL(origin);
-    if (!reaches(saved?.(hostname) ?? hostname, hostname === NTFY_HOST ? 'alerts' : 'plugs'))
+    const isNtfy = routeTo(hostname, network).address === NTFY_HOST;
+    if (!reaches(saved?.(hostname) ?? hostname, isNtfy ? 'alerts' : 'plugs'))
       throw new LabUnreachable(origin, 'timeout');
-    return hostname === NTFY_HOST ? NTFY_HOST : PLUGS;
+    return isNtfy ? NTFY_HOST : PLUGS;
   };
   return {
     clock: own,

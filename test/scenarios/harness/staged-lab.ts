@@ -208,7 +208,7 @@ export class StagedLab extends Lab {
   #isCut(runner: Runner | undefined, to: string): boolean {
     const node = runner?.machine?.node;
     if (node === undefined) return this.#isBlocked(runner, to);
-    return this.status().nodes.some((n) => n.name === node && n.network === 'cut');
+    return this.nodeStatus().some((n) => n.name === node && n.network === 'cut');
   }
 
   /** The same for a stand-alone node. Its link to the plugs is checked before a request gets here. */

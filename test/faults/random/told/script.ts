@@ -48,6 +48,8 @@ export class Script {
     const actions = this.#actions;
     this.dueAt = Infinity;
     for (let action = actions.shift(); action !== undefined; action = actions.shift()) {
+      if (typeof action === 'object' && 'secondsUntil' in action)
+        action = action.secondsUntil(home.stage.clock.now());
       // Proxmox VE would refuse the change, so the owner tries again later.
       const mustWait = typeof action === 'string' && !this.#isPossible(action);
       if (mustWait) actions.unshift(action);

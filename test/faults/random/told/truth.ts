@@ -2,14 +2,13 @@
 
 import { HOUR_MS } from '../../../../lib/util/units.ts';
 import type { Home } from '../default-setup/home.ts';
-import { NAMES } from '../default-setup/setups.ts';
 
 /** As in the inventory of `init`. */
 const MAX_AGE_MS = 26 * HOUR_MS;
 
 /** `known`: the troubles that the lab does not show. */
 export function troublesOf(
-  { stage: { lab, clock }, silence, nodes: all }: Home,
+  { stage: { lab, clock }, silence, names, nodes: all }: Home,
   known: readonly string[],
 ): string[] {
   const troubles = [...known];
@@ -23,7 +22,7 @@ export function troublesOf(
     if (!nodes.some(({ name }) => name === node)) add(node, { off: true, removed: true });
   if (!nodes.some(({ quorate }) => quorate)) troubles.push('quorum-lost');
   if (lab.isHaDisarmed) troubles.push('disarmed');
-  for (const name of NAMES) {
+  for (const name of names) {
     const copy = silence.serving(name);
     const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
     add(name, {
