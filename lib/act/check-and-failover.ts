@@ -15,6 +15,7 @@ import { observe } from '../observe/observe.ts';
 import { protectPreOutageBackups } from './backup/pre-outage.ts';
 import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
 import type { ActContext } from './operation/context.ts';
+import { watchConfirmedNodes } from './operation/extend-confirmation.ts';
 import { busyGuests, operationsSince } from './operation/running.ts';
 import type { ReconcileFinding } from './original/finding.ts';
 import { executeDecisions } from './run/batch.ts';
@@ -74,6 +75,7 @@ export async function checkGuests(context: ActContext, options: RunOptions, coun
   });
   if (!options.dryRun)
     await applyObservation(context, observation, { count, everyMs: options.everyMs, moving: running.moving });
+  if (!options.dryRun) await watchConfirmedNodes(context, observation);
   schedule?.record(observation.probes);
   if (!options.dryRun) saveObservation(context, observation, options.only);
   if (!options.dryRun && options.only === undefined) {
@@ -106,10 +108,8 @@ export async function decideOnGuests(
   for (const { container, id, kind } of operationsSince(context, observation))
     if (kind !== 'reconcile') busy.set(container, id);
   const all = decide({ inventory, observation, state: finalState, now, busy, pendingCopies }, assess);
-  const requested = options.dryRun ? [] : await continueRecoveries(context, observation);
-  const decisions = all
-    .filter((d) => options.only?.has(d.container) ?? true)
-    .map((d) => requested.findLast(({ container }) => container === d.container) ?? d);
+  const requested = options.dryRun ? all : await continueRecoveries(context, observation, all);
+  const decisions = requested.filter((d) => options.only?.has(d.container) ?? true);
   if (!options.dryRun) await markFailoversDown(context, decisions);
   await reportDecisions(context, decisions, options);
   return { ...poll, busy, decisions, findings: left };

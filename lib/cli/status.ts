@@ -152,7 +152,9 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     paused: state.paused,
     maintenance: maintenanceRows(state, observation),
     limits: { ...inventory.limits, withinHour: failoversWithinHour(state, now) },
-    fenceConfirmed: state.fenceConfirmed,
+    fenceConfirmed: Object.fromEntries(
+      Object.entries(state.fenceConfirmed).map(([place, { at, by }]) => [place, { at, by }]),
+    ),
     problems: [...[...twice].flatMap(([name, text]) => (isSelected(name) ? [text] : [])), ...problems],
     warnings: [whyNobodyIsAlerted(inventory, state) ?? [], warnings].flat(),
     ...revisionOf(inventory),

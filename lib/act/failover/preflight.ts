@@ -9,6 +9,7 @@ import { decide } from '../../decide/decide.ts';
 import { blockingGate, adviceOf } from '../../decide/gate.ts';
 import { graceLeftMs, graceOverlapMs } from '../../decide/health/grace.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
+import { mayLackReads, responseFrom } from '../../decide/proof/failed-reads.ts';
 import { reasonOf } from '../../decide/refusal.ts';
 import { originOf } from '../../decide/target/bridges.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
@@ -23,13 +24,21 @@ import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
-import { BlockedError, FailedError } from '../../util/errors.ts';
+import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
+import { operationsRelyingOnFence } from '../fence/dependent-operations.ts';
 import { observeGuestFresh, withGuests } from '../operation/observe-fresh.ts';
 import { CancelledError } from '../operation/outcome.ts';
+import { RequestEndedError } from '../operation/read-watch.ts';
 import { isConfirmedFailover, repeatFailedReads } from '../operation/repeat-reads.ts';
+import { SLOT_WAIT_STEP } from '../operation/restore-slot.ts';
 import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
+
+/** A queued failover keeps its place for this long while a storage, a node or the network does not respond. */
+const DISTURBANCE_MS = 5 * MINUTE_MS;
+export const DISTURBANCE_RETRY_MS = 15_000;
 
 /**
  * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a
@@ -37,7 +46,33 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
  */
 export async function preflight(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   await waitForEndOfGrace(context, action);
-  return repeatFailedReads(context, (c) => decideAgain(c, action));
+  const { clock } = context.runtime;
+  let disturbedAt: number | null = null;
+  for (;;) {
+    const last = { isDisturbed: false };
+    try {
+      return await repeatFailedReads(context, (c) => decideAgain(c, action, last));
+    } catch (error) {
+      rethrowIfResumable(error, context.signal);
+      if (!last.isDisturbed || error instanceof RequestEndedError) throw error;
+      if (disturbedAt === null && !isQueuedBehindOthers(context, action)) throw error;
+      disturbedAt ??= clock.now();
+      if (Math.abs(clock.now() - disturbedAt) >= DISTURBANCE_MS) throw error;
+    }
+    await waitingFor('the cluster to respond', clock.sleep(DISTURBANCE_RETRY_MS, context.signal));
+  }
+}
+
+/** Whether the guest of a failed node has to wait for a restore, or has had to. */
+function isQueuedBehindOthers(context: OperationContext, { from, sourceAlive }: FailoverAction): boolean {
+  const { op } = context;
+  return (
+    !sourceAlive &&
+    (op.steps.some(({ name }) => name === SLOT_WAIT_STEP) ||
+      operationsRelyingOnFence(context, from).some(
+        (other) => other.id !== op.id && hasBegun(other, 'restore'),
+      ))
+  );
 }
 
 /**
@@ -58,8 +93,14 @@ async function waitForEndOfGrace(context: OperationContext, action: FailoverActi
   ]);
 }
 
-async function decideAgain(context: OperationContext, action: FailoverAction): Promise<StepNote> {
+/** Sets `last.isDisturbed` if the source is still silent, and the refusal may be due to a failed read alone. */
+async function decideAgain(
+  context: OperationContext,
+  action: FailoverAction,
+  last: { isDisturbed: boolean },
+): Promise<StepNote> {
   const { op, guest, runtime, state } = context;
+  last.isDisturbed = false;
   startChecksEarly(context, action);
   const observation = await observeGuestFresh(context, guest, { requestedBackup: action.volid ?? undefined });
   const inventory = withGuests(context.inventory, [guest]);
@@ -78,6 +119,10 @@ async function decideAgain(context: OperationContext, action: FailoverAction): P
     target: action.target,
     brakesOff: isPastSafeRollback(op),
   });
+  last.isDisturbed =
+    decision !== undefined &&
+    (mayLackReads(decision) || (decision.kind === 'wait' && decision.verdict.kind === 'inconclusive')) &&
+    responseFrom(action.from, { inventory, observation, state: state.read() }, new Set()) === null;
   if (decision?.kind === 'wait') throw new CancelledError(`postponed: ${reasonOf(decision)}`);
   if (decision === undefined || decision.kind === 'none')
     throw new CancelledError(`no longer needed: ${decision?.why ?? 'the guest is not in the inventory'}`);

@@ -1,5 +1,6 @@
 /** Records an operator's confirmation that a node is off, after checking that the node shows no sign of running. */
 
+import { addConfirmation } from '../../decide/nodes/extension.ts';
 import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
 import { afterPoweredConfirmation } from '../../decide/remedies/replies.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
@@ -85,7 +86,7 @@ export async function confirmNodeOff(
   const key = nodeKey({ cluster, node });
   const before = nodesToConfirmTogether(state.read(), key);
   const after = await state.update((s) => {
-    s.fenceConfirmed[key] = { at, by };
+    addConfirmation(s, key, { at, by });
     clearAlarmIfConfirmed(s, key);
     admit?.(s);
   });

@@ -14,12 +14,21 @@ const HEARTBEAT_MS = 30_000;
 
 const RECORD_RUNNING_MS = 10 * MINUTE_MS;
 
-/**
- * Runs `work` and renews the lease meanwhile, even during long waits for a task, a hook or a fence. A failed heartbeat
- * write is only retried: requests to the cluster are journaled first, so they fail anyway if writes fail.
- */
-export async function withHeartbeat<T>(
+/** Runs `work` and renews the operation's lease meanwhile, even during long waits for a task, a hook or a fence. */
+export function withHeartbeat<T>(
   { op, operations, runtime }: Pick<ActContext, 'operations' | 'runtime'> & { readonly op: Operation },
+  work: () => Promise<T>,
+): Promise<T> {
+  return whileRenewing(runtime, () => operations.renew(op), work);
+}
+
+/**
+ * Runs `work` and calls `renew` every 30 s. A failed write is only retried: requests to the cluster are journaled first,
+ * so they fail anyway if writes fail.
+ */
+export async function whileRenewing<T>(
+  runtime: ActContext['runtime'],
+  renew: () => void,
   work: () => Promise<T>,
 ): Promise<T> {
   const ended = new AbortController();
@@ -31,7 +40,7 @@ export async function withHeartbeat<T>(
         if (ended.signal.aborted) return;
         throw error;
       }
-      tryToWrite(() => operations.renew(op));
+      tryToWrite(renew);
     }
   };
   const beating = beat();

@@ -14,6 +14,7 @@ import type { GuestState, State } from '../../model/state/state.ts';
 import type { ObserveInput } from '../../observe/input.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from './context.ts';
+import { withExtension } from './extend-confirmation.ts';
 
 type Options = Partial<
   Pick<ObserveInput, 'backups' | 'services' | 'suspects' | 'requestedBackup' | 'restoreFailed'>
@@ -58,7 +59,7 @@ export async function observeGuestsFresh(
     (c) => c.mode !== 'off' && clustersOf(c, undefined).some((name) => clusters.includes(name)),
   );
   const only = new Set([...near.map((c) => c.name), ...focus]);
-  const seen = await observe({
+  const input: ObserveInput = {
     inventory,
     state: assumed === undefined ? state.read() : withRecords(state.read(), focus, assumed),
     apis,
@@ -73,7 +74,8 @@ export async function observeGuestsFresh(
     restoreFailed,
     timeouts,
     lineages,
-  });
+  };
+  const seen = await withExtension(context, guests, () => observe(input));
   const views = Object.values(seen.clusters);
   // The cluster's offline report alone counts only after the node has been unreachable for some time, and an operation
   // outlasts the runs that were tracking that time.

@@ -68,6 +68,12 @@ export class ReadWatch<Context extends ActContext> {
     return asked.length > 0 && asked.every(({ online }) => !online);
   }
 
+  /** Whether the last observation has a confirmation that the node is off. */
+  showsConfirmation({ cluster, node }: Target): boolean {
+    const fences = this.#observations.at(-1)?.clusters[cluster]?.fences ?? [];
+    return fences.some((read) => read.node === node && read.driver === 'manual');
+  }
+
   /** What has responded of that node or its originals; null: nothing. */
   responseFrom(node: Target): string | null {
     const { inventory, state, operations } = this.context;

@@ -12,6 +12,7 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { BlockedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { recoveryOf } from './extend-confirmation.ts';
 import type { OperationOutcome } from './outcome.ts';
 import {
   deleteConfirmation,
@@ -94,7 +95,7 @@ async function causeOfRefusal(
     return error;
   }
   await watch.assertStands(request);
-  return expiredConfirmationError(watch.context, request) ?? error;
+  return expiredConfirmationError(watch, request) ?? error;
 }
 
 export function repeating({ name, run }: Step, target?: Target): Step {
@@ -102,11 +103,18 @@ export function repeating({ name, run }: Step, target?: Target): Step {
 }
 
 /** Null unless a confirmation has expired during this operation. A rollback keeps the restored copy for the next one. */
-function expiredConfirmationError(context: OperationContext, from: Target): RequestEndedError | null {
+function expiredConfirmationError(
+  watch: ReadWatch<OperationContext>,
+  from: Target,
+): RequestEndedError | null {
+  const { context } = watch;
   const { op, inventory, state, runtime } = context;
   const leftMsAt = (at: number): number | undefined =>
     confirmationStatus(nodeKey(from), fencesOf(inventory, from), state.read(), at)?.leftMs;
-  if ((leftMsAt(op.createdAt) ?? 0) === 0 || leftMsAt(runtime.clock.now()) !== 0) return null;
+  const recovery = recoveryOf(context, op);
+  const wasValid = recovery !== undefined || (leftMsAt(op.createdAt) ?? 0) > 0;
+  const now = runtime.clock.now();
+  if (!wasValid || leftMsAt(now) !== 0 || watch.showsConfirmation(from)) return null;
   return new RequestEndedError(`the confirmation that ${from.node} is powered off has expired`, {
     hint: confirmAgain({ inventory, state: state.read(), target: from, since: op.createdAt }),
   });

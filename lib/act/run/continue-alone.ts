@@ -1,6 +1,7 @@
 /** Gives this node of two quorum after an operator's confirmation. It works from the local record. */
 
 import { loneRefusal, type TwoNodes } from '../../decide/lone-node.ts';
+import { addConfirmation } from '../../decide/nodes/extension.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { SurvivingNode } from '../../model/cluster/two-node.ts';
 import { hasQuorum } from '../../state/directory/members.ts';
@@ -74,9 +75,9 @@ export async function continueAlone(
   const { cluster, node, other } = nodes;
   const { survivor } = await assertMayContinueAlone(context, nodes, isAtTerminal);
   const confirmation = { at: runtime.clock.now(), by };
-  await state.update(({ ownNode, fenceConfirmed }) => {
-    fenceConfirmed[nodeKey({ cluster, node: other })] = confirmation;
-    if (ownNode !== undefined) ownNode.lowering = confirmation;
+  await state.update((s) => {
+    addConfirmation(s, nodeKey({ cluster, node: other }), { ...confirmation, lacksQuorumAlone: true });
+    if (s.ownNode !== undefined) s.ownNode.lowering = confirmation;
   });
   const text = await sendLowerVotes(context, cluster, survivor);
   // The kernel caches the modes in /etc/pve for a second.

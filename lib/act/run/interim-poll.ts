@@ -3,6 +3,7 @@
 import { openCheckSchedule } from '../../observe/checks/schedule.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from '../operation/context.ts';
+import { watchConfirmedNodes } from '../operation/extend-confirmation.ts';
 import { busyGuests } from '../operation/running.ts';
 import { applyObservation } from './update-state.ts';
 
@@ -22,5 +23,6 @@ export async function pollInterim(context: ActContext, everyMs: number): Promise
     Object.entries(observation.probes).filter(([name]) => inventory.guests[name]?.standby === undefined),
   );
   await applyObservation(context, { ...observation, probes }, { count: true, everyMs, moving });
+  await watchConfirmedNodes(context, observation);
   schedule.record(probes);
 }

@@ -17,6 +17,7 @@ import { waitForSlotChange } from '../operation/restore-slot.ts';
 import { busyGuests } from '../operation/running.ts';
 import { awaitAll, beginAll, inRecoveryOrder, type DueAction } from './batch.ts';
 import { tryTakeOver } from './operations.ts';
+import { guestsInRecoveries } from './recoveries.ts';
 
 /** The first failovers have the API to themselves for this long, unless a slot becomes free. */
 const HEAD_START_MS = 10_000;
@@ -126,6 +127,7 @@ async function decideQueued(context: ActContext, guests: readonly ProtectedGuest
   const observation = await observeGuestsFresh(context, guests, { neighbours: true });
   const now = runtime.clock.now();
   const names = new Set(guests.map(({ name }) => name));
+  for (const name of guestsInRecoveries(context)) names.delete(name);
   const decisions = decide({
     inventory,
     observation,

@@ -1,27 +1,14 @@
 /** Repeats the decision on an operator's request while stale or failed reads block the failover from a failed node. */
 
 import { nodesAwaitingConfirmation } from '../../decide/gate.ts';
-import type { StandingRequest } from '../../decide/proof/failed-reads.ts';
+import { mayLackReads, type StandingRequest } from '../../decide/proof/failed-reads.ts';
 import { obstaclesOf } from '../../decide/refusal.ts';
 import type { Decision } from '../../model/decision.ts';
-import type { GateName } from '../../model/gate-rules.ts';
 import type { ActContext } from '../operation/context.ts';
 import { ReadWatch, REPEAT_LIMIT_MS, slowClusterError, waitToRepeat } from '../operation/read-watch.ts';
 
 /** The limit while nobody has confirmed the failure, or while other guests of the request are ready and would wait too. */
 const SHORT_LIMIT_MS = 120_000;
-
-/** The gates that fail if a read is missing. */
-const READ_GATES: ReadonlySet<GateName> = new Set([
-  'quorum',
-  'lineage',
-  'ha',
-  'clusters',
-  'proof',
-  'return',
-  'backup',
-  'target',
-] as const);
 
 /**
  * Returns the decisions once complete reads support them. `since`: when the request was made. Throws RequestEndedError
@@ -64,10 +51,4 @@ export async function decideOnCompleteReads(
     }
     await waitToRepeat(context, tries === 1 ? { container: null, obstacle, limitMs } : null);
   }
-}
-
-/** Whether only gates that depend on reads have failed. One that a confirmation opens has all its reads. */
-function mayLackReads({ gates }: Decision): boolean {
-  const failed = gates.filter(({ ok, confirms }) => !ok && confirms === undefined);
-  return failed.length > 0 && failed.every(({ gate }) => READ_GATES.has(gate));
 }

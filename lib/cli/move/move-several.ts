@@ -1,11 +1,13 @@
 /** Runs `failover` for several guests: one plan, one prompt, and a result for each. */
 
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
-import { executeOperation } from '../../act/failover/execute.ts';
+import { executeOperation, takeOverOperation } from '../../act/failover/execute.ts';
+import { DISTURBANCE_RETRY_MS } from '../../act/failover/preflight.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { executeDecisions } from '../../act/run/batch.ts';
 import { addRecoveries, recoveredNode } from '../../act/run/recoveries.ts';
 import { refusalOf } from '../../decide/refusal.ts';
+import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import type { Decision, FailoverRequest, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { isRollbackOfFailure } from '../../model/phase.ts';
@@ -15,20 +17,25 @@ import { decisionLine } from '../../tell/progress/format.ts';
 import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
 import {
   BlockedError,
+  DeferredError,
   EXIT,
   FailedError,
   messageOf,
+  ReadOnlyStateError,
   rethrowUnlessExpected,
   type ExitCode,
 } from '../../util/errors.ts';
 import { counted, listed } from '../../util/text.ts';
-import { HOUR_MS } from '../../util/units.ts';
+import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
 import type { Session } from '../session.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import { confirmAtTerminal, isActionable, planLine, type MoveArgs } from './move.ts';
 
 /** Another run may be restoring. The command waits no longer than an operation would. */
 const MAX_WAIT_MS = HOUR_MS;
+/** A running task shows progress every ten minutes, and a disturbance may add five. */
+const PATIENCE_MS = 15 * MINUTE_MS;
 
 interface Moves {
   readonly decisions: readonly Decision[];
@@ -69,13 +76,13 @@ export async function moveSeveral(
   const question = `${counted(moving.length, 'guest')} will be moved:\n${lines.map((line) => `  ${line}`).join('\n')}`;
   if (!(await confirmAtTerminal(question, args, invocation)))
     for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
-  if (requests.length > 1 && moving.some((decision) => recoveredNode(decision) !== null))
+  if (requests.length > 0 && moving.some((decision) => recoveredNode(decision) !== null))
     await session.state.update((s) => addRecoveries(session, s, moving, requests));
   const ended: MoveResult[] = [];
   const started: Operation[] = [];
   const run = async (op: Operation): Promise<void> => {
     started.push(op);
-    ended.push(await runToEnd(session, op));
+    ended.push(await runToEnd(session, op, () => ended.length < moving.length - 1));
   };
   await executeDecisions(session, moving, run, { waitMs: MAX_WAIT_MS });
   if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
@@ -93,14 +100,41 @@ export async function moveSeveral(
 }
 
 /** Rejects with errors that end the whole command. */
-async function runToEnd(session: Session, op: Operation): Promise<MoveResult> {
+async function runToEnd(session: Session, op: Operation, areOthersLeft: () => boolean): Promise<MoveResult> {
   const about = { container: op.container, operation: op.id };
   try {
-    const { status, text, next, remedies } = await executeOperation(session, op);
+    const { status, text, next, remedies } = await executeInQueue(session, op, areOthersLeft);
     return { ...about, status, text, next, remedies };
   } catch (error) {
     rethrowUnlessExpected(error, session.signal);
     return { ...about, status: 'running', text: messageOf(error), ...nextStep(hintOf(error)) };
+  }
+}
+
+/**
+ * No run can resume an operation while this process lives. So as long as other guests of a failed node keep it alive, one
+ * that a brief disturbance has stopped is resumed here.
+ */
+async function executeInQueue(
+  session: Session,
+  op: Operation,
+  areOthersLeft: () => boolean,
+): Promise<OperationOutcome> {
+  const { runtime, signal, operations } = session;
+  const { clock } = runtime;
+  let stoppedAt: number | null = null;
+  for (;;) {
+    try {
+      if (stoppedAt !== null) await takeOverOperation(session, op);
+      return await executeOperation(session, op);
+    } catch (error) {
+      const isPostponed = error instanceof DeferredError || error instanceof ReadOnlyStateError;
+      if (!isPostponed || op.action?.sourceAlive !== false || !areOthersLeft()) throw error;
+      stoppedAt ??= clock.now();
+      const progressAt = lastProgressAt(operations.running(), stoppedAt);
+      if (Math.abs(clock.now() - progressAt) >= PATIENCE_MS) throw error;
+    }
+    await waitingFor('the cluster to respond', clock.sleep(DISTURBANCE_RETRY_MS, signal));
   }
 }
 

@@ -4,6 +4,7 @@ import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { assertDone, beginOperation, executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
+import { addSingleRecovery } from '../../act/run/recoveries.ts';
 import { isFailback } from '../../decide/gate.ts';
 import { refusalOf } from '../../decide/refusal.ts';
 import { confirmByFlag } from '../../decide/remedies/replies.ts';
@@ -91,7 +92,9 @@ export async function moveGuest(
   await confirmIfRunning(decision, args, invocation);
   reporter.report({ kind: 'note', level: 'info', container: null, text });
   await waitForOwnBackup(session, guest.name);
-  return finishAndPrint(session, await beginOperation(session, { guest, decision }), json);
+  const op = await beginOperation(session, { guest, decision });
+  await addSingleRecovery(session, decision, op);
+  return finishAndPrint(session, op, json);
 }
 
 /** Runs an operation to completion and prints the result. Throws the operation's error. */

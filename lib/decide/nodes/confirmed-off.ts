@@ -38,7 +38,8 @@ export function confirmationStatus(
   if (confirmation === undefined || manual?.driver !== 'manual') return null;
   const age = now - confirmation.at;
   const verdict = (leftMs: number, why: string): ConfirmationStatus => ({
-    ...confirmation,
+    by: confirmation.by,
+    at: confirmation.at,
     leftMs,
     void: why,
   });

@@ -3,6 +3,8 @@
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { Decision } from '../../model/decision.ts';
+import type { GateName } from '../../model/gate-rules.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { State } from '../../model/state/state.ts';
@@ -12,6 +14,24 @@ import { isFresh } from './evidence.ts';
 
 /** An observation is evaluated at most this long after it has ended. */
 const EVALUATED_WITHIN_MS = 1_000;
+
+/** The gates that fail if a read is missing. */
+const READ_GATES: ReadonlySet<GateName> = new Set([
+  'quorum',
+  'lineage',
+  'ha',
+  'clusters',
+  'proof',
+  'return',
+  'backup',
+  'target',
+] as const);
+
+/** Whether only gates that depend on reads have failed. One that a confirmation opens has all its reads. */
+export function mayLackReads({ gates }: Decision): boolean {
+  const failed = gates.filter(({ ok, confirms }) => !ok && confirms === undefined);
+  return failed.length > 0 && failed.every(({ gate }) => READ_GATES.has(gate));
+}
 
 /** Whether an observation of these guests that ended at `now` is too old for a proof, or has missed a whole cluster. */
 export function isStaleOrBlind(

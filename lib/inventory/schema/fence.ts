@@ -85,10 +85,14 @@ const manual = f
     valid: f
       .duration({ maxMs: DAY_MS })
       .optional()
-      .describe('How long a confirmation is valid. Default 30m.')
+      .describe('How long a confirmation is valid. Default 30m, and up to 4h for its own recovery.')
       .meta({ written: ['30m'] }),
   })
-  .transform(({ valid }): FenceConfig => ({ driver: 'manual', validMs: valid ?? MANUAL_VALID_MS }));
+  .transform(({ valid }): FenceConfig =>
+    valid === undefined
+      ? { driver: 'manual', validMs: MANUAL_VALID_MS }
+      : { driver: 'manual', validMs: valid, hasOwnValidity: true },
+  );
 
 const switchShape = {
   http: http.optional().describe('Any plug with an HTTP API.'),

@@ -66,6 +66,8 @@ export type FenceConfig =
       readonly driver: 'manual';
       /** How long an operator's `fence confirm` is valid. */
       readonly validMs: number;
+      /** The inventory sets that time, so no recovery extends it. */
+      readonly hasOwnValidity?: true;
     };
 
 /** The name of a driver in tables and evidence. */

@@ -11,6 +11,7 @@ import { PairCheck } from '../cluster/pair.ts';
 import { Replica } from '../cluster/replication.ts';
 import { OffSince } from '../cluster/two-node.ts';
 import type { Attempts } from '../copies/abandoned-copy.ts';
+import { Confirmation } from './confirmation.ts';
 import { Need } from './need.ts';
 import { NetworkPosition } from './network-position.ts';
 import { OwnNode } from './own-node.ts';
@@ -101,7 +102,7 @@ export const StoredState = z.object({
     )
     .default({}),
   /** By `cluster/node`: an operator's confirmation that the node is off. */
-  fenceConfirmed: z.record(z.string(), z.object({ at: z.number(), by: z.string() })),
+  fenceConfirmed: z.record(z.string(), Confirmation),
   /** Requested recoveries with guests whose failover may not have begun (act/run/recoveries.ts). */
   recoveries: z.array(Recovery).optional(),
   /** By `cluster/node`: when an operator declined the failover of its guests. That applies until it responds. */

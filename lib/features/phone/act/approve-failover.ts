@@ -2,6 +2,7 @@
 
 import type { ActContext } from '../../../act/operation/context.ts';
 import { blockingGate, adviceOf } from '../../../decide/gate.ts';
+import { addConfirmation } from '../../../decide/nodes/extension.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision } from '../../../model/decision.ts';
 import { BlockedError } from '../../../util/errors.ts';
@@ -55,7 +56,7 @@ export async function recordConfirmation(
   { state }: ActContext,
   { place, acceptedAt, target }: PhoneRequest,
 ): Promise<void> {
-  await state.update((s) => void (s.fenceConfirmed[place] = { at: acceptedAt, by: `a reader of ${target}` }));
+  await state.update((s) => addConfirmation(s, place, { at: acceptedAt, by: `a reader of ${target}` }));
 }
 
 function blockedError(guest: string, decision: Decision | undefined): BlockedError {

@@ -1,6 +1,7 @@
 /** Carries out the requests that a run has accepted from the phone. */
 
 import { hostBootTime } from '../../../act/fence/marker-rule.ts';
+import { whileRenewing } from '../../../act/operation/heartbeat.ts';
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
 import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
 import { resumeStoppedMoves } from '../../../act/run/await-starts.ts';
@@ -11,8 +12,10 @@ import { moveSeveral } from '../../../cli/move/move-several.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { hasRebooted, needsAttestation } from '../../../decide/lone-node.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
+import { queuedRequests } from '../../../decide/recoveries.ts';
 import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import type { Decision, FailoverRequest } from '../../../model/decision.ts';
 import { hintOf, nextStep } from '../../../model/remedy.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
@@ -31,8 +34,8 @@ import { announcement, questionOf } from '../tell/messages.ts';
 import { createButtons } from './buttons.ts';
 
 /**
- * After this time a process on another host counts as dead. If it is not, no harm is done: a guest has one operation at
- * a time, and a resumed power cycle only powers on.
+ * After this time without a heartbeat, a process on another host counts as dead. If it is not, no harm is done: a guest
+ * has one operation at a time, and a resumed power cycle only powers on.
  */
 const REMOTE_LEASE_MS = 5 * MINUTE_MS;
 /** A request that keeps killing its process is given up. */
@@ -74,14 +77,20 @@ export async function carryOutRequest(
     return waiting === undefined ? null : Object.assign(waiting, { lease });
   });
   if (request === null) return false;
+  const isOwn = ({ place, acceptedAt }: PhoneRequest): boolean =>
+    place === request.place && acceptedAt === request.acceptedAt;
+  const renew = (): void =>
+    updateQuestions(session, ({ requests }) => {
+      const lease = requests.find(isOwn)?.lease;
+      if (lease != null) lease.heartbeatAt = runtime.clock.now();
+    });
   const end = (): void =>
     updateQuestions(session, (questions) => {
-      questions.requests = questions.requests.filter(
-        ({ place, acceptedAt }) => place !== request.place || acceptedAt !== request.acceptedAt,
-      );
+      questions.requests = questions.requests.filter((each) => !isOwn(each));
     });
   try {
-    await carryOut(session, request);
+    if (!hasBecomeRecovery(session, request))
+      await whileRenewing(runtime, renew, () => carryOut(session, request));
   } catch (error) {
     rethrowUnlessStepFailed(error, signal);
     const state = session.state.read();
@@ -105,6 +114,28 @@ export async function carryOutRequest(
   return true;
 }
 
+/** Whether an interrupted process has got so far that the runs continue its work. */
+function hasBecomeRecovery(
+  { state, operations }: Session,
+  { place, acceptedAt, choice }: PhoneRequest,
+): boolean {
+  if (choice.kind !== 'failover' || choice.moves.length === 0) return false;
+  const requests = choice.moves.map(({ guest }) => ({ container: guest, mode: 'by-hand' as const }));
+  const stored = (state.read().recoveries ?? []).flatMap((recovery) =>
+    recovery.place === place && recovery.since >= acceptedAt ? recovery.requests : [],
+  );
+  return queuedRequests({ since: acceptedAt, requests }, operations.recent().operations).every(
+    ({ container }) => stored.some((each) => each.container === container),
+  );
+}
+
+/** The request that leads to the approved backup again, if the runs have to continue the recovery. */
+function requestFor({ container, action }: Decision, now: number): FailoverRequest {
+  if (action?.volid == null || action.standby !== undefined) return { container, mode: 'by-hand' };
+  const backup = { volid: action.volid, acceptAgeMs: now - (action.backupAt ?? now) };
+  return { container, mode: 'by-hand', backup };
+}
+
 async function carryOut(session: Session, request: PhoneRequest): Promise<void> {
   const { choice, place, acceptedAt, starts, mayBeOff } = request;
   if (
@@ -119,8 +150,9 @@ async function carryOut(session: Session, request: PhoneRequest): Promise<void> 
       if (choice.moves.length === 0) await approveStart(session, request, choice);
       const decisions = await approveFailover(session, request, choice);
       if (session.isolation !== null) return failOverAlone(session, request);
+      const requests = decisions.map((decision) => requestFor(decision, session.runtime.clock.now()));
       if (decisions.length > 0)
-        await moveSeveral(session, { decisions }, { dryRun: false, json: false, yes: true });
+        await moveSeveral(session, { decisions, requests }, { dryRun: false, json: false, yes: true });
       return;
     }
     case 'power-cycle': {
