@@ -4,6 +4,7 @@
  */
 
 import './colours.ts';
+import './compile-cache.ts';
 import './promises.ts';
 import './leaks.ts';
 import './loopback.ts';

@@ -5,16 +5,17 @@
  * close something never exits.
  */
 
-import asyncHooks from 'node:async_hooks';
+import asyncHooks, { type HookCallbacks } from 'node:async_hooks';
 
 const { createHook } = asyncHooks;
-asyncHooks.createHook = (callbacks) =>
-  createHook(
-    new Error().stack?.includes('node:internal/test_runner') === true
-      ? {
-          init: (id, type, trigger, resource) => {
-            if (type !== 'PROMISE') callbacks.init?.(id, type, trigger, resource);
-          },
-        }
-      : callbacks,
-  );
+asyncHooks.createHook = (callbacks) => {
+  if (new Error().stack?.includes('node:internal/test_runner') !== true) return createHook(callbacks);
+  const withoutPromises: HookCallbacks & { trackPromises: boolean } = {
+    // Node.js 20 ignores this option, and still calls `init` for each promise.
+    trackPromises: false,
+    init: (id, type, trigger, resource) => {
+      if (type !== 'PROMISE') callbacks.init?.(id, type, trigger, resource);
+    },
+  };
+  return createHook(withoutPromises);
+};
