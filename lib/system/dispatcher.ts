@@ -5,6 +5,7 @@
 
 import type { LookupFunction } from 'node:net';
 import { createSecureContext } from 'node:tls';
+import { setFlagsFromString } from 'node:v8';
 import { Agent, buildConnector, Pool, type Dispatcher } from 'undici';
 import type { Tls } from '../model/inventory/references.ts';
 import type { SavedAddress } from '../model/runtime.ts';
@@ -13,6 +14,14 @@ import { once } from '../util/once.ts';
 import { certificateOptions, fingerprintMismatch } from './certificate.ts';
 import { limitConnections } from './limit-connections.ts';
 import { lookupWith } from './lookup.ts';
+
+/**
+ * undici's HTTP parser is WebAssembly, which V8 would optimize in every process, for 30 MB and no gain. Call this as late
+ * as possible: Node's own modules load more slowly once a flag has changed.
+ */
+function keepParserUnoptimized(): void {
+  setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up');
+}
 
 /** The options of a connection. The time limit includes a slow name server. */
 function connectOptions(saved?: SavedAddress): { timeout: number; lookup: LookupFunction } {
@@ -36,6 +45,7 @@ export async function endpointDispatcher(
     throw new InputError(
       `${url.origin} does not use HTTPS, so the server cannot be verified and credentials would be sent unencrypted.`,
     );
+  keepParserUnoptimized();
   return limitConnections(
     new Pool(url.origin, {
       ...POOL,
@@ -46,6 +56,7 @@ export async function endpointDispatcher(
 
 /** A dispatcher for any HTTP(S) address; certificates are checked against the roots that Node comes with. */
 export function plainDispatcher(saved?: SavedAddress): Dispatcher {
+  keepParserUnoptimized();
   const [verified, plain] = [buildConnector(connectOptions(saved)), buildConnector(connectOptions())];
   return new Agent({
     ...POOL,

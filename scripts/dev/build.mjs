@@ -20,6 +20,8 @@ const { metafile, outputFiles } = await build({
   platform: 'node',
   format: 'cjs',
   target: 'node20',
+  // Every process reads the whole bundle and keeps it in memory.
+  minifyWhitespace: true,
   legalComments: 'external',
   logLevel: 'warning',
   // Without these, yargs reads files that other users may have written.
@@ -43,8 +45,17 @@ if (bundle === undefined) throw new Error(`esbuild did not produce ${PROGRAM}`);
 const notices = outputFiles.filter((file) => file !== bundle);
 const digest = createHash('sha256').update(bundle.contents).digest('hex');
 
+/**
+ * Escapes what esbuild leaves outside ASCII: regular expressions and tagged templates. A single such character would
+ * double the memory that V8 needs for the source.
+ */
+const ascii = bundle.text.replaceAll(
+  /[\u0080-\uffff]/g,
+  (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+);
+
 rmSync('dist', { recursive: true, force: true });
 mkdirSync('dist');
-writeFileSync(PROGRAM, bundle.text.replaceAll(BUILD_PLACEHOLDER, digest), { mode: 0o755 });
+writeFileSync(PROGRAM, ascii.replaceAll(BUILD_PLACEHOLDER, digest), { mode: 0o755 });
 writeFileSync('dist/THIRD-PARTY-LICENSES.txt', licencesOf(metafile, notices));
 writeFileSync('dist/package.json', '{ "type": "commonjs" }\n');

@@ -1,7 +1,8 @@
 /** Measures what the installed service costs its host, with real processes. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import * as z from 'zod';
 import { trySyscall } from '../../lib/util/errors.ts';
 import { withCluster } from './cluster.ts';
@@ -12,9 +13,9 @@ const MINUTES_PER_DAY = 1440;
 const UNIT = { memoryMb: 1024, tasks: 256 };
 const SAMPLE_MS = 250;
 
-/** Makes a process print its resource usage as its last line. */
-const PRINT_USAGE =
-  "--import=data:text/javascript,process.on('exit',()=>console.error(JSON.stringify(process.resourceUsage())))";
+/** Makes a process print its resource usage as its last line. `--import` would add a module loader to that usage. */
+const PRINT_USAGE = "process.on('exit', () => console.error(JSON.stringify(process.resourceUsage())));";
+const PEAK_MEMORY_GOAL_MB = 110;
 /** In KiB, and in blocks of 512 bytes. */
 const Usage = z.object({ maxRSS: z.number(), fsWrite: z.number() });
 
@@ -22,10 +23,12 @@ export const daily: Bench = ({ quick }) =>
   withCluster({ guests: 20, check: 'http' }, async (cluster) => {
     // New guests get full runs until they have passed their checks twice.
     if (!quick) await cluster.run('check-and-failover --for 19s --every 6s');
+    const preload = join(cluster.inventory, '..', 'usage.cjs');
+    writeFileSync(preload, PRINT_USAGE);
     const { cpuMs, stdout, stderr } = await cluster.run(
       `check-and-failover ${quick ? '--detach' : SERVICE_FLAGS}`,
       {
-        env: { NODE_OPTIONS: PRINT_USAGE },
+        env: { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` },
       },
     );
     assert.match(stdout, /^20 of 20 /);
@@ -44,7 +47,13 @@ export const daily: Bench = ({ quick }) =>
         value: (fsWrite * MINUTES_PER_DAY) / 2048,
         unit: 'MB',
       },
-      { ...row('peak memory'), ours: 'one process', value: maxRSS / 1024, unit: 'MB' },
+      {
+        ...row('peak memory'),
+        ours: 'one process',
+        value: maxRSS / 1024,
+        goal: PEAK_MEMORY_GOAL_MB,
+        unit: 'MB',
+      },
     ];
   });
 
