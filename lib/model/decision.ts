@@ -125,6 +125,8 @@ export const ResourceDemand = z.object({
     .optional(),
   /** Storage of the backups, in the source's cluster. */
   backups: z.string(),
+  /** The size of the backup, or of the last one if it is yet to be created. Absent: not known. */
+  bytes: z.number().optional(),
   /** The mapping of each PCI device that the copy uses exclusively, such as `/mapping/pci/gpu`. Absent: none. */
   devices: z.array(z.string()).optional(),
 });

@@ -56,7 +56,7 @@ describe(
       const moved = await typed('failover db --planned --to pve3', [QUESTION, 'yes']);
       assert.equal(moved.code, 0, moved.screen);
       const home = await typed('failback db', [
-        /db will be down during this move:\s+stop and back up[^]*Continue\? \[yes\/no\]/,
+        /db will be down for about [^:]+:\s+stop and back up[^]*Continue\? \[yes\/no\]/,
         'yes',
       ]);
       assert.equal(home.code, 0, home.screen);

@@ -249,7 +249,7 @@ function unverifiedRuntimeMs({ op, guest, runtime }: OperationContext, copy: Att
   const start = op.steps.find((s) => isTask(s.task, 'start') && s.task.vmid === copy.vmid);
   if (!hasTakenOver(op) || start?.task == null) return null;
   const ms = runtime.clock.now() - start.task.requestedAt;
-  return ms > guest.failover.verifyMs + UNATTENDED_MS ? ms : null;
+  return ms > guest.failover.verifyMs + (op.data.extendedMs ?? 0) + UNATTENDED_MS ? ms : null;
 }
 
 /** Whether the start is forbidden on every node, which makes a restore on another target pointless. */

@@ -7,7 +7,6 @@ import { withPinnedFiles } from '../../inventory/pin-files.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import { type Operation, dataOf } from '../../model/operation.ts';
 import {
   beginRollback,
@@ -39,10 +38,10 @@ import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
 import type { ActContext } from '../operation/context.ts';
 import { createOperation } from '../operation/create.ts';
 import { finishOperation } from '../operation/end.ts';
+import { expectationsOf } from '../operation/forecast.ts';
 import { clearHandOver } from '../operation/hand-over.ts';
 import { withHeartbeat, waitForOwnerHeartbeat } from '../operation/heartbeat.ts';
 import { guestFromJournal } from '../operation/journal-guest.ts';
-import { estimatorFromJournals } from '../operation/journals.ts';
 import { finishInterrupted, runningTaskText } from '../operation/manual-operation.ts';
 import { errorToCause, type OperationOutcome } from '../operation/outcome.ts';
 import { withNextStep } from '../operation/repeat-reads.ts';
@@ -59,6 +58,8 @@ const RESUME_LIMIT_MS = 2 * HOUR_MS;
 export interface BeginOptions {
   readonly guest: ProtectedGuest;
   readonly decision: Decision;
+  /** The other decisions of the same run or command that have not begun. */
+  readonly behind?: readonly Decision[];
 }
 
 /**
@@ -67,7 +68,7 @@ export interface BeginOptions {
  */
 export async function beginOperation(
   context: ActContext,
-  { guest, decision }: BeginOptions,
+  { guest, decision, behind = [] }: BeginOptions,
 ): Promise<Operation> {
   const { runtime, state } = context;
   const kind = decision.kind;
@@ -78,8 +79,6 @@ export async function beginOperation(
   if (action?.sourceAlive === true && action.mode !== 'automatic' && hasJobEnded(runtime.env))
     throw new BlockedError(`${guest.name} was not moved, because the job that requested it has ended`);
   const requestedBy = decision[INTERNAL]?.requestedBy ?? context.requestedBy;
-  const estimate =
-    action === null ? null : estimatorFromJournals(context).wayBack(action, null, hasOnlyStatusCheck(guest));
   const autostart = decision[INTERNAL]?.autostart;
   const vmidObstacle = decision.gates.find(({ gate }) => gate === 'vmid')?.[INTERNAL]?.vmidObstacle;
   const data = {
@@ -89,9 +88,7 @@ export async function beginOperation(
     ...(record.downSince === null ? {} : { downSince: record.downSince }),
     inPlace: kind === 'failover' ? null : decision.current,
     turn: action === null || !acquiresSlotLater(action),
-    ...(estimate == null
-      ? {}
-      : { expected: { ms: estimate.restoreMs + estimate.answerMs, answers: estimate.answers } }),
+    ...(action === null ? {} : expectationsOf(context, action, behind)),
     ...(isFailback(decision) ? ({ failback: true } as const) : {}),
   };
   const op = createOperation(

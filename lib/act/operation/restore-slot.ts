@@ -167,9 +167,15 @@ export function holdsQueuePosition({ lease }: Operation, now: number): boolean {
   return now - lease.heartbeatAt < HEARTBEAT_TIMEOUT_MS;
 }
 
-/** Sorts operations by start time, then by priority. */
+/** Sorts operations by start time. Of those that one run has begun at once, the first has the most guests behind it. */
 export function byQueueOrder(a: Operation, b: Operation): number {
-  return a.createdAt - b.createdAt || priorityOf(a) - priorityOf(b) || (a.id < b.id ? -1 : 1);
+  const behind = ({ data }: Operation): number => data.behind?.length ?? 0;
+  return (
+    a.createdAt - b.createdAt ||
+    priorityOf(a) - priorityOf(b) ||
+    behind(b) - behind(a) ||
+    (a.id < b.id ? -1 : 1)
+  );
 }
 
 const Entry = z.object({ priority: z.number() });

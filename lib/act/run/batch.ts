@@ -3,7 +3,7 @@
  * is rechecked then (preflight), however old the decision is.
  */
 
-import { byRecoveryOrder, type Ordered } from '../../decide/target/boot-order.ts';
+import { sortForRecovery } from '../../decide/target/recovery-order.ts';
 import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
@@ -96,13 +96,12 @@ function reportOtherOutcomes({ reporter }: ActContext, errors: readonly unknown[
 
 /** The decisions that require an operation, in the order in which they start. */
 export function inRecoveryOrder(context: ActContext, decisions: readonly Decision[]): DueAction[] {
-  return decisions
-    .flatMap((decision) => dueActions(context, decision))
-    .toSorted((a, b) => byRecoveryOrder(orderOf(a), orderOf(b)));
-}
-
-function orderOf({ guest, decision }: DueAction): Ordered {
-  return { priority: guest.priority, startup: (decision.action ?? decision[INTERNAL]?.autostart)?.startup };
+  const due = decisions.flatMap((decision) => dueActions(context, decision));
+  return sortForRecovery(context.inventory, due, ({ guest, decision: { action, [INTERNAL]: internal } }) => ({
+    guest,
+    startup: (action ?? internal?.autostart)?.startup,
+    bytes: action?.takes?.bytes,
+  }));
 }
 
 function dueActions({ inventory }: ActContext, decision: Decision): DueAction[] {
@@ -120,7 +119,7 @@ export async function beginAll(
   const { operations, reporter } = context;
   const waiting: DueAction[] = [];
   let active = operations.running();
-  for (const action of due) {
+  for (const [index, action] of due.entries()) {
     const { guest, decision } = action;
     const isBusy = active.some((op) => op.container === guest.name);
     const waits = isBusy
@@ -131,7 +130,8 @@ export async function beginAll(
       continue;
     }
     try {
-      begun(await beginOperation(context, action));
+      const behind = [...waiting, ...due.slice(index + 1)].map((other) => other.decision);
+      begun(await beginOperation(context, { ...action, behind }));
       active = operations.running();
     } catch (error) {
       // Another run has just taken that slot.

@@ -1,9 +1,11 @@
 /** `proxwarden failback`: moves guests back to their home nodes. */
 
+import { forecastOf } from '../../act/operation/forecast.ts';
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
 import { decideFailback, decideFailbacks, type ConsentOf } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { LOST_DISKS } from '../../decide/leftovers/lost-disks.ts';
+import { timeText, totalText } from '../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import { toJson } from '../../tell/formats/json.ts';
@@ -127,17 +129,19 @@ function saveFailbackPlan(
 
 /** Asks once for all guests. Throws InputError if the operator declines. */
 async function confirm(
-  { invocation: { io } }: Session,
+  session: Session,
   decisions: readonly Decision[],
   asker: Prompter | null,
 ): Promise<void> {
   const moving = decisions.filter(isActionable);
   if (asker === null || moving.length === 0) return;
+  const times = forecastOf(session, moving);
   const plans = moving.map(
     ({ container, why, action }) =>
-      `${container}${action?.stopped === undefined ? ' will be down during this move' : ''}:\n  ${[why, action?.ownVmid?.about ?? []].flat().join('\n  ')}`,
+      `${container}${action?.stopped === undefined ? ` will be down for ${timeText(times, container, 'downMs')}` : ''}:\n  ${[why, action?.ownVmid?.about ?? []].flat().join('\n  ')}`,
   );
-  if (await asker.confirm(`${wrapLines(plans.join('\n'), io.columns)}\nContinue?`)) return;
+  const question = wrapLines([...plans, totalText(times)].join('\n'), session.invocation.io.columns);
+  if (await asker.confirm(`${question}\nContinue?`)) return;
   const overwrites = moving.some(({ action }) => action?.ownVmid?.archive !== undefined);
   throw new InputError('nothing was done', {
     hint: overwrites

@@ -15,8 +15,7 @@ function orderOf({ startup }: Ordered): number {
   return startup?.order ?? Number.MAX_SAFE_INTEGER;
 }
 
-/** The order in which guests get their restores. */
-export function byRecoveryOrder(a: Ordered, b: Ordered): number {
+export function byBootOrder(a: Ordered, b: Ordered): number {
   return a.priority - b.priority || orderOf(a) - orderOf(b);
 }
 

@@ -32,8 +32,10 @@ export function resourceDemandOf(input: PlacementInput, { cluster, node }: Targe
   }
   const memoryUsed = usedMemory(input);
   const devices = exclusiveMappingPaths(config?.devices ?? [], failover.acceptLoss);
+  const bytes = backupBytesOf(input);
   return {
     memory,
+    ...(bytes === null ? {} : { bytes }),
     ...(memoryUsed === null ? {} : { memoryUsed }),
     disks,
     needs,
@@ -44,6 +46,15 @@ export function resourceDemandOf(input: PlacementInput, { cluster, node }: Targe
       input.backup?.storage ?? input.backupStorage ?? guest.backup.storage,
     ),
   };
+}
+
+function backupBytesOf(input: PlacementInput): number | null {
+  const { backup, current, observation } = input;
+  if (backup !== null) return backup.size;
+  const [last] = observation.backups
+    .filter((b) => b.cluster === current.cluster && b.vmid === current.vmid && b.unfinished === null)
+    .toSorted((a, b) => b.at - a.at);
+  return last?.size ?? restoreContentOf(input).rootUsed;
 }
 
 export function layoutOn(input: PlacementInput, target: Target): DiskLayout {

@@ -42,6 +42,13 @@ export interface RecoveryEstimate {
   readonly answers: boolean;
 }
 
+export interface MoveEstimate extends RecoveryEstimate {
+  /** The time to archive and test an original that a failback overwrites. The guest runs meanwhile. */
+  readonly archiveMs: number;
+  /** False: no restore here was large enough to predict this one. */
+  readonly isMeasured: boolean;
+}
+
 export interface DurationEstimator {
   /**
    * The expected duration (ms) of a vzdump or a restore: its bytes divided by a rate. The rate comes from this guest's
@@ -60,6 +67,8 @@ export interface DurationEstimator {
    * last backup. `onlyRuns`: only the guest's status is checked, so other guests' response times don't apply.
    */
   wayBack(action: FailoverAction, bytes: number | null, onlyRuns?: boolean): RecoveryEstimate | null;
+  /** The same for a decided failover. Without a measurement, it assumes `RATES`. */
+  move(action: FailoverAction, onlyRuns: boolean): MoveEstimate;
 }
 
 interface Sample {
@@ -128,6 +137,25 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
     };
   }
 
+  function estimate(action: FailoverAction, known: number | null, onlyRuns: boolean): MoveEstimate {
+    const { container, from, sourceAlive, volid, target, takes, ownVmid } = action;
+    const start = startOf(action, onlyRuns);
+    if (!plannedSource(action).restores) return { restoreMs: 0, archiveMs: 0, isMeasured: true, ...start };
+    const bytes = bytesOf({ container, verb: 'restore', bytes: known });
+    const work = { container, type: from.type, storage: takes?.backups ?? '', bytes };
+    const restoreMs = task({ ...work, verb: 'restore', node: target.node }) ?? 0;
+    const dumpMs =
+      sourceAlive && volid === null ? (task({ ...work, verb: 'dump', node: from.node }) ?? 0) : 0;
+    const archive = ownVmid?.archive;
+    return {
+      restoreMs: dumpMs + restoreMs,
+      // The original is about as large as its copy.
+      archiveMs: archive === undefined ? 0 : dumpMs + (archive.testOn === null ? 0 : restoreMs),
+      isMeasured: bytes !== null && samples.restore().some((s) => predicts(s, bytes)),
+      ...start,
+    };
+  }
+
   return {
     task,
     verify: (guest, type) =>
@@ -137,16 +165,10 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
         type,
       ),
     wayBack(action, bytes, onlyRuns = false) {
-      const { container, from, sourceAlive, volid, target, takes } = action;
-      if (!plannedSource(action).restores) return { restoreMs: 0, ...startOf(action, onlyRuns) };
-      const size = bytesOf({ container, verb: 'restore', bytes });
-      if (size === null || !samples.restore().some((s) => predicts(s, size))) return null;
-      const work = { container, type: from.type, storage: takes?.backups ?? '', bytes };
-      const restoreMs = task({ ...work, verb: 'restore', node: target.node });
-      const dumpMs = sourceAlive && volid === null ? task({ ...work, verb: 'dump', node: from.node }) : 0;
-      if (restoreMs === null || dumpMs === null) return null;
-      return { restoreMs: dumpMs + restoreMs, ...startOf(action, onlyRuns) };
+      const { isMeasured, archiveMs: _archiveMs, ...way } = estimate(action, bytes, onlyRuns);
+      return isMeasured ? way : null;
     },
+    move: (action, onlyRuns) => estimate(action, action.takes?.bytes ?? null, onlyRuns),
   };
 }
 

@@ -1,7 +1,8 @@
 /** Resolves the `backup` and `failover` sections of one guest. */
 
 import { DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
+import { DEFAULT_VERIFY_MS } from '../../model/inventory/verify-limit.ts';
+import { HOUR_MS } from '../../util/units.ts';
 import type { YamlPath } from '../problems.ts';
 import type { ParsedFile } from '../read/parsed-file.ts';
 import type { GuestInput } from '../schema/guest.ts';
@@ -41,6 +42,7 @@ export function resolveFailover(entry: GuestEntry, shared: GuestResolveContext):
   if (disks?.rootfs === undefined && mode === 'protect')
     reportMissingStorage(entry, 'failover', 'restoreStorage', shared);
   const restoreTimeoutMs = get((s) => s.failover?.restoreTimeout);
+  const verifyMs = get((s) => s.failover?.verify);
   const shares = get((s) => s.failover?.shares);
   const runWithout = get((s) => s.failover?.runWithout);
   // For these, both keys mean the same.
@@ -70,7 +72,8 @@ export function resolveFailover(entry: GuestEntry, shared: GuestResolveContext):
     }),
     placement: get((s) => s.failover?.placement) ?? 'order',
     maxAttempts: get((s) => s.failover?.maxAttempts) ?? 2,
-    verifyMs: get((s) => s.failover?.verify) ?? 2 * MINUTE_MS,
+    verifyMs: verifyMs ?? DEFAULT_VERIFY_MS,
+    ...(verifyMs === DEFAULT_VERIFY_MS ? { isVerifySet: true } : {}),
     restart: get((s) => s.failover?.restart) ?? 1,
   };
 }

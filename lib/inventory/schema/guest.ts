@@ -172,7 +172,7 @@ const failoverShape = {
     .duration({ maxMs: HOUR_MS })
     .optional()
     .describe(
-      'Time for a started copy to pass its checks. Extended if the guest’s recent starts took longer. Default 2m.',
+      'Time for a started copy to pass its checks. Extended if the guest’s recent starts took longer. If it is not set, a restored VM gets 10m. Default 2m.',
     )
     .meta({ written: ['2m'] }),
   restart: f

@@ -228,6 +228,8 @@ export interface ProtectedGuest {
     readonly maxAttempts: number;
     /** How long a started copy has to pass its checks. */
     readonly verifyMs: number;
+    /** The inventory sets `verify` to its default, which then also applies to a restored VM. */
+    readonly isVerifySet?: true | undefined;
     /** Undefined: the default for all tasks. */
     readonly restoreTimeoutMs?: number | undefined;
     /** How often a failing guest on an online node is restarted in place before it is moved: 0 or 1. */

@@ -141,6 +141,7 @@ const Guest = z.object({
       placement: z.enum(['order', 'spread']).default('order'),
       maxAttempts: z.int(),
       verifyMs: z.number(),
+      isVerifySet: z.literal(true).optional(),
       restoreTimeoutMs: z.number().optional(),
       restart: z.int(),
     })

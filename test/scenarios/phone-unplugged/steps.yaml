@@ -8,7 +8,7 @@
 - cron
 - join
 - expect buttons pve1's power cord is pulled
-- expect phone /pve2 and pve3 report it offline.*MAY STILL BE RUNNING.*wait, or ask somebody.*web moves to pve2 and loses 4 h/
+- expect phone /pve2 and pve3 report it offline.*MAY STILL BE RUNNING.*wait, or ask somebody.*web moves to pve2 in about \d+ s, and loses 4 h.*This takes about/
 - forge replies to /cord/
 - press /Review/
 - cron --for 55s --every 5s

@@ -1,25 +1,32 @@
 /** Verifies that the copy serves clients, by checking it from outside as they would reach it. */
 
+import { dependsOn } from '../../../decide/dependencies.ts';
 import { anyServiceResponse } from '../../../decide/health/responses.ts';
 import { usualStartMs } from '../../../decide/health/start-times.ts';
 import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
 import { probesFail, probesPass } from '../../../decide/health/verdict.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { GuestDetail, ProbeResult } from '../../../model/cluster/observation.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
+import { verifyLimitMs } from '../../../model/inventory/verify-limit.ts';
 import type { StepRecord } from '../../../model/operation.ts';
-import { markVerified } from '../../../model/phase.ts';
+import { hasBegunRollback, hasCopy, markVerified } from '../../../model/phase.ts';
 import { warning, type StepNote } from '../../../model/step-note.ts';
 import { probeAll } from '../../../observe/checks/probe-pool.ts';
 import { FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { formatSpan } from '../../../util/units.ts';
 import { estimatorFromJournals } from '../../operation/journals.ts';
 import { UnexpectedResponseError } from '../../operation/outcome.ts';
 import { progressOf } from '../../operation/progress.ts';
+import { byQueueOrder, holdsQueuePosition } from '../../operation/restore-slot.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 
 const VERIFY_EVERY_MS = 1_000;
+/** A copy that takes this long shares its node with restores, which need the CPU more. */
+const LATE_EVERY_MS = 5_000;
 /** A copy that has stayed up for this long has recovered, not merely started. */
 export const MIN_UPTIME_MS = 10_000;
 
@@ -32,7 +39,11 @@ export async function verifyCopy(
   const { op, guest, runtime, signal } = context;
   const begun = runtime.clock.now();
   const usualMs = usualStartMs(context.state.read().containers[op.container] ?? {});
-  const until = begun + Math.max(guest.failover.verifyMs, usualMs ?? 0);
+  const limitMs = Math.max(
+    verifyLimitMs(guest, op.kind === 'failover' && copy.type === 'qemu'),
+    usualMs ?? 0,
+  );
+  let until = begun + limitMs;
   const isStatusOnly = hasOnlyStatusCheck(guest);
   const expected = isStatusOnly
     ? MIN_UPTIME_MS
@@ -56,9 +67,15 @@ export async function verifyCopy(
     }
     if (passingSince === null && now >= until) {
       const note = toleratedFailure(context, copy, { probes, detail, wasAgentAsked });
-      if (note === null) throw verificationError(guest, copy, probes, detail);
-      markVerified(op, now);
-      return note;
+      if (note !== null) {
+        markVerified(op, now);
+        return note;
+      }
+      if (detail?.status === 'running') until = lastNeighbourUpAt(context, begun + limitMs) + limitMs;
+      if (now >= until) {
+        op.data.extendedMs = Math.max(now - begun - guest.failover.verifyMs, 0);
+        throw verificationError(guest, copy, { probes, detail }, now - begun);
+      }
     }
     context.reporter.report({
       kind: 'step-progress',
@@ -71,8 +88,36 @@ export async function verifyCopy(
         doing: `${guestLabel(copy)} is ${detail?.status ?? 'in an unknown state'}, ${probes.filter((p) => p.ok).length} of ${probes.length} checks pass`,
       }),
     });
-    await runtime.clock.sleep(VERIFY_EVERY_MS, signal);
+    await runtime.clock.sleep(
+      now - begun < guest.failover.verifyMs ? VERIFY_EVERY_MS : LATE_EVERY_MS,
+      signal,
+    );
   }
+}
+
+/**
+ * When the last of the guests that move with this one has come up, since this one may need it. The present, if one is
+ * still on its way; -Infinity: there is none. A planned move can be rolled back without loss, so it waits only for the
+ * moves that began before `usualEnd`.
+ */
+function lastNeighbourUpAt(
+  { op, operations, inventory, runtime }: OperationContext,
+  usualEnd: number,
+): number {
+  const { action } = op;
+  if (op.kind !== 'failover' || action === null) return -Infinity;
+  const now = runtime.clock.now();
+  const times = operations.recent().operations.flatMap((other) => {
+    if (other.id === op.id || other.kind !== 'failover' || other.action === null) return [];
+    if (nodeKey(other.action.from) !== nodeKey(action.from)) return [];
+    if (action.sourceAlive && other.createdAt > usualEnd) return [];
+    if (other.data.verifiedAt !== null) return Math.min(other.data.verifiedAt, now);
+    const isComing = other.status === 'running' && !hasBegunRollback(other) && holdsQueuePosition(other, now);
+    // Of two copies that exist, only the earlier waits for the later, so that they never wait for each other.
+    const isBehind = !hasCopy(other) || byQueueOrder(op, other) < 0;
+    return isComing && isBehind && !dependsOn(inventory.guests, other.container, op.container) ? now : [];
+  });
+  return Math.max(...times);
 }
 
 interface LastPoll {
@@ -109,16 +154,17 @@ function toleratedFailure(
 function verificationError(
   guest: ProtectedGuest,
   copy: AttemptCopy,
-  probes: readonly ProbeResult[],
-  detail: GuestDetail | undefined,
+  { probes, detail }: Omit<LastPoll, 'wasAgentAsked'>,
+  waitedMs: number,
 ): Error {
   const bad = probes.find((p) => !p.ok);
   if (detail?.status === 'running' && anyServiceResponse(guest, probes) !== null)
     return new UnexpectedResponseError(
       `${guestLabel(copy)} is running on ${copy.node}, but its checks get an unexpected response${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,
     );
+  const limit = detail?.status === 'running' ? ` after ${formatSpan(waitedMs)} (failover.verify)` : '';
   return new FailedError(
-    `${guestLabel(copy)} on ${copy.node} is ${detail?.status ?? 'in an unknown state'}${bad === undefined ? '' : ` and fails its check (${bad.probe}: ${bad.reason})`}`,
+    `${guestLabel(copy)} on ${copy.node} is ${detail?.status ?? 'in an unknown state'}${bad === undefined ? '' : ` and fails its check (${bad.probe}: ${bad.reason})${limit}`}`,
   );
 }
 

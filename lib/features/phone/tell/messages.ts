@@ -4,6 +4,7 @@ import { blockingGate } from '../../../decide/gate.ts';
 import { mayHaveWrittenUntil } from '../../../decide/nodes/unreachable-since.ts';
 import { nodeInMaintenance } from '../../../decide/suspensions.ts';
 import type { DurationEstimator } from '../../../decide/times/estimates.ts';
+import { forecast, timeText, totalText, type Forecast } from '../../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
@@ -49,7 +50,14 @@ export function questionOf(
 ): Message {
   const { decisions, choices } = review;
   const { now } = situation;
-  const guests = decisions.map((decision) => guestLine(situation, decision, estimator));
+  const moves = decisions.flatMap(({ action }) => action ?? []);
+  const times = forecast({ ...situation, estimator, running: [] }, moves);
+  const placeOf = ({ container }: Decision): number =>
+    times.guests.findIndex((guest) => guest.container === container);
+  // Blocked guests have no place in the queue, and so come first.
+  const guests = decisions
+    .toSorted((a, b) => placeOf(a) - placeOf(b))
+    .map((decision) => guestLine(situation, decision, times));
   const starts = choices.find((choice) => choice.kind === 'failover')?.starts ?? [];
   const maintenance = nodeInMaintenance(situation, at);
   const more = guests.length - MAX_GUEST_LINES;
@@ -64,6 +72,7 @@ export function questionOf(
         ]),
     ...guests.slice(0, MAX_GUEST_LINES),
     ...(more > 0 ? [`And ${counted(more, 'other guest')}.`] : []),
+    ...(moves.length === 0 ? [] : [totalText(times)]),
     ...(choices.length === 0
       ? []
       : [`The old disks are kept. Valid until ${formatMoment(now + DECISION_VALID_MS, now)}.`]),
@@ -126,23 +135,17 @@ function adviceOf(choices: readonly Choice[], node: string): string[] {
   ];
 }
 
-function guestLine(
-  { inventory, state, now }: Situation,
-  decision: Decision,
-  estimator: DurationEstimator,
-): string {
+function guestLine({ inventory, state, now }: Situation, decision: Decision, times: Forecast): string {
   const { container, action, gates, why } = decision;
   if (action === null) {
     const gate = blockingGate(gates);
     return `${container} is blocked: ${plainText(gate === undefined ? why : gate.evidence, 200)}.`;
   }
   const lostMs = mayHaveWrittenUntil(state, inventory, action.from, now) - (action.backupAt ?? now);
-  const estimate = estimator.wayBack(action, null);
-  const takes = estimate === null ? '' : ` in about ${formatSpan(estimate.restoreMs + estimate.answerMs)},`;
   const isOld = lostMs > (inventory.guests[container]?.backup.maxAgeMs ?? Infinity);
   const { lacks = [] } = action;
   const lack = lacks.length === 0 ? '' : ` Its copy will lack ${listed(lacks, Infinity)}.`;
-  return `${container} moves to ${action.target.node}${takes} and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}.${lack}`;
+  return `${container} moves to ${action.target.node} in ${timeText(times, container, 'upInMs')}, and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}.${lack}`;
 }
 
 /** A message for all targets. With `asksAgain`, it has a new Review button wherever buttons are enabled. */

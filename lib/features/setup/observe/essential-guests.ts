@@ -1,5 +1,6 @@
 /** Finds the guests without which a home has no network: its router and its name servers. */
 
+import { networkRoleOf } from '../../../decide/target/recovery-order.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { PveReads } from '../../../pve/api.ts';
@@ -9,11 +10,6 @@ export interface EssentialGuest {
   readonly name: string;
   readonly role: 'router' | 'name server';
 }
-
-/** A VM without a guest agent shows no address, so its name is the only hint. */
-const ROUTER = /opnsense|pfsense|openwrt|vyos|ipfire|routeros|router|firewall/;
-const NAME_SERVER = /pi-?hole|adguard|unbound|technitium|(?:^|-)dns\d*(?:-|$)/;
-const DNS_PORT = 53;
 
 /** Those of `guests` that start at boot. Throws PveError. */
 export async function findEssentialGuests(
@@ -40,11 +36,7 @@ export async function findEssentialGuests(
   }
   const routers = await Promise.all([...gateways].map((gateway) => machineAt(gateway, machines, runtime)));
   return machines.flatMap((machine): EssentialGuest[] => {
-    const { name, checks } = machine.guest;
-    if (routers.includes(machine) || ROUTER.test(name)) return [{ name, role: 'router' }];
-    const servesNames = checks.some(
-      (check) => check.kind === 'dns' || (check.kind === 'tcp' && check.port === DNS_PORT),
-    );
-    return servesNames || NAME_SERVER.test(name) ? [{ name, role: 'name server' }] : [];
+    const role = routers.includes(machine) ? 'router' : networkRoleOf(machine.guest);
+    return role === null ? [] : [{ name: machine.guest.name, role }];
   });
 }

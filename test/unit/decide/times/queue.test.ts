@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  estimateRecoveryTimes,
-  type QueuedFailover,
-} from '../../../../lib/features/doctor/decide/predictions/queue.ts';
+import { estimateRecoveryTimes, type QueuedFailover } from '../../../../lib/decide/times/queue.ts';
 import type { Limits } from '../../../../lib/model/inventory/inventory.ts';
 
 const MINUTE = 60_000;

@@ -3,8 +3,9 @@
 import { measuredIntervalMs } from '../../../../decide/health/poll-rate.ts';
 import { FENCED_AFTER_MS } from '../../../../decide/nodes/watchdog-record.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
-import { byRecoveryOrder } from '../../../../decide/target/boot-order.ts';
+import { sortForRecovery } from '../../../../decide/target/recovery-order.ts';
 import { createEstimator } from '../../../../decide/times/estimates.ts';
+import { estimateRecoveryTimes, type QueuedFailover } from '../../../../decide/times/queue.ts';
 import { fencesOf, nodeKey } from '../../../../model/cluster/node-key.ts';
 import { switchesPower } from '../../../../model/inventory/fence.ts';
 import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
@@ -12,7 +13,6 @@ import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-chec
 import { addTo } from '../../../../util/lists.ts';
 import type { DoctorFacts } from '../facts.ts';
 import type { Consequence } from './consequence.ts';
-import { estimateRecoveryTimes, type QueuedFailover } from './queue.ts';
 
 /**
  * Adds recovery times to the consequences of a node failure. All guests of a node are estimated together, since they
@@ -31,18 +31,18 @@ export function withRecoveryTimes(
   const estimates = new Map<Consequence, QueuedFailover['way']>();
   // A manual failover starts when the operator confirms it, after the alert.
   const keyOf = ({ cluster, node, outcome }: Consequence): string => `${cluster}/${node} ${outcome}`;
-  const orderOf = ({ container, action }: Consequence) => ({
-    priority: inventory.guests[container]?.priority ?? 0,
-    startup: action?.startup,
+  const failovers = found.flatMap((consequence) => {
+    const { container, event, action } = consequence;
+    const guest = inventory.guests[container];
+    if (event !== 'node-dies' || action === null || guest === undefined) return [];
+    return { consequence, action, guest, startup: action.startup, bytes: sizes.get(action.volid ?? '') };
   });
-  for (const consequence of found.toSorted((a, b) => byRecoveryOrder(orderOf(a), orderOf(b)))) {
-    const guest = inventory.guests[consequence.container];
-    if (consequence.event !== 'node-dies' || consequence.action === null || guest === undefined) continue;
-    const { target, from, takes, volid } = consequence.action;
+  for (const { consequence, action, guest, bytes } of sortForRecovery(inventory, failovers, (each) => each)) {
+    const { target, from, takes, startup } = action;
     const usesStandby = consequence.standby?.isUsed === true && consequence.standby.isDependable;
     const estimate = times.wayBack(
-      usesStandby ? consequence.action : { ...consequence.action, standby: undefined },
-      sizes.get(volid ?? '') ?? null,
+      usesStandby ? action : { ...action, standby: undefined },
+      bytes ?? null,
       hasOnlyStatusCheck(guest),
     );
     if (estimate === null) continue;
@@ -56,7 +56,8 @@ export function withRecoveryTimes(
     const fencedMs = awaitsWatchdog ? FENCED_AFTER_MS + 2 * everyMs : 0;
     addTo(turns, keyOf(consequence), {
       container: consequence.container,
-      ...orderOf(consequence),
+      priority: guest.priority,
+      startup,
       manual,
       alone: consequence.twoCopies,
       noticedMs: Math.max(detectionMs(guest, everyMs, usesStandby), manual ? 0 : fencedMs),

@@ -1,10 +1,10 @@
 /** Estimates when the guests of a failed node recover, queued as the limits require. Pure. */
 
-import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../../decide/target/boot-order.ts';
-import type { RecoveryEstimate } from '../../../../decide/times/estimates.ts';
-import type { Startup } from '../../../../model/cluster/guest-config.ts';
-import type { Limits } from '../../../../model/inventory/inventory.ts';
-import { HOUR_MS } from '../../../../util/units.ts';
+import type { Startup } from '../../model/cluster/guest-config.ts';
+import type { Limits } from '../../model/inventory/inventory.ts';
+import { HOUR_MS } from '../../util/units.ts';
+import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../target/boot-order.ts';
+import type { RecoveryEstimate } from './estimates.ts';
 
 /** A guest in the queue. Times are milliseconds since the node failed, or since the operator's confirmation. */
 export interface QueuedFailover {

@@ -1,0 +1,117 @@
+/** Tells how long the guests of a recovery or a failback have to wait, including their queue. Pure. */
+
+import { isTask } from '../../model/cluster/guest-kind.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
+import type { Operation } from '../../model/operation.ts';
+import { hasCopy, phaseOf } from '../../model/phase.ts';
+import { MINUTE_MS } from '../../util/units.ts';
+import { sortForRecovery } from '../target/recovery-order.ts';
+import { formatRoughDuration, type DurationEstimator } from './estimates.ts';
+import { estimateRecoveryTimes } from './queue.ts';
+
+/** A shorter recovery needs no announcement, since the message about its end soon follows. */
+const LONG_MS = 5 * MINUTE_MS;
+
+export interface Forecast {
+  /** In the order of their restores, beginning with the failovers in progress. */
+  readonly guests: readonly GuestForecast[];
+  /** From now until the last guest is up. */
+  readonly totalMs: number;
+  /** False: the times assume a typical speed, because no restore of such a size has been measured here. */
+  readonly isMeasured: boolean;
+}
+
+interface GuestForecast {
+  readonly container: string;
+  /** From now until the guest is up. */
+  readonly upInMs: number;
+  /** For a move from an online node: from its stop until it is up. */
+  readonly downMs: number;
+  /** Both as in `MoveEstimate`. */
+  readonly answers: boolean;
+  readonly isMeasured: boolean;
+}
+
+export interface ForecastInput {
+  readonly inventory: Inventory;
+  readonly estimator: DurationEstimator;
+  readonly running: readonly Operation[];
+  readonly now: number;
+}
+
+/** `waiting`: the failovers that have not begun, in any order. */
+export function forecast(
+  { inventory, estimator, running, now }: ForecastInput,
+  waiting: readonly FailoverAction[],
+): Forecast {
+  const begun = running.flatMap((op) =>
+    op.action === null || op.kind !== 'failover' || ['verified', 'rolling-back'].includes(phaseOf(op))
+      ? []
+      : { action: op.action, spentMs: hasCopy(op) ? Infinity : copyingMs(op, now) },
+  );
+  const known = waiting.flatMap((action) => {
+    const guest = inventory.guests[action.container];
+    const hasBegun = running.some(({ container }) => container === action.container);
+    return guest === undefined || hasBegun ? [] : { guest, action, spentMs: 0 };
+  });
+  const queued = sortForRecovery(inventory, known, ({ guest, action }) => ({
+    guest,
+    startup: action.startup,
+    bytes: action.takes?.bytes,
+  }));
+  const turns = [...begun, ...queued].map(({ action, spentMs }) => {
+    const { container, from, target, startup, takes } = action;
+    const guest = inventory.guests[container];
+    const way = estimator.move(action, guest !== undefined && hasOnlyStatusCheck(guest));
+    return {
+      container,
+      priority: guest?.priority ?? 0,
+      // A guest that is moved from an online node follows no start order.
+      startup: action.sourceAlive ? undefined : startup,
+      manual: true,
+      alone: false,
+      noticedMs: 0,
+      everyMs: 0,
+      target: nodeKey(target),
+      storage: `${from.cluster}/${takes?.backups ?? ''}`,
+      downMs: way.restoreMs + way.answerMs,
+      way: { ...way, restoreMs: Math.max(way.archiveMs + way.restoreMs - spentMs, 0) },
+    };
+  });
+  const times = estimateRecoveryTimes(turns, inventory.limits);
+  return {
+    guests: turns.map(({ container, downMs, way: { answers, isMeasured } }) => ({
+      container,
+      upInMs: times.get(container) ?? 0,
+      downMs,
+      answers,
+      isMeasured,
+    })),
+    totalMs: Math.max(0, ...times.values()),
+    isMeasured: turns.every(({ way }) => way.isMeasured),
+  };
+}
+
+/** The time that the operation's backups and restores have taken so far. */
+function copyingMs({ steps }: Operation, now: number): number {
+  return steps
+    .flatMap(({ task }) => (isTask(task, 'dump') || isTask(task, 'restore') ? [task] : []))
+    .reduce((sum, { requestedAt, endedAt = now }) => sum + Math.max(endedAt - requestedAt, 0), 0);
+}
+
+export function isLong({ totalMs }: Forecast): boolean {
+  return totalMs >= LONG_MS;
+}
+
+/** `about 1 min 30 s`. */
+export function timeText({ guests }: Forecast, name: string, time: 'upInMs' | 'downMs'): string {
+  return `about ${formatRoughDuration(guests.find(({ container }) => container === name)?.[time] ?? 0)}`;
+}
+
+export function totalText({ totalMs, isMeasured }: Forecast): string {
+  const doubt = isMeasured ? '' : ', if your disks and network have a typical speed';
+  return `This takes about ${formatRoughDuration(totalMs)} in all${doubt}.`;
+}

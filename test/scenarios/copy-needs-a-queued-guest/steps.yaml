@@ -1,0 +1,11 @@
+- default output
+- cron
+- kill pve1
+- 'after /POST .*1000101.status.start/: at 10.0.0.101:80 refused'
+- 'after /POST .*1000102.status.start/: in 30s: at 10.0.0.101:80 lab'
+- cron 3
+- expect running web on pve2
+- expect answers web
+- expect copies web 2
+- expect no error of web
+- expect running db on pve2

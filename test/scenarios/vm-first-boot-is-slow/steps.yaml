@@ -1,0 +1,10 @@
+- default output
+- wait 4m
+- cron
+- kill pve1
+- cron 3
+- expect said /strict.* fails its check .* after 2 min \(failover\.verify\)/
+- expect running home on pve2
+- expect answers home
+- expect no error of home
+- expect 1 calls of /POST .*qemu vmid=1000201/
