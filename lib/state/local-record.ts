@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { kindOf, type ConditionKind } from '../model/conditions.ts';
 import { inheritSent, sentOf } from '../model/state/need.ts';
 import type { Isolation } from '../model/state/own-node.ts';
 import type { State } from '../model/state/state.ts';
@@ -19,6 +20,9 @@ import { lastPollOn } from './installed-nodes.ts';
 import { hasMarker, quorateMembers, readLoneRecord, writeLoneRecord } from './lone-record.ts';
 import { savedConfig } from './saved-configs.ts';
 import { openState, type StateStore } from './store.ts';
+
+/** A poll sees the end of these without the earlier state. Any other alert would get a false all-clear. */
+const OUTLIVE_THE_STATE: readonly (ConditionKind | undefined)[] = ['down', 'container', 'space', 'inventory'];
 
 interface Deps {
   readonly clock: Clock;
@@ -118,6 +122,11 @@ function unlessDamaged<T>(work: () => T): T | null {
 /** Brings into `shared`, a checked state, what only the record has. It is safe to repeat. */
 export async function mergeRecord(shared: StateStore, deps: Deps): Promise<void> {
   const store = openRecord(shared.dir, deps);
+  // The shared state was lost, and with it what the operator has been sent.
+  if (shared.read().lastRunAt === null) {
+    const keys = Object.keys(store.read().needs).filter((key) => OUTLIVE_THE_STATE.includes(kindOf(key)));
+    if (keys.length > 0) await shared.update((state) => keepSentAlerts(state, store.read(), keys));
+  }
   if (!isAhead(store.read(), shared.read())) return;
   await shared.update((state) => {
     const { ownNode, ...own } = structuredClone(store.read());

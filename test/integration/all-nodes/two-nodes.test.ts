@@ -1,5 +1,6 @@
 /** A cluster of two without a third machine: the confirmation, its refusals, and every boot order after a failover. */
 
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf, PHONE } from './cluster.ts';
 
@@ -30,6 +31,12 @@ test('a poll between the lowering of the votes and the failover does not repeat 
   const play = await clusterOf(t, 2);
   await play('kill pve1', 5, 'after /SHELL lower-votes/: runners on pve2 sleep 70s', `${WITHOUT_PVE1} &`, 4);
   await play(...ON_PVE2, 'expect subjects pve1 is down | failover done');
+});
+
+test('an alert gets its all-clear although the shared state was lost', async (t) => {
+  const play = await clusterOf(t, 2);
+  await play('break web', 4, 'expect subjects web', 'lose state.json.gz', 'fix web', 3);
+  assert.match(play.stage.mails.map(({ subject, text }) => `${subject} ${text}`).join(), /Resolved: web/);
 });
 
 test('the phone confirms', async (t) => {
