@@ -52,13 +52,22 @@ export async function setWatchdogs(
     const expected = online.filter(
       ({ name, maintenance }) => maintenance !== true && sentinels.some(({ node }) => node === name),
     );
+    // A node's removal from the cluster leaves the HA entry of its sentinel, which then arms nothing.
+    const { sentinels: vms } = await api.resources({ signal });
+    const lacking = sentinels
+      .filter(({ vmid }) => !vms.some((guest) => guest.vmid === vmid))
+      .map(({ node }) => node);
     await api.setHaArmed(true, { signal });
     await waitUntilArmed(
       session,
       api,
-      expected.map(({ name }) => name),
+      expected.map(({ name }) => name).filter((name) => !lacking.includes(name)),
     );
-    return { cluster, text: `The watchdogs of ${cluster} are armed.` };
+    const except =
+      lacking.length === 0
+        ? ''
+        : `, except on ${listed(lacking)}, where the sentinel is missing. To create it, run \`proxwarden init --watchdog --cluster ${cluster}\``;
+    return { cluster, text: `The watchdogs of ${cluster} are armed${except}.` };
   }
   const others = entries.filter(
     (entry) => isHaStartRequested(entry) && !sentinels.some(({ sid }) => sid === entry.sid),

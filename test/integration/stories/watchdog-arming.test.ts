@@ -18,3 +18,16 @@ for (const [event, steps] of Object.entries({
 }))
   test(`the running service records the armed watchdogs after ${event}`, () =>
     playHome({ kind: 'qemu' }, ['cron 3', ...steps, 'join', armed(3)]));
+
+test('`fence arm` does not wait for a node that has lost its sentinel, and names the repair', () =>
+  playHome({ kind: 'qemu' }, [
+    INIT,
+    'run fence disarm',
+    'kill pve3',
+    (stage) => stage.lab.removeConfigs('pve3'),
+    'revive pve3',
+    'wait 1m',
+    'run fence arm',
+    'expect exit 0',
+    'expect said /except on pve3.*`proxwarden init --watchdog/',
+  ]));
