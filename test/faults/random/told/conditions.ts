@@ -39,7 +39,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
     isUrgent: true,
   },
   'run-failed': { holds: own(NO_RUN), persists: own('disk'), isUrgent: true },
-  'not-responding': { holds: (truth, name) => has(truth, 'down', name) || has(truth, ABSENT) },
+  'not-responding': { holds: (truth, name) => has(truth, 'down entry', name) || has(truth, ABSENT) },
   'boot-hold': { holds: any('down'), isUrgent: true },
   'service-stopped': { holds: own(`timer ${ABSENT} ${NO_RUN}`), persists: own('timer off') },
   'boot-order': { holds: any('quorum-lost'), isUrgent: true },

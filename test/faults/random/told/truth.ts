@@ -1,5 +1,6 @@
 /** Reads the troubles from the lab, and from the owner's own commands. It reads nothing that ProxWarden has stored. */
 
+import { sentinelName } from '../../../../lib/model/cluster/sentinel.ts';
 import { HOUR_MS } from '../../../../lib/util/units.ts';
 import type { Home } from '../default-setup/home.ts';
 
@@ -22,6 +23,8 @@ export function troublesOf(
     if (!nodes.some(({ name }) => name === node)) add(node, { off: true, removed: true });
   if (!nodes.some(({ quorate }) => quorate)) troubles.push('quorum-lost');
   if (lab.isHaDisarmed) troubles.push('disarmed');
+  for (const node of withoutSentinel(lab))
+    if (!known.includes(`sentinel ${node}`)) troubles.push(`sentinel ${node}`);
   for (const name of names) {
     const copy = silence.serving(name);
     const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
@@ -32,6 +35,15 @@ export function troublesOf(
     });
   }
   return troubles;
+}
+
+/** A reinstalled node has lost its sentinel with its configs. */
+function withoutSentinel(lab: Home['stage']['lab']): string[] {
+  const { nodes, containers } = lab.status();
+  const lacking = nodes.filter(
+    ({ name }) => !containers.some(({ hostname }) => hostname === sentinelName(name)),
+  );
+  return lacking.length === nodes.length ? [] : lacking.map(({ name }) => name);
 }
 
 const SUSPENSIONS = [
