@@ -1,11 +1,11 @@
 /** Sends HTTP requests to a smart plug, or to a hub in front of it. The caller interprets the response text. */
 
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { request, type Dispatcher } from 'undici';
 import { readSecret } from '../inventory/secrets.ts';
 import type { HttpCall, SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
+import { lookUpAddresses } from '../system/lookup.ts';
 import { withDeadline } from '../util/clock.ts';
 import { FailedError, messageOf } from '../util/errors.ts';
 import { hostIn } from '../util/url.ts';
@@ -106,7 +106,8 @@ async function refererOf(url: URL): Promise<string> {
   const named = `${url.origin}/`;
   if (url.protocol !== 'http:' || isIP(hostIn(url)) !== 0) return named;
   try {
-    const { address } = await lookup(url.hostname, 4);
+    const { address } = (await lookUpAddresses(url.hostname)).find(({ family }) => family === 4) ?? {};
+    if (address === undefined) return named;
     return `http://${address}${url.port === '' ? '' : `:${url.port}`}/`;
   } catch {
     // The request itself will report what is wrong with the name.

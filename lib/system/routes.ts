@@ -1,12 +1,12 @@
 /** Reads the route to a host from Linux's network tables. If a table is missing, that part is unknown. */
 
-import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { HostRoute } from '../model/runtime.ts';
 import { isLoopback } from '../util/address.ts';
 import { withDeadline, type Clock } from '../util/clock.ts';
 import { findInHostsFile } from '../util/hosts-file.ts';
+import { lookUpAddresses } from './lookup.ts';
 
 const LOOKUP_TIMEOUT_MS = 5_000;
 const SYSTEMD_STUB = '127.0.0.53';
@@ -39,7 +39,7 @@ function table(path: string): Promise<string> {
 
 /** Null if the name does not resolve now. The checks of the host with that name report this. */
 function resolve(name: string, clock: Clock): Promise<string | null> {
-  return withDeadline(clock, LOOKUP_TIMEOUT_MS, undefined, () => lookup(name, { all: true })).then(
+  return withDeadline(clock, LOOKUP_TIMEOUT_MS, undefined, () => lookUpAddresses(name)).then(
     (all) => (all.find(({ family }) => family === 4) ?? all[0])?.address ?? null,
     () => null,
   );

@@ -3,6 +3,7 @@
 import { isIP } from 'node:net';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { lookUpAddresses } from '../../system/lookup.ts';
 import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
 import { messageOf } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
@@ -12,7 +13,6 @@ import { ProbeError, type Attempt, type AttemptOutcome, type ProbeDeps } from '.
 import { dnsAttempt } from '../probes/dns.ts';
 import { execAttempt } from '../probes/exec.ts';
 import { httpAttempt } from '../probes/http.ts';
-import { lookUpAddresses } from '../probes/lookup.ts';
 import { pingAttempt } from '../probes/ping.ts';
 import { runsAttempt } from '../probes/runs.ts';
 import { tcpAttempt } from '../probes/tcp.ts';

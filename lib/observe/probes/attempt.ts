@@ -5,8 +5,8 @@
 
 import type { GuestProbe } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import type { lookUpAddresses } from '../../system/lookup.ts';
 import type { Clock } from '../../util/clock.ts';
-import type { lookUpAddresses } from './lookup.ts';
 
 export interface ProbeDeps {
   readonly clock: Clock;

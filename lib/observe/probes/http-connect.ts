@@ -7,11 +7,11 @@ import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import type { Tls } from '../../model/inventory/references.ts';
 import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
+import { socketLookup } from '../../system/lookup.ts';
 import { messageOf } from '../../util/errors.ts';
 import { plainText, roughSpanText } from '../../util/text.ts';
 import { hostIn } from '../../util/url.ts';
 import { ProbeError, type Attempt } from './attempt.ts';
-import { socketLookup } from './lookup.ts';
 
 /**
  * Connects to the origin of `url`, and verifies the certificate according to `tls`. The socket is closed when the

@@ -1,8 +1,8 @@
 /** The tcp check: the port accepts a connection. Nothing is sent. */
 
 import { connect } from 'node:net';
+import { socketLookup } from '../../system/lookup.ts';
 import type { Attempt, AttemptOutcome } from './attempt.ts';
-import { socketLookup } from './lookup.ts';
 import { connectionFailure } from './reasons.ts';
 
 /** Connects to `host:port` and closes. Rejects with ProbeError. */

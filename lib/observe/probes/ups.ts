@@ -1,9 +1,9 @@
 /** The ups check, for canaries: reads a UPS's state from its NUT server (networkupstools.org, “Network protocol”). */
 
 import { connect } from 'node:net';
+import { socketLookup } from '../../system/lookup.ts';
 import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
-import { socketLookup } from './lookup.ts';
 import { connectionFailure } from './reasons.ts';
 
 /** In characters. A response is one short line. */

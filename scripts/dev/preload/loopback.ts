@@ -4,6 +4,7 @@
  * not monitored.
  */
 
+import childProcess from 'node:child_process';
 import dgram from 'node:dgram';
 import dns from 'node:dns';
 import { appendFileSync } from 'node:fs';
@@ -82,6 +83,13 @@ function unasked(name: unknown): Error | null {
 }
 
 function watchNames(): void {
+  // getent would ask the machine's name servers. Without it, ProxWarden uses the function below.
+  const { execFile } = childProcess;
+  const withoutGetent = new Proxy(execFile, {
+    apply: (call, self, [file, ...rest]: unknown[]): unknown =>
+      Reflect.apply(call, self, [file === '/usr/bin/getent' ? '/nonexistent/getent' : file, ...rest]),
+  });
+  Reflect.set(childProcess, 'execFile', withoutGetent);
   around(dns, 'lookup', (lookUp, args) => {
     const error = unasked(args[0]);
     const callback = args.at(-1);

@@ -92,6 +92,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'none while it is proven that no other copy runs; each run resumes',
     SCENARIOS,
   ),
+  'lib/pve/quorate.ts': poll('a minute', SCENARIOS),
   'lib/system/routes.ts': deadline(
     'five seconds for a name; the files are the kernel’s or root’s',
     'unit/system/routes.test.ts',
@@ -291,11 +292,6 @@ const WAITS: Readonly<Record<string, Listed>> = {
   ),
   'lib/observe/probes/http-connect.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/http.ts': deadline('the check’s timeout', PEERS),
-  'lib/observe/probes/lookup.ts': {
-    limit: 'the check’s timeout; a pending lookup is abandoned',
-    stop: 'the same',
-    tests: ['integration/observe/checks/probe-abort.test.ts'],
-  },
   'lib/observe/probes/tcp.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'integration/observe/probes/ups.test.ts'),
   'lib/observe/checks/check-timeouts.ts': deadline(
@@ -335,7 +331,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
     '30 s, and 5 s for the mail queue',
     'integration/tell/notify/proxmox.test.ts',
   ),
-  'lib/system/lookup.ts': deadline('that of the connection', 'integration/tell/notify/name-server.test.ts'),
+  'lib/system/lookup.ts': deadline(
+    'that of the connection or check; a pending lookup is abandoned',
+    'integration/tell/notify/name-server.test.ts',
+    'integration/observe/checks/probe-abort.test.ts',
+    'programs/name-server.test.ts',
+  ),
   'lib/tell/notify/mail.ts': deadline('10 s', PEERS),
   'lib/lab/cli/demo.ts': poll('a minute in all', 'e2e/interrupt.test.ts'),
   'lib/lab/cli/lab.ts': {
