@@ -1,6 +1,7 @@
 /** Describes problems with the cluster views for operators. Pure. */
 
 import { nodeKey } from '../model/cluster/node-key.ts';
+import { unknownQuorumAt } from '../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Decision } from '../model/decision.ts';
@@ -28,6 +29,8 @@ export interface PollProblem {
   readonly container?: string;
   /** The cluster has lost quorum, so no guest can be recovered. This host's own network is not the cause. */
   readonly urgent?: true;
+  /** A node responds, but too slowly to report its quorum. */
+  readonly isQuorumUnknown?: true;
   /** The operator's first step. */
   readonly next?: string;
   /** The dangerous steps in `text` and `next`. */
@@ -59,6 +62,8 @@ export function viewProblems(known: VisibilityInput): string[] {
 
 export function visibilityProblems(known: VisibilityInput, decisions: readonly Decision[]): PollProblem[] {
   return incompleteViews(known.observation, decisions).flatMap((view) => {
+    const unknown = unknownQuorumProblem(view);
+    if (unknown !== null) return [unknown];
     const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
     const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
@@ -76,6 +81,18 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
       }),
     );
   });
+}
+
+function unknownQuorumProblem(view: ClusterView): PollProblem | null {
+  const at = unknownQuorumAt(view.endpoints);
+  if (at === undefined) return null;
+  return {
+    kind: 'sight',
+    cluster: view.cluster,
+    text: withClusterPrefix(view, view.problems.join('; ')),
+    next: `check the load of ${at.node ?? at.endpoint}; failovers wait, and then continue automatically`,
+    isQuorumUnknown: true,
+  };
 }
 
 /** Whether the cluster's own nodes report that. The guests of a failed one of two nodes have their own alerts. */

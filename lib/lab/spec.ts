@@ -254,6 +254,8 @@ export interface WorldSpec {
   /** Overrides the measured release. */
   readonly version?: string;
   readonly nodes: readonly NodeSpec[];
+  /** The address of the nodes' name server, which does not know their names. Default: they need no look-up. */
+  readonly nameServer?: string | undefined;
   /** The QDevice of a two-node cluster. `host` runs its qnetd. */
   readonly qdevice?: { readonly host: string; readonly connected?: boolean };
   /**

@@ -33,6 +33,7 @@ async function pollNodes(
   input: Pick<ResolvedInput, 'inventory' | 'state'>,
 ): Promise<ClusterView> {
   deps.api.expectGuests(expectedVmids(input.inventory, input.state, deps.cluster.name));
+  deps.api.expectNodes(input.state.clusters[deps.cluster.name]?.nodes ?? []);
   const polled = await withIsolatedNodes(await clusterView(deps), input.state, deps);
   const view = await viewOfSurvivor(withLastKnownMembers(polled, input.state), deps, input);
   const host = await readHostOnClusterNode(view, deps);

@@ -57,6 +57,11 @@ export interface DetailOptions extends CallOptions {
   readonly statusMs?: number;
 }
 
+export interface KnownNode {
+  readonly name: string;
+  readonly ip?: string | null | undefined;
+}
+
 /**
  * The calls that can't change a cluster. All methods throw PveError; they rotate over the endpoints on network errors.
  */
@@ -92,7 +97,12 @@ export interface PveReads {
   resources(
     options?: CallOptions,
   ): Promise<{ nodes: NodeResource[]; guests: GuestView[]; sentinels: GuestView[]; storages: StorageView[] }>;
-  /** True if the node's API responds through the current endpoint. False on 595/596, or a refused or timed-out call. */
+  /** Names the nodes' last known addresses. They stand in for those that an endpoint lacks. */
+  expectNodes(nodes: readonly KnownNode[]): void;
+  /**
+   * True if the node's API responds through the current endpoint, or directly if that has no address for it. False on
+   * 595/596, or a refused or timed-out call.
+   */
   nodeAnswers(node: string, options?: CallOptions): Promise<boolean>;
   /**
    * Has `node` connect to the API at `url`. Needs Sys.AccessNetwork. Rejects only when the signal aborts. `isOpen`: the

@@ -7,6 +7,7 @@ import type { PveApi } from './api.ts';
 import { archivedCall, getCall } from './calls.ts';
 import { createRotation } from './http/endpoint-rotation.ts';
 import { createLogin, identityOf, type PveCredentials } from './http/login.ts';
+import { createRelays } from './http/relays.ts';
 import { createTransport } from './http/transport.ts';
 import { createGuestKindCache } from './kinds.ts';
 import { GuestPresence } from './presence.ts';
@@ -46,7 +47,8 @@ export function createPveClient(options: PveClientOptions): PveApi {
   const alone = credentials.kind === 'token';
   const transport = createTransport({ ...options, who });
   const login = createLogin(credentials, { cluster, transport, timeoutMs, clock });
-  const rotation = createRotation({ cluster, endpoints, send: login.send, clock });
+  const relays = createRelays(login.send, clock);
+  const rotation = createRotation({ cluster, endpoints, send: relays.send, clock });
   const { read } = rotation;
   const presence = new GuestPresence(clock);
   const kinds = createGuestKindCache(rotation, presence);
@@ -81,7 +83,7 @@ export function createPveClient(options: PveClientOptions): PveApi {
       ),
     resources: kinds.resources,
     expectGuests: (vmids) => presence.expect(vmids),
-    ...nodeMethods(rotation, login.send),
+    ...nodeMethods(rotation, relays, { endpoints, sendAnonymously: transport.send }),
     ...detailMethods(rotation, { cluster, clock, alone }, kinds, { ...tasks, ...storages }),
     ...guestChangeMethods(rotation, kinds, timeoutMs),
     ...haMethods(rotation),

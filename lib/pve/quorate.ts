@@ -1,5 +1,8 @@
 /** Finds an endpoint that may be written to: one whose view is quorate. */
 
+import { unknownQuorumAt } from '../model/cluster/node-online.ts';
+import type { Clock } from '../util/clock.ts';
+import { pollUntil } from '../util/poll.ts';
 import type { PveApi } from './api.ts';
 
 type Endpoint = Awaited<ReturnType<PveApi['endpointView']>>;
@@ -24,4 +27,37 @@ export function readQuorateView(
   signal: AbortSignal | undefined,
 ): Promise<Endpoint | undefined> {
   return firstQuorate(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+}
+
+/** A step waits this long for an unknown quorum. A failover is then postponed, and keeps its place. */
+const UNKNOWN_QUORUM_MS = 60_000;
+
+/** Repeats `read` while the quorum is unknown, and returns its last result. */
+export function untilQuorumIsKnown<T>(
+  clock: Clock,
+  signal: AbortSignal | undefined,
+  read: () => Promise<T>,
+  isUnknown: (result: T) => boolean,
+): Promise<T> {
+  return pollUntil(clock, signal, {
+    what: 'a node to report whether it has quorum',
+    everyMs: 1_000,
+    limitMs: UNKNOWN_QUORUM_MS,
+    read,
+    isDone: (result) => !isUnknown(result),
+  });
+}
+
+/** The first quorate view alone, or else the views of all endpoints. It repeats the reads while the quorum is unknown. */
+export function readQuorum(
+  api: Pick<PveApi, 'endpoints' | 'endpointView'>,
+  clock: Clock,
+  signal: AbortSignal | undefined,
+): Promise<Endpoint[]> {
+  const read = async (): Promise<Endpoint[]> => {
+    const views = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
+    const quorate = await firstQuorate(views);
+    return quorate === undefined ? Promise.all(views) : [quorate];
+  };
+  return untilQuorumIsKnown(clock, signal, read, (views) => unknownQuorumAt(views) !== undefined);
 }

@@ -65,3 +65,16 @@ export function isInNetwork(address: string, cidr: string): boolean {
   subnet.addSubnet(net, Math.min(Number(prefix), version === 4 ? 32 : 128), family);
   return subnet.check(address, family);
 }
+
+/**
+ * Whether the text is an address that a real node can have. That excludes loopback, where this host's own kernel replies
+ * (the lab), and the documentation ranges (RFC 5737, 3849), where nothing does.
+ */
+export function isRealAddress(ip: string): boolean {
+  return (
+    isIP(ip) !== 0 &&
+    !/^(?:127\.|0\.0\.0\.0$|192\.0\.2\.|198\.51\.100\.|203\.0\.113\.|::$|::1$|::ffff:127\.|2001:0?db8:)/i.test(
+      ip,
+    )
+  );
+}

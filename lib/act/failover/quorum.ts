@@ -16,11 +16,12 @@ export async function pauseWithoutQuorum(
   failure?: unknown,
 ): Promise<void> {
   const { op } = context;
-  if (canRecoverWithoutQuorum(context, action)) return;
+  const isUnknown = failure instanceof NoQuorumError && failure.isUnknown;
+  if (!isUnknown && canRecoverWithoutQuorum(context, action)) return;
   const lost = failure instanceof NoQuorumError ? failure : await lostQuorum(context, action.from.cluster);
   if (lost !== null)
     throw new DeferredError(`${op.container}: ${op.id} is waiting for quorum: ${messageOf(lost)}`, {
-      hint: 'bring the failed nodes back online; the next `proxwarden check-and-failover` with quorum resumes it',
+      hint: `${lost.isUnknown ? 'check the load of the nodes' : 'bring the failed nodes back online'}; the next \`proxwarden check-and-failover\` with quorum resumes it`,
       cause: lost,
     });
 }

@@ -10,6 +10,7 @@ import { requiredLevel } from '../../decide/proof/proof.ts';
 import { fenceForOperation } from '../../decide/remedies/lost-node.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
@@ -161,7 +162,9 @@ async function isStillOnline(
 ): Promise<boolean> {
   const api = apis.get(cluster);
   const views = await Promise.all(api?.endpoints.map((e) => api.endpointView(e, { signal })) ?? []);
-  return views.some(({ quorate, online }) => quorate && online.includes(node));
+  return views.some(
+    (view) => (view.quorate || view === unknownQuorumAt(views)) && view.online.includes(node),
+  );
 }
 
 /** Advice for a service that fails on every node. All copies share the same data and the same checks. */

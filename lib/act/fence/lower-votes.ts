@@ -3,15 +3,18 @@
 import { whyNotContinueAlone } from '../../decide/nodes/two-node.ts';
 import { proofText } from '../../decide/proof/proof-text.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
+import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
+import type { EndpointView } from '../../model/cluster/observation.ts';
 import type { SurvivingNode } from '../../model/cluster/two-node.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { readQuorum } from '../../pve/quorate.ts';
 import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
-import type { OperationContext } from '../operation/steps.ts';
+import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
 
 /** On real clusters this takes one second. */
 const WRITABLE_WITHIN_MS = 30_000;
@@ -94,19 +97,17 @@ export async function waitForQuorum(
   api: PveApi,
   node: string,
 ): Promise<void> {
-  const hasQuorum = await pollUntil(runtime.clock, signal, {
+  const isOwn = (view: EndpointView): boolean => view.quorate && view.node === node;
+  const views = await pollUntil(runtime.clock, signal, {
     what: `${node} to get quorum`,
     everyMs: POLL_MS,
     limitMs: WRITABLE_WITHIN_MS,
-    read: async () => {
-      const views = await Promise.all(
-        api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })),
-      );
-      return views.some((view) => view.ok && view.quorate && view.node === node);
-    },
-    isDone: Boolean,
+    read: () => Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }))),
+    isDone: (read) => read.some(isOwn),
   });
-  if (!hasQuorum)
+  const last = unknownQuorumAt(views) === undefined ? views : await readQuorum(api, runtime.clock, signal);
+  if (unknownQuorumAt(last) !== undefined) throw new NoQuorumError(api.cluster, last);
+  if (!last.some(isOwn))
     throw new FailedError(`${node} has no quorum ${WRITABLE_WITHIN_MS / 1000} s after \`pvecm expected 1\``, {
       hint: `run \`pvecm status\` on ${node} to find the cause`,
     });

@@ -8,11 +8,13 @@ import {
   recordReachability,
 } from '../../decide/nodes/unreachable-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
+import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import type { ObserveInput } from '../../observe/input.ts';
 import { observe } from '../../observe/observe.ts';
+import { untilQuorumIsKnown } from '../../pve/quorate.ts';
 import type { ActContext } from './context.ts';
 import { withExtension } from './extend-confirmation.ts';
 
@@ -36,8 +38,22 @@ export function observeGuestFresh(
   return observeGuestsFresh(context, [guest], options);
 }
 
-/** Like `observeGuestFresh`, for several guests at once. */
-export async function observeGuestsFresh(
+/** Like `observeGuestFresh`, for several guests at once. An unknown quorum would refuse everything, so it is read again. */
+export function observeGuestsFresh(
+  context: ActContext,
+  guests: readonly ProtectedGuest[],
+  options?: Options,
+): Promise<Observation> {
+  return untilQuorumIsKnown(
+    context.runtime.clock,
+    context.signal,
+    () => observeOnce(context, guests, options),
+    ({ clusters }) =>
+      Object.values(clusters).some(({ endpoints }) => unknownQuorumAt(endpoints) !== undefined),
+  );
+}
+
+async function observeOnce(
   context: ActContext,
   guests: readonly ProtectedGuest[],
   {

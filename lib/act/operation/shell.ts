@@ -4,7 +4,7 @@ import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { firstQuorate } from '../../pve/quorate.ts';
+import { firstQuorate, readQuorum } from '../../pve/quorate.ts';
 import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { hostIn } from '../../util/url.ts';
@@ -92,12 +92,11 @@ export async function resolveNodeAddress(api: PveApi, node: string, signal?: Abo
  * original's node comes last.
  */
 export async function shellNodes(
-  { op, inventory, signal }: ActContext & { readonly op?: Operation },
+  { op, inventory, runtime, signal }: ActContext & { readonly op?: Operation },
   api: PveApi,
   { cluster, node }: Target,
 ): Promise<string[]> {
-  const views = api.endpoints.map((e) => api.endpointView(e, { signal }));
-  const online = (await firstQuorate(views))?.online ?? [];
+  const online = (await readQuorum(api, runtime.clock, signal)).find(({ quorate }) => quorate)?.online ?? [];
   const local = inventory.clusters[cluster]?.shell?.kind === 'local';
   const self = op?.lease.host.split('.')[0];
   const rank = (name: string): number => (name === node ? 2 : local && name === self ? 0 : 1);

@@ -5,13 +5,14 @@
  */
 
 import { isUnanswered } from '../../decide/proof/failed-reads.ts';
+import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Target, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { hasTakenOver } from '../../model/phase.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { firstQuorate } from '../../pve/quorate.ts';
+import { readQuorum } from '../../pve/quorate.ts';
 import { FailedError, messageOf, rethrowIfResumable, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
 import { withHeartbeat } from './heartbeat.ts';
@@ -90,15 +91,20 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
 
 /** Thrown when no endpoint has quorum. Nothing is written to such a cluster. */
 export class NoQuorumError extends FailedError {
-  /** No endpoint has responded, so the cluster may only be slow. */
+  /** No endpoint has responded, or the quorum is unknown, so the cluster may only be slow. */
   readonly isUnanswered: boolean;
+  readonly isUnknown: boolean;
 
   constructor(cluster: string, views: ClusterView['endpoints']) {
-    super(
-      `no endpoint of cluster ${cluster} has quorum: ${views.map((v) => `${v.endpoint} ${v.error ?? 'has no quorum'}`).join('; ')}`,
-      { hint: 'nothing is written without quorum; the operation resumes when quorum is restored' },
-    );
-    this.isUnanswered = isUnanswered(views);
+    const isUnknown = unknownQuorumAt(views) !== undefined;
+    const what = isUnknown
+      ? `the quorum of cluster ${cluster} is unknown`
+      : `no endpoint of cluster ${cluster} has quorum`;
+    super(`${what}: ${views.map((v) => `${v.endpoint} ${v.error ?? 'has no quorum'}`).join('; ')}`, {
+      hint: 'nothing is written without quorum; the operation resumes when quorum is restored',
+    });
+    this.isUnknown = isUnknown;
+    this.isUnanswered = isUnknown || isUnanswered(views);
   }
 }
 
@@ -106,15 +112,12 @@ export class NoQuorumError extends FailedError {
 export async function quorateApi(context: ActContext, cluster: string): Promise<PveApi> {
   const api = context.apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
-  const requestViews = () => api.endpoints.map((e) => api.endpointView(e, { signal: context.signal }));
-  let viewRequests = requestViews();
-  let quorate = await firstQuorate(viewRequests);
+  const { runtime, signal } = context;
+  let views = await readQuorum(api, runtime.clock, signal);
   // The only online endpoint may be busy: one slow response does not mean that quorum is lost.
-  if (quorate === undefined && (await Promise.all(viewRequests)).every(({ ok }) => !ok)) {
-    viewRequests = requestViews();
-    quorate = await firstQuorate(viewRequests);
-  }
-  if (quorate === undefined) throw new NoQuorumError(cluster, await Promise.all(viewRequests));
+  if (views.every(({ ok }) => !ok)) views = await readQuorum(api, runtime.clock, signal);
+  const quorate = views.find((view) => view.quorate);
+  if (quorate === undefined) throw new NoQuorumError(cluster, views);
   api.useEndpoint(quorate.endpoint);
   return api;
 }

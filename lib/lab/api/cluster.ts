@@ -1,3 +1,4 @@
+import { hasAddress } from '../cluster/addresses.ts';
 import { reportOf } from '../cluster/reachability.ts';
 import { guestResource, nodeUsage } from '../guests/view.ts';
 import { majorOf, versionReply } from '../release.ts';
@@ -27,7 +28,7 @@ function clusterStatus({ world, node: viewer }: Call): unknown {
     name: node.name,
     type: 'node',
     // Optional in the schema: a node whose name can't be resolved has none.
-    ...(node.ip === '' ? {} : { ip: node.ip }),
+    ...(node.ip === '' || !hasAddress(world, viewer, node.name) ? {} : { ip: node.ip }),
     nodeid: node.nodeid,
     online: online.has(node.name) ? 1 : 0,
     local: node.name === viewer ? 1 : 0,

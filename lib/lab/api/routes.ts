@@ -1,3 +1,4 @@
+import { failedLookup, hasAddress } from '../cluster/addresses.ts';
 import { reach } from '../cluster/reachability.ts';
 import { missingConfig } from '../guests/guests.ts';
 import { majorOf, namesIn, schemaOf } from '../release.ts';
@@ -124,11 +125,8 @@ export async function carryOut(
   if (fromPath.has('node')) {
     node = fromPath.get('node') ?? arrival;
     if (node === 'localhost') node = arrival;
-    if (world.nodes.find(node)?.removed ?? true)
-      throw new ApiError(
-        500,
-        `hostname lookup '${node}' failed - failed to get address info for: ${node}: Name or service not known`,
-      );
+    if ((world.nodes.find(node)?.removed ?? true) || !hasAddress(world, arrival, node))
+      throw await failedLookup(world, arrival, node);
     // When a hung node resumes, it executes the writes that it accepted, even if the clients no longer wait.
     if (world.nodes.get(node).hung && request.method !== 'GET')
       world.backlog.push({ node, work: () => carryOut(world, caller, node, request) });

@@ -25,6 +25,8 @@ export interface NodeState {
   /** Whether the node is in the majority partition; false while corosync sees it as isolated. */
   member: boolean;
   bootedAt: number;
+  /** The nodes that have been in its partition since its boot. */
+  met: Set<string>;
   /** When the node stopped responding to the other nodes; null: it is responding. */
   silentSince: number | null;
   /** pvestatd has reported since the last boot. */
@@ -64,6 +66,7 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     corosync: true,
     member: true,
     bootedAt: core.now() - DAY_MS,
+    met: new Set(spec.nodes.map(({ name }) => name)),
     silentSince: null,
     reporting: true,
     removed: false,

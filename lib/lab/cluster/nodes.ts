@@ -112,6 +112,7 @@ export class Nodes extends Membership {
     if (node.power === 'on') return;
     node.power = 'on';
     node.bootedAt = this.core.now();
+    node.met = new Set([name]);
     this.votes.booted(name);
     this.core.event(`node ${name}: power on`);
     this.#later(name, TIMES.join, () => {
@@ -120,6 +121,7 @@ export class Nodes extends Membership {
       if (node.member) this.votes.joined(this.members());
       // A node whose link is down stays isolated; any other node joins the cluster immediately.
       this.#setMember(node, connected(node));
+      this.#meet();
       this.core.changed();
     });
     if (this.device !== null)
@@ -201,10 +203,16 @@ export class Nodes extends Membership {
       node.member = member;
       this.core.event(`node ${node.name}: ${member ? 'online again' : 'offline'} for the others`);
       if (member) this.votes.joined(this.members());
+      this.#meet();
       this.tell();
     });
     if (member && this.quorate(node.name) && !node.api && this.core.since(node.bootedAt) > TIMES.api)
       this.#later(node.name, TIMES.lateApi, () => this.#tryBoot(node));
+  }
+
+  #meet(): void {
+    const members = this.all().filter((node) => node.member && connected(node));
+    for (const { met } of members) for (const { name } of members) met.add(name);
   }
 
   /** Applies a change to the votes, and reports any gain or loss of quorum. */

@@ -1,6 +1,6 @@
 /** Whether a node responds. The signs of life that refute a proof are broader: see decide/proof/evidence.ts. Pure. */
 
-import type { ClusterView } from './observation.ts';
+import type { ClusterView, EndpointView } from './observation.ts';
 
 /** Whether the node's API has responded to a call through the cluster, so that its guests can be queried. */
 export function apiResponds(view: Pick<ClusterView, 'nodes'> | undefined, node: string): boolean {
@@ -14,3 +14,13 @@ export function isNodeOnline(view: ClusterView, node: string): boolean {
 
 /** A cluster lists a failed node as online for about nine seconds (docs/dev/proxmox.md, “Node failure”). */
 export const MEMBERSHIP_LAG_MS = 10_000;
+
+/**
+ * The endpoint whose read of the quorum got no response, unless another one has quorum. That permits nothing, and is no
+ * loss of quorum either.
+ */
+export function unknownQuorumAt(endpoints: ClusterView['endpoints']): EndpointView | undefined {
+  return endpoints.some(({ ok, quorate }) => ok && quorate)
+    ? undefined
+    : endpoints.find(({ ok, failure }) => ok && failure === 'network');
+}

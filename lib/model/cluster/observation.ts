@@ -116,7 +116,7 @@ export const EndpointView = z.object({
   ok: z.boolean(),
   /** Why the endpoint did not respond; with `ok`: why it did not report its quorum. */
   error: z.string().nullable(),
-  /** The kind of that error. */
+  /** The kind of that error. With `ok`, `network` means that the quorum is unknown. */
   failure: z.enum(['auth', 'tls', 'network', 'other']).nullish(),
   /** The endpoint sent nothing, not even a refusal. A hung daemon looks the same. */
   silent: z.boolean().optional(),

@@ -78,6 +78,7 @@ export async function areMembersUnchanged(before: ClusterView, { api, signal }: 
 
 /** Whether the same nodes and endpoints respond as in `before`. Like a full poll, it does not wait for failed nodes. */
 export async function areNodesUnchanged(before: ClusterView, deps: ViewDeps): Promise<boolean> {
+  deps.api.expectNodes(before.nodes);
   const failed = before.nodes.filter(({ online }) => !online);
   const quiet = new Map(failed.map(({ name, ip }) => [name, ip ?? null]));
   try {

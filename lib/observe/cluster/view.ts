@@ -4,6 +4,7 @@ import pLimit from 'p-limit';
 import { EMPTY_VIEW } from '../../model/cluster/empty-view.ts';
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
+import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type {
   ClusterView,
   EndpointView,
@@ -69,10 +70,11 @@ type PollDeps = ViewDeps & { readonly timeouts: TimeoutCache };
 
 /**
  * The cluster's view through the first quorate endpoint that responds; with `via: null` and the reasons if there is
- * none. Nodes and endpoints are queried concurrently.
+ * none. Nodes and endpoints are queried concurrently. An unknown quorum is read once more.
  */
-export function clusterView(deps: ViewDeps): Promise<ClusterView> {
-  return timedView(deps, readClusterView);
+export async function clusterView(deps: ViewDeps): Promise<ClusterView> {
+  const view = await timedView(deps, readClusterView);
+  return unknownQuorumAt(view.endpoints) === undefined ? view : timedView(deps, readClusterView);
 }
 
 async function timedView(
@@ -99,10 +101,7 @@ async function readClusterView(deps: PollDeps): Promise<Omit<ClusterView, 'at'>>
     // A previously unresponsive node may be the only one left, and too busy after booting to respond immediately.
     if ((deps.quiet?.size ?? 0) > 0 && !endpointViews.some((e) => e.ok))
       return readClusterView({ ...deps, quiet: undefined });
-    const empty = emptyView(cluster.name, endpointViews);
-    return endpointViews.some((e) => e.ok)
-      ? { ...empty, problems: [...empty.problems, `no endpoint${clusterSuffix(cluster.name)} has quorum`] }
-      : empty;
+    return viewWithoutQuorum(cluster.name, endpointViews);
   }
   api.useEndpoint(chosen.endpoint);
   const [full, endpointViews] = await Promise.all([
@@ -112,6 +111,19 @@ async function readClusterView(deps: PollDeps): Promise<Omit<ClusterView, 'at'>>
   const empty = emptyView(cluster.name, endpointViews);
   if ('problem' in full) return { ...empty, problems: [...empty.problems, full.problem] };
   return { ...empty, ...full, problems: [...empty.problems, ...full.problems] };
+}
+
+function viewWithoutQuorum(cluster: string, endpointViews: readonly Endpoint[]): Omit<ClusterView, 'at'> {
+  const empty = emptyView(cluster, endpointViews);
+  const unknown = unknownQuorumAt(endpointViews);
+  if (unknown !== undefined) return { ...empty, problems: [unknownQuorumText(unknown)] };
+  return endpointViews.some((e) => e.ok)
+    ? { ...empty, problems: [...empty.problems, `no endpoint${clusterSuffix(cluster)} has quorum`] }
+    : empty;
+}
+
+export function unknownQuorumText({ node, endpoint }: EndpointView): string {
+  return `${node ?? endpoint} responds, but does not report in time whether it has quorum`;
 }
 
 /** The result of a read, or the reason why it failed. */

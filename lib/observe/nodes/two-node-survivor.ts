@@ -8,6 +8,7 @@ import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../
 import { ifFailed } from '../../decide/remedies/failed-node.ts';
 import { lowerVotes } from '../../decide/remedies/safeguards.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
 import { QDEVICE_STOPPED_MARKER } from '../../model/cluster/two-node.ts';
@@ -18,7 +19,7 @@ import type { State } from '../../model/state/state.ts';
 import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { hostIn } from '../../util/url.ts';
-import { NODE_DEADLINE_MS, viewThrough, type ViewDeps } from '../cluster/view.ts';
+import { NODE_DEADLINE_MS, unknownQuorumText, viewThrough, type ViewDeps } from '../cluster/view.ts';
 import { viewOfLoneBootedNode } from './booted-alone.ts';
 import { shellOutput, readAutostartGuests } from './shell-reads.ts';
 
@@ -37,6 +38,7 @@ export async function viewOfSurvivor(
   context: SurvivorContext,
 ): Promise<ClusterView> {
   if (unreachableView.via !== null || unreachableView.standalone) return unreachableView;
+  if (unknownQuorumAt(unreachableView.endpoints) !== undefined) return unreachableView;
   const [survivorEndpoint, second] = unreachableView.endpoints.filter(({ ok }) => ok);
   if (second !== undefined) return { ...unreachableView, problems: partitionProblems(unreachableView) };
   const { ownNode } = context.state;
@@ -126,13 +128,13 @@ async function viewThroughSurvivor(
   const { api, cluster, runtime, signal } = deps;
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   const seen = await api.endpointView(endpoint, options);
-  const { node } = seen;
-  // A node that has booted alone does not list the address of the other one.
-  const known = state.clusters[cluster.name]?.nodes ?? [];
-  const nodes = seen.nodes.map((n) => ({
-    ...n,
-    ip: n.ip ?? known.find(({ name }) => name === n.name)?.ip ?? null,
-  }));
+  const { node, nodes, error: why, failure } = seen;
+  if (unknownQuorumAt([seen]) !== undefined) {
+    const endpoints = unreachableView.endpoints.map((e) =>
+      e.endpoint === endpoint ? { ...e, error: why, failure } : e,
+    );
+    return { ...unreachableView, endpoints, problems: [unknownQuorumText(seen)] };
+  }
   const other = nodes.find(({ name }) => name !== node);
   if (!seen.ok || seen.quorate || node === null || nodes.length !== 2 || other?.online !== false)
     return unreachableView;
@@ -140,7 +142,7 @@ async function viewThroughSurvivor(
   try {
     const host = nodes.find(({ name }) => name === node)?.ip ?? hostIn(endpoint);
     const [view, greeting] = await Promise.all([
-      viewThrough(deps, { ...seen, nodes }),
+      viewThrough(deps, seen),
       shellOutput(deps, { node, host }, { kind: 'greet' }),
     ]);
     const guests = view.guests.filter((guest) => guest.node === node);

@@ -37,6 +37,13 @@ export class RequestError extends PveError {
   }
 }
 
+/** The call was withheld, because the endpoint has no address for its node (relays.ts). */
+export class NotRelayedError extends RequestError {
+  constructor(message: string) {
+    super(message, { failure: 'answer', outcome: 'not-sent' });
+  }
+}
+
 /** Whether there was no complete response, so that another endpoint may help. */
 export function isNetworkFailure(error: unknown): error is RequestError {
   return (
@@ -60,6 +67,7 @@ export function isNoResponse(error: unknown): boolean {
 
 /** Whether the endpoint has no address for the call's node, as after `pvecm delnode`. That node was not contacted. */
 export function isUnknownNode(error: unknown): error is RequestError {
+  if (error instanceof NotRelayedError) return true;
   return error instanceof RequestError && /^hostname lookup '[^']+' failed/.test(error.raw);
 }
 

@@ -1,14 +1,23 @@
 /** The client's calls about nodes: the view of each endpoint, whether a node responds, and what is on it. */
 
+import { isIPv6 } from 'node:net';
 import * as z from 'zod';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { isRealAddress } from '../../util/address.ts';
+import { messageOf, orUnknown, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
-import type { PveApi } from '../api.ts';
+import type { KnownNode, PveApi } from '../api.ts';
 import { getCall, onbootDelayCall, path, powerNodeCall } from '../calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
-import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from '../http/failure.ts';
-import type { Login } from '../http/tickets.ts';
-import type { Call } from '../http/transport.ts';
+import {
+  isInconclusive,
+  isNetworkFailure,
+  isPeerFailure,
+  isUnknownNode,
+  NotRelayedError,
+  RequestError,
+} from '../http/failure.ts';
+import { STATUS_CALL, type Relays } from '../http/relays.ts';
+import type { Call, CallOptions, Transport } from '../http/transport.ts';
 import {
   ClusterStatusReply,
   HaStatusReply,
@@ -25,12 +34,15 @@ import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts'
 // timeout. A recently unresponsive endpoint is tried again, as it may have recovered, but gets less time.
 const ENDPOINT_VIEW_MS = 4000;
 const UNRESPONSIVE_ENDPOINT_MS = 1000;
+/** The endpoint has just responded, so it is only busy. A longer read would leave no time for a proof. */
+const QUORUM_MS = 7000;
 const NODE_ANSWERS_MS = 5000;
 /** "No route to host" takes 3.3 s. The node's own timeout is minutes, so this one replaces it. */
 const REACH_MS = 5000;
 
 type Methods = Pick<
   PveApi,
+  | 'expectNodes'
   | 'endpointView'
   | 'nodeAnswers'
   | 'reachFrom'
@@ -41,48 +53,62 @@ type Methods = Pick<
   | 'setOnbootDelay'
 >;
 
-/** `send`: for requests that go only to the current endpoint, and whose failures don't count against it. */
+/** The only call that needs no login, and is answered at once. */
+const LOGIN_PAGE_CALL = getCall('checking whether the API responds', null, '/access/ticket');
+
+interface DirectAccess {
+  readonly endpoints: readonly string[];
+  readonly sendAnonymously: Transport['send'];
+}
+
+/** `relays.send`: for requests that go only to one endpoint, and whose failures don't count against it. */
 export function nodeMethods(
   rotation: Pick<EndpointRotation, 'sendTo' | 'read' | 'write' | 'current' | 'recentlyUnresponsive'>,
-  send: Login['send'],
+  relays: Relays,
+  direct: DirectAccess,
 ): Methods {
   const { read } = rotation;
+  const { send } = relays;
+  const addresses = new Map<string, string>();
   return {
+    expectNodes(nodes) {
+      for (const { name, ip } of nodes) if (ip != null) addresses.set(name, ip);
+    },
     async endpointView(endpoint, options = {}) {
       const defaultTimeoutMs = rotation.recentlyUnresponsive(endpoint)
         ? UNRESPONSIVE_ENDPOINT_MS
         : ENDPOINT_VIEW_MS;
       const limits = { ...options, timeoutMs: options.timeoutMs ?? defaultTimeoutMs };
-      const call = getCall('reading the cluster status', null, '/cluster/status');
       try {
-        const view = endpointViewFrom(
+        const status = endpointViewFrom(
           endpoint,
-          await rotation.sendTo(endpoint, call, ClusterStatusReply, limits),
+          await rotation.sendTo(endpoint, STATUS_CALL, ClusterStatusReply, limits),
         );
-        if (view.quorate) return view;
-        // After `pvecm expected 1` the cluster status still reports no quorum, but the HA status is right (recorded on
-        // 9.1).
-        const quorumCall = getCall('reading whether the node has quorum', null, '/cluster/ha/status/current');
-        try {
-          const haStatus = await rotation.sendTo(endpoint, quorumCall, HaStatusReply, limits);
-          return { ...view, quorate: haStatus.some((entry) => entry.type === 'quorum' && entry.quorate) };
-        } catch (error) {
-          // The endpoint has responded, but its quorum is unconfirmed, so it counts as not quorate.
-          return { ...view, error: messageOf(error) };
-        }
+        relays.note(status);
+        // A node that has booted without another one does not list its address.
+        const nodes = status.nodes.map((node) =>
+          node.online ? node : { ...node, ip: node.ip ?? addresses.get(node.name) ?? null },
+        );
+        return {
+          ...status,
+          nodes,
+          ...(status.quorate ? {} : await readHaQuorum(send, endpoint, options.signal)),
+        };
       } catch (error) {
         return failedEndpointView(endpoint, error);
       }
     },
     async nodeAnswers(node, options = {}) {
       const call = getCall(`checking whether ${node} responds`, node, path('nodes', node, 'status'));
+      const limits = { ...options, timeoutMs: options.timeoutMs ?? NODE_ANSWERS_MS };
       try {
-        const limits = { ...options, timeoutMs: options.timeoutMs ?? NODE_ANSWERS_MS };
         await send(rotation.current(), call, NodeStatusReply, limits);
         return true;
       } catch (error) {
         // The login failed, so the node was not contacted.
         if (error instanceof RequestError && error.login) throw error;
+        if (error instanceof NotRelayedError)
+          return respondsDirectly({ name: node, ip: addresses.get(node) }, relays, direct, limits);
         if (isPeerFailure(error) || isUnknownNode(error) || isNetworkFailure(error)) return false;
         // Any other response is a sign of life, since a refusal does not show that a node has failed.
         if (error instanceof RequestError && error.status !== undefined) return true;
@@ -170,4 +196,57 @@ export function nodeMethods(
       await rotation.write(powerNodeCall(node, command), z.unknown(), options);
     },
   };
+}
+
+/** After `pvecm expected 1` the cluster status still reports no quorum, but the HA status is right (recorded on 9.1). */
+async function readHaQuorum(
+  send: Relays['send'],
+  endpoint: string,
+  signal: AbortSignal | undefined,
+): Promise<{ quorate: boolean } | { error: string; failure: 'network' | null }> {
+  const call = getCall('reading whether the node has quorum', null, '/cluster/ha/status/current');
+  try {
+    const status = await send(endpoint, call, HaStatusReply, { signal, timeoutMs: QUORUM_MS });
+    return { quorate: status.some((entry) => entry.type === 'quorum' && entry.quorate) };
+  } catch (error) {
+    const isUnknown = error instanceof RequestError && isInconclusive(error);
+    return { error: messageOf(error), failure: isUnknown ? 'network' : null };
+  }
+}
+
+/**
+ * Asks a node at each endpoint that may be its own, and at its last known address. That address gets no credentials,
+ * since the inventory does not name it.
+ */
+async function respondsDirectly(
+  { name, ip }: KnownNode,
+  relays: Relays,
+  { endpoints, sendAnonymously }: DirectAccess,
+  options: CallOptions,
+): Promise<boolean> {
+  const atEndpoint = async (endpoint: string): Promise<boolean> => {
+    const reply = await orUnknown(
+      relays.send(endpoint, STATUS_CALL, ClusterStatusReply, options),
+      options.signal,
+    );
+    return reply !== undefined && endpointViewFrom(endpoint, reply).node === name;
+  };
+  const atAddress = async (): Promise<boolean> => {
+    if (ip == null || !isRealAddress(ip)) return false;
+    try {
+      await sendAnonymously(
+        `https://${isIPv6(ip) ? `[${ip}]` : ip}:8006`,
+        LOGIN_PAGE_CALL,
+        z.unknown(),
+        options,
+      );
+      return true;
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, options.signal);
+      // Its certificate need not be valid for that address.
+      return error instanceof RequestError && (error.status !== undefined || error.failure === 'tls');
+    }
+  };
+  const own = endpoints.filter((endpoint) => (relays.nodeAt(endpoint) ?? name) === name);
+  return (await Promise.all([atAddress(), ...own.map(atEndpoint)])).includes(true);
 }

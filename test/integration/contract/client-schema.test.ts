@@ -103,7 +103,7 @@ test('PVE’s schema allows every request of the client', async (t) => {
   const forgotten = methods.filter(
     (name) =>
       !called.has(name) &&
-      !/^(useEndpoint|skipped|unansweredReads|failedReads|expectGuests|close)$/.test(name),
+      !/^(useEndpoint|skipped|unansweredReads|failedReads|expectGuests|expectNodes|close)$/.test(name),
   );
   assert.deepEqual(forgotten, [], `methods of the client that were not called: ${add}`);
   const calls_ = Object.keys(calls).filter((name) => name.endsWith('Call'));

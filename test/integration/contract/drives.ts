@@ -28,6 +28,7 @@ export const DRIVES: {
       | 'unansweredReads'
       | 'failedReads'
       | 'expectGuests'
+      | 'expectNodes'
       | 'close'
     >
   ]: readonly ((api: PveApi) => Promise<unknown>)[];

@@ -196,7 +196,7 @@ export type ClusterFile = z.infer<typeof Cluster>;
 export const WorldFile = Cluster.extend({
   /** The guest that is the only way to the internet: a firewall such as OPNsense. */
   router: z.string().optional(),
-  /** The address of the runner's name server, and the names that it resolves. */
+  /** The address of the name server of the runner and the nodes, and the names that it resolves. */
   nameServer: z.string().optional(),
   names: z.record(z.string(), z.string()).default({}),
   /** The guest in which ProxWarden runs. */
@@ -228,7 +228,7 @@ export function ipOfNode(index: number, net = 0): string {
 }
 
 /** `net`: 0 is the first cluster, the others count from 1. */
-export function worldOf(file: ClusterFile, net = 0): WorldSpec {
+export function worldOf(file: ClusterFile & Pick<WorldFile, 'nameServer'>, net = 0): WorldSpec {
   const storages: StorageSpec[] = file.storages.map(
     ({ nodes, maxProtected, encryptionKey, export: name, server, ...one }) => ({
       ...one,
@@ -287,6 +287,7 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
     // The same objects and no copies, since steps change them.
     jobs: file.jobs,
     scheduler: file.scheduler,
+    nameServer: file.nameServer,
     replicated: file.replicated,
     replicas: file.replicated,
     pools: file.drills ? [DRILL_POOL] : [],
