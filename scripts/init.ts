@@ -74,6 +74,14 @@ export const init = defineCommand({
         describe:
           'only install the boot hold, which delays guests after a boot until the node has current configs. Without a root shell, print the command for it',
       })
+      .option('plugs', {
+        type: 'boolean',
+        describe: 'only add smart plugs (Shelly, Tasmota) as the fences of the nodes',
+      })
+      .option('run-twice', {
+        type: 'boolean',
+        describe: 'only choose the guests that may fail over from an unfenced node, and so run twice',
+      })
       .option('frequent-backups', {
         type: 'boolean',
         describe: 'only set up a job that backs up the guests every five minutes',

@@ -34,8 +34,8 @@ export async function setUp(t: Context, answers: Answers = []): Promise<void> {
   await step('apt install', () => installDeb(t, hosts));
 
   await step('init, and the commands that it prints', async () => {
-    const { output } = await run(t, hosts[0], 'init', {
-      answers: [...answers, [/from all nodes\?/, 'no'], ...initAnswers(t, await exposeDevices(t))],
+    const { output } = await run(t, hosts[0], 'init --all-nodes=false', {
+      answers: [...answers, ...initAnswers(t, await exposeDevices(t))],
     });
     if (t.topology === 'standalone') {
       await allowSsh(t, second, first);

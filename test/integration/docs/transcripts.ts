@@ -13,7 +13,6 @@ import { here, plain } from '../../scenarios/harness/programs.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
-import { password } from '../../secrets.ts';
 
 const SHOW = /<!-- show\n([\s\S]*?)-->\n(?:\n?```console\n[\s\S]*?\n```\n)?/g;
 const ONLY = /^only \/(.*?)\/(?: until \/(.*)\/)?$/;
@@ -22,10 +21,7 @@ const POLL = /^poll (\d+)$/;
 const LOG_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d (?=\w+:)/;
 const COLUMNS = 80;
 const FOLDER = join('test', 'integration', 'docs', 'runbook');
-const SECRETS: Readonly<Record<string, string>> = {
-  PASSWORD: password('root'),
-  TOPIC: `http://${NTFY_HOST}/alerts`,
-};
+const SECRETS: Readonly<Record<string, string>> = { SERVER: `http://${NTFY_HOST}` };
 
 /** A command or a notification, as a reader sees it. */
 interface Shown {
@@ -34,9 +30,6 @@ interface Shown {
 }
 
 type Reply = readonly [question: RegExp, answer: string];
-
-/** An installation would change the machine that runs the tests. */
-const NO_INSTALLATION: Reply = [/from all nodes|boot hold|Install the service/, 'no'];
 
 export interface OpenStage {
   readonly stage: Stage;
@@ -101,13 +94,9 @@ export function openStage(directory = FOLDER): OpenStage {
       columns: COLUMNS,
     };
     const runtime = { ...start.runtime, env: { ...start.runtime.env, SUDO_USER: 'root' } };
-    // Without this flag, `init` would write its secrets to this machine's /etc/proxwarden.
-    const isFirstInit = command === 'init' && !existsSync(inventory);
-    const argv = isFirstInit ? [...start.argv, '--token-file', 'home.token'] : start.argv;
-    const owner = replies.length === 0 ? null : ownerWith([NO_INSTALLATION, ...replies.splice(0)], say);
+    const owner = replies.length === 0 ? null : ownerWith(replies.splice(0), say);
     return (world.onNodes ? here : plain)({
       ...start,
-      argv,
       io,
       runtime,
       asker: owner === null ? start.asker : () => owner,

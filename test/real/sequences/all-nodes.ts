@@ -17,6 +17,7 @@ export const allNodes = new Sequence('all-nodes', { ...DEFAULT_SETUP, topologies
     for (const node of [second, last]) t.defer(async () => void (await paste(t, node, PURGE)));
     const { output } = await run(t, home, 'init', { answers: initAnswers(t, await exposeDevices(t)) });
     assert.match(output, /1 of 1 guest (is ready|may recover)/);
+    assert.doesNotMatch(output, /Address of|Password of|from all nodes\?|test restore now|plugs now/);
   });
 
   await step('init --new-token and init --add, on another node', async () => {

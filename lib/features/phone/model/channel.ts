@@ -29,5 +29,5 @@ export function isGeneratedName(topicUrl: string): boolean {
 /** The URL of another topic on the same server, without the credentials that `topicUrl` may contain. */
 export function siblingUrl(topicUrl: string, topic: string): string {
   const { origin, pathname } = new URL(topicUrl);
-  return `${origin}${pathname.replace(/[^/]*\/?$/, '')}${topic}`;
+  return `${origin}${pathname.replace(/[^/]+\/?$/, '')}${topic}`;
 }

@@ -16,6 +16,8 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Changes to an existing setup:': [
     'add',
     'auto',
+    'plugs',
+    'run-twice',
     'frequent-backups',
     'git',
     'boot-hold',

@@ -80,7 +80,7 @@ export async function offerAllNodes(result: InitResult, context: InitContext): P
     throw new InputError(`${result.file} was written, but not shared with the other nodes`, {
       hint: 'on a node of that cluster, run `proxwarden init --all-nodes`',
     });
-  if (offer === null || !(await isAccepted(offer, context))) {
+  if (offer === null || !(result.isPlanned === true || (await isAccepted(offer, context)))) {
     copyClusterCa(result, context);
     return null;
   }

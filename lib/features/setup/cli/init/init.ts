@@ -15,13 +15,15 @@ import { isValidName } from '../../inventory/draft/names.ts';
 import { storagesOfChoice } from '../../inventory/draft/storages.ts';
 import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
 import { remoteStorageEdits } from '../../inventory/edits.ts';
-import { planTokens } from './access/privileges.ts';
+import { confirmPlans, planTokens } from './access/privileges.ts';
 import { selectCluster } from './access/update-privileges.ts';
 import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
 import { selectStorage } from './backups/storage.ts';
 import { askForPeer, endpointFromFlag, resolveEndpoints } from './connect/addresses.ts';
 import { draftBasis, makeContact, openClient, surveyContact, type Contact } from './connect/contact.ts';
+import { localRoot } from './connect/local-root.ts';
+import { confirmFirstPlan, firstChanges, takesOnePlan } from './first-plan.ts';
 import { existingInventory, inventoryFileFor, assertNewEndpoints, writeNewFiles } from './inventory-file.ts';
 import {
   restoreStoragesOf,
@@ -81,20 +83,23 @@ async function generate(context: InitContext): Promise<InitResult> {
   }
   if (flags.cluster !== undefined) inventoryFileFor(flags.cluster, dir, existing);
   const givenPeer = flags.peer === undefined ? null : endpointFromFlag(flags.peer, 'the value of --peer');
-  const given = await resolveEndpoints(context, existing);
+  const namesLogin = flags.endpoint.length > 0 || (flags.token ?? flags.passwordFile) !== undefined;
+  const local = existing === null && asker !== null && !namesLogin ? await localRoot(context) : null;
+  const given = local === null ? await resolveEndpoints(context, existing) : [local.endpoint];
   const known = findClusterByEndpoint(given, existing);
   if (known !== null && existing !== null && givenPeer === null)
     return addNewGuests(known, existing, context);
   if (asker === null) requireFlags(flags);
-  const contact = await makeContact(given, context);
+  const contact = await makeContact(given, context, local?.ticket);
   const cluster = flags.cluster ?? clusterNameOf(contact.names);
   inventoryFileFor(cluster, dir, existing);
   assertNewEndpoints(contact.used, existing);
   const isStandalone = contact.names.cluster === null;
   const others = isStandalone ? await findStandaloneNodes(existing, context) : [];
   const peer = givenPeer ?? (isStandalone && others.length === 0 ? await askForPeer(cluster, context) : null);
+  const isPlanned = local !== null && takesOnePlan(context);
   return peer === null
-    ? initCluster(contact, { cluster, existing, others }, context)
+    ? initCluster(contact, { cluster, existing, others, isPlanned }, context)
     : initTwoNodes(contact, { cluster, existing, peer }, context);
 }
 
@@ -103,11 +108,12 @@ interface NewCluster {
   readonly existing: Inventory | null;
   /** For a stand-alone node: those that are in the inventory already. */
   readonly others: readonly StandaloneNode[];
+  readonly isPlanned: boolean;
 }
 
 async function initCluster(
   contact: Contact,
-  { cluster, existing, others }: NewCluster,
+  { cluster, existing, others, isPlanned }: NewCluster,
   context: InitContext,
 ): Promise<InitResult> {
   const { flags, dir } = context;
@@ -115,20 +121,33 @@ async function initCluster(
   const api = openClient(contact, context);
   try {
     const surveyed = await surveyContact(api, contact, context);
-    const own = await selectStorage('backup', surveyed, flags.backupStorage, context);
+    const own = await selectStorage('backup', surveyed, flags.backupStorage, isPlanned, context);
     const backupStorage = withStoragesOfOthers(own, surveyed, others, existing);
-    const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, context);
+    const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, isPlanned, context);
     const storages = [backupStorage, restoreStorage].flatMap(storagesOfChoice);
-    const token = await (await planTokens([{ cluster, api, login, storages }], context))(cluster);
-    const draft = buildDraft(surveyed, {
+    const planned = buildDraft(surveyed, {
       ...draftBasis(contact, context),
       cluster,
-      token: token.ref,
+      token: '',
       backupStorage,
       restoreStorage,
       taken: Object.keys(existing?.guests ?? {}),
       others: others.map((node) => nodeKey({ cluster: node.cluster.name, node: node.node })),
     });
+    const tokenOf = await planTokens([{ cluster, api, login, storages }], context, (plans) =>
+      isPlanned
+        ? confirmFirstPlan(
+            cluster,
+            firstChanges(
+              planned,
+              plans.map(({ plan }) => plan),
+            ),
+            context,
+          )
+        : confirmPlans(plans, context),
+    );
+    const token = await tokenOf(cluster);
+    const draft = { ...planned, token: token.ref };
     const asRoot = login.token === null ? (work: (root: PveApi) => Promise<void>) => work(api) : null;
     const guests = draft.containers.filter(({ mode }) => mode !== 'off');
     await offerBackupJob(
@@ -139,7 +158,7 @@ async function initCluster(
     const file = inventoryFileFor(cluster, dir, existing);
     const drafted = draftText(draft);
     const text = withEdits(drafted, remoteStorageEdits(drafted, restoreStoragesOf(others, existing)), file);
-    const result = { draft, text, reviews: countReviewMarks(text), file, isNew: true };
+    const result = { draft, text, reviews: countReviewMarks(text), file, isNew: true, isPlanned };
     if (flags.dryRun) return { ...result, tokenFile: null };
     writeNewFiles([{ file, text, token }], context);
     if (existing !== null) await offerNewNode(others, draft, existing, context);

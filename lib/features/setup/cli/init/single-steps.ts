@@ -4,7 +4,8 @@ import { isDefaultInventory } from '../../../../cli/directories.ts';
 import type { Io } from '../../../../cli/terminal/io.ts';
 import { printErr, printOut } from '../../../../cli/terminal/print.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
-import { EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../../../util/errors.ts';
+import { listed } from '../../../../util/text.ts';
 import { runInstall } from '../install.ts';
 import { isRealRoot } from '../real-root.ts';
 import { replaceToken } from './access/replace-token.ts';
@@ -16,6 +17,8 @@ import {
 } from './access/update-privileges.ts';
 import { setUpFrequentBackups } from './backups/frequent-backups.ts';
 import { installBootHold } from './boot-hold.ts';
+import { addPlugs } from './devices/plugs.ts';
+import { candidatesToRunTwice, offerToRunTwice } from './devices/run-twice.ts';
 import { enableAutoFailover } from './enable-auto.ts';
 import { connectRepository } from './git/repository.ts';
 import { existingInventory } from './inventory-file.ts';
@@ -33,6 +36,7 @@ const STEPS: readonly SingleStep[] = [
   repository,
   obstacles,
   watchdog,
+  devices,
   frequentBackups,
   pair,
   bootHold,
@@ -84,7 +88,7 @@ function asksForSeveralSteps(args: InitArgs): boolean {
 function countSteps(args: InitArgs): number {
   const { git, watchdog: sentinels, rights, auto, print, peer, endpoint } = args;
   const steps = [git, sentinels, rights, auto, print, args.frequentBackups, args.pair, peer ?? endpoint[0]];
-  return [args.newToken, ...steps].filter(Boolean).length;
+  return [args.newToken, args.plugs, args.runTwice, ...steps].filter(Boolean).length;
 }
 
 async function newToken(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
@@ -160,6 +164,30 @@ async function watchdog(args: InitArgs, context: InitContext): Promise<ExitCode 
     context.invocation.io,
     await setUpWatchdog(inventory, selectCluster(inventory, args.cluster), context),
   );
+  return EXIT.ok;
+}
+
+async function devices(args: InitArgs, context: InitContext): Promise<ExitCode | null> {
+  if (args.plugs !== true && args.runTwice !== true) return null;
+  const { asker, invocation } = context;
+  const flag = args.plugs === true ? '--plugs' : '--run-twice';
+  if (asker === null || args.yes || args.dryRun || args.bootHold || asksForSeveralSteps(args))
+    throw new InputError(`${flag} is a separate step that asks questions`, {
+      hint: `run \`proxwarden init ${flag}\` at a terminal`,
+    });
+  const inventory = existingInventory(context);
+  const cluster = selectCluster(inventory, args.cluster);
+  if (args.plugs === true) tellDone(invocation.io, await addPlugs(cluster, asker, context));
+  else {
+    const candidates = candidatesToRunTwice(cluster, inventory ?? { guests: {} });
+    if (candidates.length === 0)
+      throw new BlockedError('a failover without a fence needs a protected guest and three nodes', {
+        hint: 'to fence a node without unplugging it, run `proxwarden init --plugs`',
+      });
+    const files = await offerToRunTwice(candidates, asker, context);
+    tellDone(invocation.io, files.length === 0 ? 'nothing was changed' : `updated ${listed(files)}`);
+  }
+  await tellPeer(args, context);
   return EXIT.ok;
 }
 

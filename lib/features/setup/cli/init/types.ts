@@ -58,6 +58,8 @@ export interface InitArgs extends Omit<CommonArgs, 'dryRun'>, Omit<InitFlags, 'p
   readonly git: string | undefined;
   readonly watchdog: boolean | undefined;
   readonly frequentBackups: boolean | undefined;
+  readonly plugs: boolean | undefined;
+  readonly runTwice: boolean | undefined;
   readonly print: boolean;
 }
 
@@ -86,6 +88,8 @@ export interface InitResult {
   readonly tokenFile: string | null;
   /** The cluster was in no inventory before. */
   readonly isNew: boolean;
+  /** The operator has accepted the one plan of a node, which includes the installation and the test restore. */
+  readonly isPlanned?: boolean;
   /** The second of two stand-alone nodes that were set up together. */
   readonly peer?: InitResult;
   /** Recommendations for the end of the run. */

@@ -12,7 +12,7 @@ import type { LocalCluster } from './local-cluster.ts';
 
 /** Names such as pve1 are common, so addresses and certificates come first. */
 export function ownCluster(
-  { clusters }: Inventory,
+  { clusters }: Pick<Inventory, 'clusters'>,
   { name, self, members }: LocalCluster,
 ): Cluster | undefined {
   const all = Object.values(clusters);

@@ -24,6 +24,7 @@ import { privilegePlanText } from '../../../install/privileges/text.ts';
 import { zonesInUse } from '../../../observe/sdn-zones.ts';
 import { withSpreadDisks } from '../../../observe/spread-disks.ts';
 import type { InitLogin } from '../connect/login.ts';
+import { PLAN_QUESTION } from '../plan.ts';
 import type { InitContext } from '../types.ts';
 import {
   defaultTokenPath,
@@ -58,6 +59,7 @@ interface TokenPlan {
 export async function planTokens(
   requests: readonly TokenRequest[],
   context: InitContext,
+  confirm = confirmPlans,
 ): Promise<(cluster: string) => Promise<ObtainedToken>> {
   const { tokenFile } = context.flags;
   const given = tokenFile === undefined ? undefined : resolveTokenPath(tokenFile, context);
@@ -67,7 +69,7 @@ export async function planTokens(
       given === undefined || index === 0 ? given : join(dirname(given), `${request.cluster}.token`);
     if (request.login.token === null) plans.set(request.cluster, await planToken(request, path, context));
   }
-  await confirmPlans(
+  await confirm(
     [...plans].map(([cluster, { plan }]) => ({ cluster, plan })),
     context,
   );
@@ -195,7 +197,7 @@ export async function confirmPlans(
   if (flags.dryRun || flags.yes) return;
   const extending = plans.find(({ plan }) => extendsExistingAccess(plan));
   if (asker !== null) {
-    if (!(await askYesNo(asker, 'Apply these changes?', true)))
+    if (!(await askYesNo(asker, PLAN_QUESTION, true)))
       throw new InputError('cancelled; nothing was created or written');
   } else if (extending !== undefined)
     throw new InputError(

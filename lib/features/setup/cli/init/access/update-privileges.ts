@@ -12,6 +12,7 @@ import { FailedError, InputError, PveError } from '../../../../../util/errors.ts
 import { getOwn } from '../../../../../util/lists.ts';
 import { privilegeCommands } from '../../../install/privileges/text.ts';
 import { ROOT_PAM, askSecondFactor, obtainRootPassword } from '../../root-password.ts';
+import { isRootIn, localRoot } from '../connect/local-root.ts';
 import { existingInventory } from '../inventory-file.ts';
 import type { InitContext } from '../types.ts';
 import { grantMissingPrivileges, PROXWARDEN_USER } from './privileges.ts';
@@ -130,7 +131,7 @@ export function storagesUsedIn(inventory: Inventory | null, cluster: string): st
 }
 
 /**
- * Runs `work` as root, prompting until the password is correct. Throws InputError if prompting is impossible, and
+ * Runs `work` as root. Except on a node of the cluster, it prompts until the password is correct. Throws InputError if prompting is impossible, and
  * PveError if the cluster rejects a request.
  */
 export async function withRootClient<T>(
@@ -151,21 +152,30 @@ export async function withRootClient<T>(
 ): Promise<T> {
   const [first = ''] = cluster.endpoints;
   let known = rootPasswords?.get(first) ?? null;
+  let local =
+    flags.passwordFile === undefined && isRootIn(cluster) ? await localRoot({ invocation, log }) : null;
   for (;;) {
-    const password = known ?? (await obtainRootPassword(flags.passwordFile, asker, invocation));
+    const password =
+      local?.ticket ?? known ?? (await obtainRootPassword(flags.passwordFile, asker, invocation));
     const api = createPveClient({
       cluster: cluster.name,
-      endpoints: cluster.endpoints,
+      // A login that nobody has typed goes only to this node, whatever the inventory lists.
+      endpoints: local === null ? cluster.endpoints : [local.endpoint],
       credentials: { kind: 'password', user: ROOT_PAM, password },
-      tls: cluster.tls,
+      tls: local?.tls ?? cluster.tls,
       timeoutMs: cluster.timeoutMs,
       runtime: invocation.runtime,
     });
     try {
       await useQuorateEndpoint(api, invocation.signal);
+      if (local === null) rootPasswords?.set(first, password);
       return await work(api, password);
     } catch (error) {
       if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
+      if (local !== null) {
+        local = null;
+        continue;
+      }
       known = await askSecondFactor(error, { asker, log });
       if (known !== null) {
         // A code works only once.

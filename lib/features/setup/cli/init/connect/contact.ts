@@ -23,10 +23,15 @@ export interface Contact {
   readonly tls: Tls;
 }
 
-/** `given`: the first endpoint is the one that the operator vouches for. */
-export async function makeContact(given: readonly string[], context: InitContext): Promise<Contact> {
+/** `given`: the first endpoint is the one that the operator vouches for. `ticket`: root's, instead of a password. */
+export async function makeContact(
+  given: readonly string[],
+  context: InitContext,
+  ticket?: string,
+): Promise<Contact> {
   const trust = await establishTrust(given[0] ?? '', context);
-  const { login, names, endpoints } = await logIn(given, trust, context);
+  const { login, names, endpoints } =
+    (await logInLocally(given, trust, ticket, context)) ?? (await logIn(given, trust, context));
   const used = endpoints.list.filter(({ left }) => !left).map(({ url }) => url);
   if (login.credentials.kind === 'password')
     context.rootPasswords?.set(used[0] ?? '', login.credentials.password);
@@ -79,6 +84,24 @@ function createClient(
     timeoutMs: 10_000,
     runtime,
   });
+}
+
+/** Null: there is no ticket, or it was rejected. */
+async function logInLocally(
+  given: readonly string[],
+  trust: EndpointTrust,
+  ticket: string | undefined,
+  context: InitContext,
+): Promise<Pick<Contact, 'login' | 'names' | 'endpoints'> | null> {
+  try {
+    return ticket === undefined
+      ? null
+      : await firstContact(given, trust, rootLogin(ticket, context), context);
+  } catch (error) {
+    if (!isLoginRefused(error)) throw error;
+    context.log(`This node has rejected its own login as ${ROOT_PAM}.`);
+    return null;
+  }
 }
 
 /** Logs in, and prompts again if the token or password is rejected. */

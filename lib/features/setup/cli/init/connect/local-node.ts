@@ -10,6 +10,10 @@ import { errnoOf } from '../../../../../util/errors.ts';
 
 const NODE_DIRECTORY = `${CLUSTER_FS}/local`;
 
+export function isNode(): boolean {
+  return existsSync(NODE_DIRECTORY);
+}
+
 /** The name that this machine has if it is a node. */
 export function localHostName({ runner }: Runtime): string {
   return (runner?.self?.host ?? hostname()).replace(/\..*/, '');
@@ -17,7 +21,7 @@ export function localHostName({ runner }: Runtime): string {
 
 /** Undefined: this machine is no node. Proxmox VE, too, finds a node's address by resolving its name. */
 export async function localNodeAddress(runtime: Runtime): Promise<string | undefined> {
-  if (!existsSync(NODE_DIRECTORY)) return undefined;
+  if (!isNode()) return undefined;
   return (await runtime.route?.(hostname()))?.address ?? undefined;
 }
 

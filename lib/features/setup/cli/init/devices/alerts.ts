@@ -2,6 +2,7 @@
 
 import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import type { Prompter } from '../../../../../cli/terminal/prompt.ts';
+import { loadInventory } from '../../../../../inventory/load.ts';
 import { notify } from '../../../../../inventory/schema/notify.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import { isClusterFsRunning } from '../../../../../system/shared-files.ts';
@@ -10,15 +11,18 @@ import { testMessage } from '../../../../../tell/notify/message.ts';
 import { FailedError, InputError } from '../../../../../util/errors.ts';
 import { getOwn } from '../../../../../util/lists.ts';
 import { section } from '../../../inventory/draft/text.ts';
+import { isNode } from '../connect/local-node.ts';
 import { freeInventoryFile, writeInventoryFile } from '../inventory-file.ts';
 import { mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext, InitResult } from '../types.ts';
-import { offerButtons, offerOfflineAccepted } from './buttons.ts';
-import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
+import { offerButtons } from './buttons.ts';
+import { storeSecret, trialOf, type DeviceEntry, type SecretPlace } from './device-entry.ts';
+import { candidatesToRunTwice, offerToRunTwice } from './run-twice.ts';
+import { topicAt } from './topic.ts';
 
 const COMMENT = 'Where alerts go. `proxwarden notify test` sends a test.';
 
-type AskTarget = (asker: Prompter) => Promise<DeviceEntry>;
+type AskTarget = (asker: Prompter, context: InitContext) => Promise<DeviceEntry>;
 
 /** Anyone who knows such a URL can send to it, so the URL is the secret. */
 function bySecretUrl(kind: string, question: string): AskTarget {
@@ -29,7 +33,13 @@ function bySecretUrl(kind: string, question: string): AskTarget {
 }
 
 const TARGETS: Readonly<Record<string, AskTarget>> = {
-  ntfy: bySecretUrl('ntfy', 'URL of the topic, such as https://ntfy.sh/TOPIC'),
+  async ntfy(asker, context) {
+    // There is no default, because the operator of the server can read the alerts.
+    const answer = await (isNode()
+      ? asker.ask('Your ntfy server, such as ntfy.sh, or the URL of the topic that you use:')
+      : asker.secret('URL of the topic, such as https://ntfy.sh/TOPIC, or of a server (not shown):'));
+    return { secret: await topicAt(answer, asker, context), withReference: (url) => ({ ntfy: url }) };
+  },
   async email(asker) {
     const to = await asker.ask('Recipient address:');
     const server = await asker.ask('Mail server, smtp://HOST:587 or smtps://HOST:465:');
@@ -58,7 +68,7 @@ const TARGETS: Readonly<Record<string, AskTarget>> = {
   webhook: bySecretUrl('webhook', 'URL of the webhook'),
 };
 
-type Destination = Pick<InitResult, 'draft' | 'tokenFile' | 'file' | 'isNew'>;
+type Destination = SecretPlace & Pick<InitResult, 'file' | 'isNew' | 'isPlanned'>;
 
 /** Asks until a target has accepted a test alert. On a node, `proxmox` is added too. Returns whether one was added. */
 export async function offerAlertTarget(
@@ -85,7 +95,7 @@ export async function offerAlertTarget(
     const kind = (await asker.ask('Where should alerts go?', fallback)).toLowerCase();
     if (kind === 'none' || kind === 'no') return false;
     if (kind === fallback) return useDefault();
-    const entry = await getOwn(TARGETS, kind)?.(asker);
+    const entry = await getOwn(TARGETS, kind)?.(asker, context);
     if (entry === undefined) log(`Enter one of ${kinds}, or none.`);
     else if (await passesTest(entry, context)) {
       await addTarget(kind, entry, result, { ...context, asker });
@@ -105,7 +115,11 @@ async function addTarget(
   const target = storeSecret(withButtons ?? entry, kind, result, context);
   if (!result.isNew) return addInNewFile(target, result, context);
   editInventory([{ file: result.file, path: ['notify', 'to'], append: target, comment: COMMENT }]);
-  if (withButtons !== null) await offerOfflineAccepted(result.file, context.asker, context);
+  if (withButtons === null || result.isPlanned === true) return;
+  const inventory = loadInventory(context.dir, { env: context.invocation.runtime.env });
+  const cluster = inventory.clusters[result.draft.cluster];
+  if (cluster !== undefined)
+    await offerToRunTwice(candidatesToRunTwice(cluster, inventory), context.asker, context);
 }
 
 /** The owner's files may have a `notify` key already, or get one later. */

@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type * as z from 'zod';
+import type { Cluster } from '../../../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../../../model/runtime.ts';
 import { InputError } from '../../../../../util/errors.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
@@ -17,6 +18,16 @@ export interface DeviceEntry {
   readonly secret: string;
   /** Builds the inventory entry, with `reference` in place of the secret. */
   readonly withReference: (reference: string) => object;
+}
+
+export interface SecretPlace extends Pick<InitResult, 'tokenFile'> {
+  readonly draft: Pick<InitResult['draft'], 'cluster'>;
+}
+
+export function secretPlaceOf({ name, credentials }: Cluster): SecretPlace {
+  const tokenFile =
+    credentials.kind === 'token' && credentials.token.kind === 'file' ? credentials.token.path : null;
+  return { draft: { cluster: name }, tokenFile };
 }
 
 const TRIAL_VARIABLE = 'PROXWARDEN_TRIAL_SECRET';
@@ -45,7 +56,7 @@ export function trialOf<T>(
 export function storeSecret(
   { secret, withReference }: DeviceEntry,
   name: string,
-  { draft, tokenFile }: Pick<InitResult, 'draft' | 'tokenFile'>,
+  { draft, tokenFile }: SecretPlace,
   { dir, log }: InitContext,
 ): object {
   if (secret === '') return withReference('');

@@ -8,10 +8,10 @@ import { lossText } from '../../../../doctor/decide/dependencies/dependency-text
 import type { Loss } from '../../../../doctor/decide/dependencies/locate.ts';
 import { lossesWithNode } from '../../../../doctor/decide/predictions/node-failure.ts';
 import type { GuidedSetup, SetupDiagnosis } from '../guided/setup.ts';
-import { storeSecret } from './device-entry.ts';
+import { storeSecret, type SecretPlace } from './device-entry.ts';
 
 type Setup = Pick<GuidedSetup, 'context'> & {
-  readonly result: Pick<GuidedSetup['result'], 'draft' | 'tokenFile' | 'file'>;
+  readonly result: SecretPlace & Pick<GuidedSetup['result'], 'file'>;
 };
 
 /** Returns the lines for the summary, which name the nodes whose failure would still be silent. */

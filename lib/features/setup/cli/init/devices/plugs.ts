@@ -4,10 +4,13 @@ import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { fenceDrivers, readAllPower } from '../../../../../fence/driver.ts';
 import { shelly, tasmota } from '../../../../../inventory/schema/fence-plugs.ts';
+import { switchesPower } from '../../../../../model/inventory/fence.ts';
+import type { Cluster } from '../../../../../model/inventory/inventory.ts';
 import { InputError } from '../../../../../util/errors.ts';
+import { counted } from '../../../../../util/text.ts';
 import { localHostName } from '../connect/local-node.ts';
 import type { InitContext, InitResult } from '../types.ts';
-import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
+import { secretPlaceOf, storeSecret, trialOf, type DeviceEntry, type SecretPlace } from './device-entry.ts';
 
 interface PlugAddress {
   readonly host: string;
@@ -40,6 +43,26 @@ export async function offerPlugs(
     `\nWith a smart plug (Shelly, Tasmota), ProxWarden can fence a failed node ${isOnPair ? 'when you confirm, also from afar' : 'automatically'}.`,
   );
   if (!(await askYesNo(asker, 'Add smart plugs now?', false))) return;
+  await askForPlugs(nodes, asker, context);
+}
+
+/** `init --plugs`. Returns a report. */
+export async function addPlugs(cluster: Cluster, asker: Prompter, context: InitContext): Promise<string> {
+  const result = { ...secretPlaceOf(cluster), file: cluster.file };
+  const nodes = Object.entries(cluster.nodes).flatMap(([node, { fence }]) =>
+    fence.some(switchesPower) ? [] : [{ node, result }],
+  );
+  if (nodes.length === 0) return `${cluster.file} lists no node without a fence device`;
+  return `added ${counted(await askForPlugs(nodes, asker, context), 'plug')} to ${cluster.file}`;
+}
+
+/** Returns how many were added. */
+async function askForPlugs(
+  nodes: readonly { readonly node: string; readonly result: SecretPlace & Pick<InitResult, 'file'> }[],
+  asker: Prompter,
+  context: InitContext,
+): Promise<number> {
+  const { log } = context;
   log('Enter HOST, or HOST/2 for the second outlet of a device. No plug is switched.');
   const owners = new Map<string, string>();
   for (const { node, result } of nodes)
@@ -66,6 +89,7 @@ export async function offerPlugs(
         log(`The plug was not added: ${error.message}`);
       }
     }
+  return owners.size;
 }
 
 function parseAddress(answer: string): PlugAddress {

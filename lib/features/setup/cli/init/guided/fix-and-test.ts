@@ -15,7 +15,7 @@ export async function fixAndTest(
   setup: GuidedSetup,
   added: ReadonlySet<string> | undefined,
 ): Promise<SetupDiagnosis> {
-  const { context, run } = setup;
+  const { context, run, result } = setup;
   const { log } = context;
   log('\nChecking privileges, backups, nodes and storages …');
   let diagnosed = await diagnoseSetup(context, added);
@@ -29,7 +29,8 @@ export async function fixAndTest(
   log(
     `\nA test restore of ${listed(names)} starts a copy from the backup with its network disconnected, then deletes the copy.`,
   );
-  if (!isAgreed && !(await askOrDefault(context, 'Run the test restore now?', true))) return diagnosed;
+  const isAsked = !isAgreed && result.isPlanned !== true;
+  if (isAsked && !(await askOrDefault(context, 'Run the test restore now?', true))) return diagnosed;
   for (const name of names)
     if ((await run(['drill', name])) !== EXIT.ok)
       log(`To repeat the test restore, run \`proxwarden drill ${name}\`.`);
@@ -40,7 +41,10 @@ export async function fixAndTest(
  * Offers all safe fixes and the test restore in one question, which keeps the setup short. Returns whether they were
  * accepted.
  */
-async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: GuidedSetup): Promise<boolean> {
+async function offerFixes(
+  { diagnosis }: SetupDiagnosis,
+  { context, run, result }: GuidedSetup,
+): Promise<boolean> {
   const { invocation, log } = context;
   const unfixed: string[] = [];
   const fixes = new Set<string>();
@@ -60,7 +64,8 @@ async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: Guide
     for (const command of commands) fixes.add(command);
   }
   if (fixes.size > 0) log('A test restore follows.');
-  const isAgreed = fixes.size > 0 && (await askOrDefault(context, 'Fix this now?', true));
+  const isAgreed =
+    fixes.size > 0 && (result.isPlanned === true || (await askOrDefault(context, 'Fix this now?', true)));
   if (isAgreed) for (const command of fixes) await run(command.split(' ').slice(1));
   if (unfixed.length > 0) {
     log('\nAction required (`proxwarden doctor` shows the fixes):');

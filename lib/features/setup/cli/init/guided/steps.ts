@@ -13,6 +13,7 @@ import { offerPlugs } from '../devices/plugs.ts';
 import { offerPairSetup } from '../pair/pair.ts';
 import { offerWatchdog } from '../watchdog.ts';
 import { fixAndTest } from './fix-and-test.ts';
+import { nextStepLines } from './next-steps.ts';
 import { readinessLines, untestedLines } from './readiness.ts';
 import { startMonitoring } from './service.ts';
 import { diagnoseSetup, type GuidedSetup, type SetupDiagnosis, type SetupOutcome } from './setup.ts';
@@ -24,7 +25,7 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   if (result.draft.standalone) await offerPairSetup(context);
   const diagnosed = await fixAndTest(setup, undefined);
   const silentFailures = await offerHeartbeat(setup, diagnosed);
-  await offerFrequentJob(context, diagnosed.inventory, diagnosed.facts);
+  if (result.isPlanned !== true) await offerFrequentJob(context, diagnosed.inventory, diagnosed.facts);
   // The installation on all nodes includes it.
   if (!isSharedInventory(context.dir))
     await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
@@ -37,17 +38,18 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
     ...untestedLines(diagnosed),
     ...(unalerted === null ? [] : [unalerted]),
     ...silentFailures,
+    ...(result.isPlanned === true ? nextStepLines(diagnosed) : []),
     ...service.lines,
   ];
   return { lines, code: service.code };
 }
 
-/** Plugs have no default, so they need an operator. */
+/** Plugs have no default, so they need an operator. After the plan of a node, they are a next step. */
 async function offerDevices({ context, result }: GuidedSetup): Promise<void> {
   const { asker, dir, flags, invocation } = context;
   const inventory = loadInventory(dir, { env: invocation.runtime.env });
   if (inventory.notify.to.length === 0) await offerAlertTarget(result, inventory, context);
-  if (asker !== null && !flags.yes) await offerPlugs(result, asker, context);
+  if (asker !== null && !flags.yes && result.isPlanned !== true) await offerPlugs(result, asker, context);
 }
 
 function applyAutoFlag({ context, result }: GuidedSetup, diagnosed: SetupDiagnosis): void {

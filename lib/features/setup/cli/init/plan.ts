@@ -1,0 +1,28 @@
+/** The plan that a first and a later `init` show before they change anything. */
+
+import { editInventory, type FileEdit } from '../../../../cli/edit-inventory.ts';
+import { listed } from '../../../../util/text.ts';
+import type { InitContext } from './types.ts';
+
+export const PLAN_QUESTION = 'Apply these changes?';
+
+/** One with only a text is made by a later step of the setup. */
+export interface Change {
+  /** As the operator sees it before the question. */
+  readonly text: string;
+  /** The node that this change shows to be a new installation. */
+  readonly newNode?: string;
+  /** The edits of all changes are written together, before the first `apply`. */
+  readonly edits?: readonly FileEdit[];
+  readonly apply?: () => Promise<void> | void;
+}
+
+export function planLines(changes: readonly Change[]): string[] {
+  return changes.map(({ text }) => `  - ${text}`);
+}
+
+export async function applyChanges(changes: readonly Change[], { log }: InitContext): Promise<void> {
+  const files = editInventory(changes.flatMap(({ edits = [] }) => edits));
+  if (files.length > 0) log(`Updated ${listed(files)}.`);
+  for (const { apply } of changes) await apply?.();
+}
