@@ -1,6 +1,25 @@
+/** `proxwarden check-and-failover`: what the timer or cron runs. */
+
+import {
+  actOnDecisions,
+  decideOnGuests,
+  resultOf,
+  type DecidedPoll,
+  type RunResult,
+} from '../lib/act/check-and-failover.ts';
 import { commonFlags, dryRunFlag, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
-import { runCheckAndFailover } from '../lib/cli/commands/check-and-failover.ts';
+import { runOnSchedule } from '../lib/cli/commands/check-and-failover.ts';
+import { runIsolated } from '../lib/cli/run/run-isolated.ts';
+import {
+  check,
+  hasQueueMoved,
+  notifyAndKeepHouse,
+  prepare,
+  resumeBeside,
+  startBackgroundProcess,
+  type Run,
+} from '../lib/cli/run/run-once.ts';
 import { HOUSEKEEPING } from '../lib/features/each-run.ts';
 
 export const checkAndFailover = defineCommand({
@@ -46,5 +65,27 @@ export const checkAndFailover = defineCommand({
         '* * * * * proxwarden check-and-failover --quiet --for 55s',
         'poll six times a minute, with `interval: 10s` in the inventory',
       ),
-  run: (args, invocation) => runCheckAndFailover(args, invocation, HOUSEKEEPING),
+  run: (args, invocation) => runOnSchedule(args, invocation, runOnce),
 });
+
+/** One run; --for repeats it. Rejects only if there is no result at all. */
+async function runOnce(run: Run): Promise<RunResult> {
+  const { session, options, operations } = run;
+  if (options.dryRun) return resultOf(session, await poll(run, { count: false }), operations);
+  if (session.isolation !== null) return runIsolated(session, session.isolation, options, HOUSEKEEPING);
+
+  await prepare(run);
+  const counted = await resumeBeside(run, () => poll(run, { count: true }));
+  const latest = hasQueueMoved(run, counted) ? await poll(run, { count: false }) : counted;
+  const result = resultOf(session, latest, operations);
+  await startBackgroundProcess(run, result);
+  return notifyAndKeepHouse(run, { result, counted }, HOUSEKEEPING);
+}
+
+async function poll(run: Run, { count }: { readonly count: boolean }): Promise<DecidedPoll> {
+  const { session, options, operations } = run;
+  const checked = await check(run, count);
+  const decided = await decideOnGuests(session, options, checked);
+  if (!options.dryRun) await actOnDecisions(session, decided, operations.execute);
+  return decided;
+}

@@ -1,6 +1,15 @@
+/** `proxwarden check`: polls once and prints each guest's health. */
+
+import { busyGuests } from '../lib/act/operation/running.ts';
+import { applyObservation, saveObservation } from '../lib/act/run/update-state.ts';
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
-import { runCheck } from '../lib/cli/commands/check.ts';
+import { printHealth, type CheckArgs } from '../lib/cli/commands/check.ts';
+import { selectGuests } from '../lib/cli/select-guests.ts';
+import { withSession, type Session } from '../lib/cli/session.ts';
+import { decide } from '../lib/decide/decide.ts';
+import { observe } from '../lib/observe/observe.ts';
+import type { ExitCode } from '../lib/util/errors.ts';
 
 export const check = defineCommand({
   flags: (y) =>
@@ -13,5 +22,23 @@ export const check = defineCommand({
       })
       .example('$0 check', 'check all guests without counting failures')
       .example('$0 check dns --json', 'check one guest, and print JSON'),
-  run: (args, invocation) => runCheck(args, invocation),
+  run: (args, invocation) =>
+    withSession(args, invocation, { despiteIsolation: true }, (session) => poll(session, args)),
 });
+
+async function poll(session: Session, { names, cluster, count }: CheckArgs): Promise<ExitCode> {
+  const { inventory, apis, runtime, signal } = session;
+  const only = selectGuests(inventory, names, cluster);
+  const observation = await observe({ inventory, state: session.state.read(), apis, runtime, signal, only });
+  const state = await applyObservation(session, observation, { count, moving: busyGuests(session).moving });
+  saveObservation(session, observation, only);
+  const input = {
+    inventory,
+    observation,
+    state,
+    now: runtime.clock.now(),
+    busy: new Map(),
+    pendingCopies: [],
+  };
+  return printHealth(session, input, decide(input), only);
+}

@@ -1,6 +1,15 @@
+/** `proxwarden decide`: decides on each guest's newest poll, and saves the plan. */
+
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
-import { defineCommand } from '../lib/cli/command.ts';
-import { runDecide } from '../lib/cli/commands/decide.ts';
+import { defineCommand, type Invocation } from '../lib/cli/command.ts';
+import { decideEach, newestPolls, printPlan, type DecideArgs } from '../lib/cli/commands/decide.ts';
+import { stateDir } from '../lib/cli/directories.ts';
+import { openInventory } from '../lib/cli/open-inventory.ts';
+import { selectGuests } from '../lib/cli/select-guests.ts';
+import { makePlan, planHasActions } from '../lib/decide/plan.ts';
+import { openLatestState } from '../lib/state/local-record.ts';
+import { savePlan } from '../lib/state/plans.ts';
+import type { ExitCode } from '../lib/util/errors.ts';
 
 export const decideCommand = defineCommand({
   flags: (y) =>
@@ -13,5 +22,20 @@ export const decideCommand = defineCommand({
       })
       .example('$0 check --count; $0 decide --explain', 'check, count failures, and decide on the result')
       .example('$0 failover dns --plan 0123456789ab', 'execute exactly the plan that was printed'),
-  run: (args, invocation) => runDecide(args, invocation),
+  run: (args, invocation) => decideAndSave(args, invocation),
 });
+
+async function decideAndSave(args: DecideArgs, invocation: Invocation): Promise<ExitCode> {
+  const { runtime } = invocation;
+  const inventory = await openInventory(args, invocation);
+  const state = openLatestState(stateDir(args, invocation), runtime);
+  const now = runtime.clock.now();
+  const inputs = newestPolls(
+    { inventory, state, runtime },
+    selectGuests(inventory, args.names, args.cluster),
+  );
+  const decisions = decideEach(inputs);
+  const plan = makePlan(inventory, decisions, now);
+  if (planHasActions(plan)) savePlan(state.local, plan, now);
+  return printPlan(args, invocation, { inputs, decisions, plan, state: state.read(), now });
+}

@@ -1,6 +1,35 @@
+/** `proxwarden failover`: executes a plan, recovers a node, resumes an operation, or moves the named guests. */
+
+import { takeOverOperation } from '../lib/act/failover/execute.ts';
+import { hostBootTime } from '../lib/act/fence/marker-rule.ts';
+import { refuseBusyMove } from '../lib/act/operation/own-backup.ts';
+import { resumeStoppedMoves } from '../lib/act/run/await-starts.ts';
+import { decideRequest, decideRequests, findGuestsDownOn } from '../lib/act/run/request.ts';
 import { commonFlags, dryRunFlag, requesterFlags, yesFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
-import { FOR_ONE, runFailover } from '../lib/cli/commands/failover.ts';
+import {
+  FOR_ONE,
+  printNothingDown,
+  printWouldResume,
+  requestOf,
+  requireRunning,
+  withFailoverSession,
+  withSharedSession,
+  type Failover,
+} from '../lib/cli/commands/failover.ts';
+import { confirmAlone, refuseOnOutdatedNode, startsAfterLowering } from '../lib/cli/move/confirm-alone.ts';
+import { decideWithConfirmation } from '../lib/cli/move/confirm-off.ts';
+import { moveSeveral } from '../lib/cli/move/move-several.ts';
+import { finishAndPrint, moveGuest } from '../lib/cli/move/move.ts';
+import { executePlan, saveDryRunPlan } from '../lib/cli/move/saved-plans.ts';
+import { requireGuest } from '../lib/cli/select-guests.ts';
+import type { Session } from '../lib/cli/session.ts';
+import { printErr, printOut, printWarnings } from '../lib/cli/terminal/print.ts';
+import { resolveNodeKey } from '../lib/decide/begin-suspension.ts';
+import { hasRebooted } from '../lib/decide/lone-node.ts';
+import { parseNodeKey } from '../lib/model/cluster/node-key.ts';
+import type { ProtectedGuest } from '../lib/model/inventory/inventory.ts';
+import type { ExitCode } from '../lib/util/errors.ts';
 
 export const failover = defineCommand({
   flags: (y) =>
@@ -87,5 +116,87 @@ export const failover = defineCommand({
         '$0 failover dns --backup latest --accept-data-loss 26h',
         'use a backup that is older than `maxAge` allows',
       ),
-  run: (args, invocation) => runFailover(args, invocation),
+  run: (given, invocation) =>
+    withFailoverSession(given, invocation, (session, args) => {
+      if (args.plan !== undefined)
+        return executePlan(session, { ...args, plan: args.plan, command: 'failover' });
+      if (args.node !== undefined) return recoverNode(session, args, args.node);
+      const guests = args.names.map((name) => requireGuest(session.inventory, name));
+      const [guest, second] = guests;
+      if (guest === undefined || second !== undefined) return moveAll(session, args, guests);
+      return args.resume === undefined
+        ? moveOne(session, args, guest)
+        : resume(session, args, guest, args.resume);
+    }),
 });
+
+async function recoverNode(session: Session, args: Failover, node: string): Promise<ExitCode> {
+  if (session.isolation === null) await refuseOnOutdatedNode(session);
+  const place = resolveNodeKey(session.inventory, session.state.read(), node);
+  if (session.isolation === null) return moveGuestsOf(session, args, place);
+  // This is the last of two nodes, which must regain quorum first.
+  const hasBooted = hasRebooted(session.state.read(), await hostBootTime(session.runtime));
+  const isAgreed = await confirmAlone(session, place, args);
+  if (args.dryRun) return moveGuestsOf(session, args, place);
+  const code = await withSharedSession(session, args, async (shared) => {
+    await resumeStoppedMoves(shared);
+    return moveGuestsOf(shared, { ...args, confirmOff: place, yes: args.yes || isAgreed }, place);
+  });
+  for (const line of await startsAfterLowering(session, hasBooted))
+    (args.json ? printErr : printOut)(session.invocation.io, line);
+  return code;
+}
+
+async function moveGuestsOf(session: Session, args: Failover, place: string): Promise<ExitCode> {
+  const { guests, skipped } = await findGuestsDownOn(session, parseNodeKey(place));
+  printWarnings(session.invocation.io, skipped);
+  return guests.length > 0
+    ? moveAll(session, args, guests, place)
+    : printNothingDown(session, place, skipped);
+}
+
+/** `node`: the failed node whose guests these are. */
+async function moveAll(
+  session: Session,
+  args: Failover,
+  guests: readonly ProtectedGuest[],
+  node?: string,
+): Promise<ExitCode> {
+  const wishes = guests.map((guest) => [guest, requestOf(args, guest)] as const);
+  const { decisions, isAgreed, confirms } = await decideWithConfirmation(
+    session,
+    args,
+    (context, assumedOff) => decideRequests(context, wishes, assumedOff),
+  );
+  const requests = wishes.map(([, request]) => request);
+  // No plan can be executed without quorum.
+  const plan =
+    args.dryRun && session.isolation === null
+      ? saveDryRunPlan(session, decisions, requests, { confirms, node })
+      : null;
+  return moveSeveral(session, { decisions, plan, requests }, { ...args, yes: args.yes || isAgreed });
+}
+
+async function moveOne(session: Session, args: Failover, guest: ProtectedGuest): Promise<ExitCode> {
+  refuseBusyMove(session, guest.name, { isPlanned: args.planned === true });
+  const request = requestOf(args, guest);
+  const { decisions, confirms } = await decideWithConfirmation(session, args, async (context, assumedOff) => [
+    await decideRequest(context, guest, request, assumedOff),
+  ]);
+  const [decision] = decisions;
+  if (decision === undefined) throw new Error('bug: a request has no decision');
+  const plan = args.dryRun ? saveDryRunPlan(session, decisions, [request], { confirms }) : null;
+  return moveGuest(session, { guest, decision, plan }, args);
+}
+
+async function resume(
+  session: Session,
+  args: Failover,
+  guest: ProtectedGuest,
+  id: string,
+): Promise<ExitCode> {
+  const op = requireRunning(session, guest, id);
+  if (args.dryRun) return printWouldResume(session, op);
+  await takeOverOperation(session, op);
+  return finishAndPrint(session, op, args.json);
+}

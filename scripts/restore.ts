@@ -1,6 +1,13 @@
+/** `proxwarden restore`: restores a backup to a node on request. */
+
+import { restoreManually } from '../lib/act/copy/restore/manual-restore.ts';
+import { planRestore } from '../lib/act/copy/restore/plan-manual-restore.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
-import { runRestore } from '../lib/cli/commands/restore.ts';
+import { printRestore, warnOfLosses, type RestoreArgs } from '../lib/cli/commands/restore.ts';
+import { requireGuest } from '../lib/cli/select-guests.ts';
+import { withSession, type Session } from '../lib/cli/session.ts';
+import { EXIT, type ExitCode } from '../lib/util/errors.ts';
 
 export const restore = defineCommand({
   flags: (y) =>
@@ -34,5 +41,15 @@ export const restore = defineCommand({
         describe: 'start it as the new current copy, if no other copy can be running',
       })
       .example('$0 restore dns --to pve2 --vmid 901', 'restore a stopped copy for inspection'),
-  run: (args, invocation) => runRestore(args, invocation),
+  run: (args, invocation) =>
+    withSession(args, invocation, { steps: true }, (session) => restoreGuest(session, args)),
 });
+
+async function restoreGuest(session: Session, args: RestoreArgs): Promise<ExitCode> {
+  const guest = requireGuest(session.inventory, args.name);
+  const plan = await planRestore(session, guest, args);
+  warnOfLosses(session, plan);
+  const result = args.dryRun ? null : await restoreManually(session, plan);
+  await printRestore(session, plan, args, result);
+  return args.dryRun ? EXIT.unhealthy : EXIT.ok;
+}

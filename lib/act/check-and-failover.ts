@@ -1,4 +1,4 @@
-/** The stages of a run of check-and-failover. cli/run/run-once.ts puts them in order. */
+/** The stages of a run of check-and-failover: check, decide, act. */
 
 import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
@@ -37,7 +37,7 @@ export interface RunOptions {
 }
 
 /** An observation, and the operations that were running before it was made. */
-interface Poll extends Omit<ReturnType<typeof busyGuests>, 'cut'> {
+export interface Poll extends Omit<ReturnType<typeof busyGuests>, 'cut'> {
   readonly observation: Observation;
 }
 

@@ -42,6 +42,11 @@ const LAB_SHARES = ['lib/model/runtime.ts', 'lib/model/cluster/local-node.ts', '
 const ENTRY = ['scripts/proxwarden.ts', 'scripts/commands.ts'];
 /** Enough for the flags of `init`, which has the most. */
 const SCRIPT_LINES = 125;
+/** The scripts that show their steps, in functions of at most STEP_LINES lines. */
+const WITH_STEPS = ['check', 'decide', 'backup', 'restore', 'failover', 'check-and-failover'].map(
+  (name) => `scripts/${name}.ts`,
+);
+const STEP_LINES = 30;
 
 interface Import {
   readonly from: string;
@@ -158,8 +163,22 @@ test('the script of a command imports only lib/ and the table of commands', () =
   );
 });
 
-test('the script of a command contains only its flags and one call', () => {
+test('the scripts of the toolkit show their steps in short functions', () => {
+  for (const file of WITH_STEPS) {
+    const functions = readFileSync(file, 'utf8').match(/^(?:(?:async )?function | {2}run: ).*?^\}/gms) ?? [];
+    assert.ok(functions.length > 1, `${file} shows no steps`);
+    const long = functions.map((text) => text.split('\n')).filter((lines) => lines.length > STEP_LINES);
+    assert.deepEqual(
+      long.map(([first]) => first),
+      [],
+      file,
+    );
+  }
+});
+
+test('the script of any other command contains only its flags and one call', () => {
   const withLogic = COMMAND_SCRIPTS.filter((file) => {
+    if (WITH_STEPS.includes(file)) return false;
     const text = readFileSync(file, 'utf8');
     const declarations = text.match(/^(?:export|const|let|function|async|class)\b/gm) ?? [];
     const isOneCall = /^ {2}run: (?:async )?\(\w+, \w+\) =>\s+run\w+\(/m.test(text);

@@ -1,18 +1,11 @@
-/** `proxwarden backup`: creates, lists, prunes and protects backups. */
+/** Checks the arguments of `proxwarden backup`, and prints its results. */
 
 import { listGuestBackups, listingNode } from '../../act/backup/list.ts';
-import { backUpNow, describeBackup } from '../../act/backup/manual-backup.ts';
-import { planPrune, pruneNow } from '../../act/backup/prune.ts';
-import { setProtection } from '../../act/operation/read-back.ts';
-import { quorateApi } from '../../act/operation/steps.ts';
-import { chooseBackup } from '../../decide/backups/choose.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import {
-  backupRow,
   backupTable,
-  pruneRow,
   protectedLines,
   pruneTable,
   recentRows,
@@ -23,15 +16,14 @@ import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.
 import { formatSize } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { forEachGuest } from '../each-guest.ts';
 import { guestsOfThisInstance } from '../instances.ts';
 import { requireGuest } from '../select-guests.ts';
-import { withSession, type Session } from '../session.ts';
-import { printOut, printResult, printPreviews } from '../terminal/print.ts';
+import type { Session } from '../session.ts';
+import { printOut, printResult } from '../terminal/print.ts';
 
-const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];
+const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'] as const;
 
-interface BackupArgs extends CommonArgs {
+export interface BackupArgs extends CommonArgs {
   readonly dryRun: boolean;
   readonly action: string;
   readonly names: readonly string[];
@@ -39,124 +31,109 @@ interface BackupArgs extends CommonArgs {
   readonly all: boolean;
 }
 
-export async function runBackup(args: BackupArgs, invocation: Invocation): Promise<ExitCode> {
-  const isAction = ACTIONS.includes(args.action);
-  const action = isAction ? args.action : 'create';
-  const names = isAction ? args.names : [args.action, ...args.names];
-  return withSession(args, invocation, { steps: true }, async (session) => {
-    const guests =
-      names.length === 0
-        ? Object.values(session.inventory.guests).filter((c) => c.mode !== 'off')
-        : names.map((n) => requireGuest(session.inventory, n));
-    if (args.all && action !== 'prune' && action !== 'list')
-      throw new InputError('--all applies only to `backup list` and `backup prune`');
-    if (action === 'list') return list(session, guests, args.all);
-    const own = (): ProtectedGuest[] => (names.length === 0 ? guestsOfThisInstance(session, guests) : guests);
-    if (action === 'prune') return prune(session, names.length > 0, own(), args);
-    if (action === 'create') return (args.dryRun ? preview : create)(session, own());
-    const [guest] = guests;
-    if (guest === undefined || guests.length !== 1 || args.volid === undefined)
-      throw new InputError(
-        `specify one guest and one backup: \`proxwarden backup ${action} NAME --volid VOLID\``,
-      );
-    const found = await listGuestBackups(session, guest, { all: false, requested: args.volid });
-    const { cluster } = found.current;
-    if (!found.backups.some((b) => b.volid === args.volid))
-      throw new FailedError(
-        `backup ${args.volid} of ${guest.name} not found on ${[...found.nodes.keys()].join(' or ')}`,
-      );
-    const [node, storage] = [listingNode(found, args.volid), storageOf(args.volid)];
-    const api = await quorateApi(session, cluster);
-    if (!args.dryRun)
-      await setProtection(session, api, { node, storage, volid: args.volid }, action === 'protect');
-    printResult(invocation.io, {
-      json: { container: guest.name, volid: args.volid, action, dryRun: args.dryRun },
-      text: args.dryRun ? `would ${action} ${args.volid}` : `${args.volid} is now ${action}ed`,
-    });
-    return EXIT.ok;
-  });
-}
-
-function preview(session: Session, guests: readonly ProtectedGuest[]): Promise<ExitCode> {
-  return forEachGuest(
-    session,
-    guests,
-    async (guest) => ({ container: guest.name, text: await describeBackup(session, guest) }),
-    (previews) => {
-      printPreviews(session.invocation.io, previews);
-      return EXIT.ok;
-    },
-  );
-}
-
-function create(session: Session, guests: readonly ProtectedGuest[]): Promise<ExitCode> {
-  const { io } = session.invocation;
-  return forEachGuest(
-    session,
-    guests,
-    async (guest) => ({ container: guest.name, volid: await backUpNow(session, guest) }),
-    (made) => {
-      // A terminal has already shown each result.
-      printResult(io, {
-        json: made,
-        text: io.tty ? [] : made.map(({ container, volid }) => `${container}: ${volid}`),
-      });
-      return EXIT.ok;
-    },
-  );
-}
-
-function list(session: Session, guests: readonly ProtectedGuest[], all: boolean): Promise<ExitCode> {
-  const { io } = session.invocation;
-  const now = session.runtime.clock.now();
-  const rowsOf = async (guest: ProtectedGuest): Promise<BackupRow[]> => {
-    const { backups, current, macs } = await listGuestBackups(session, guest, { despiteOutage: true, all });
-    const rules = { guest, current, macs };
-    const choice = chooseBackup(backups, { ...rules, now });
-    return backups.map((b) => backupRow(b, rules, choice));
-  };
-  return forEachGuest(session, guests, rowsOf, (results) => {
-    const rows = results.flat();
-    const shown = all ? rows : recentRows(rows, (row) => row.use || row.protected);
-    io.out(session.args.json ? toJson(rows) : backupTable(shown, now, io.columns));
-    if (!session.args.json && shown.length < rows.length)
-      printOut(io, `Showing ${shown.length} of ${rows.length} backups. Add --all to show the older ones.`);
-    return EXIT.ok;
-  });
-}
-
-interface Pruned {
+export interface Pruned {
   readonly rows: readonly PruneRow[];
   readonly removed: readonly string[];
   readonly failures: readonly string[];
 }
 
-function prune(
+/** The action may be omitted before the names. Without names, it applies to all guests. */
+export function selectAction(
   session: Session,
-  named: boolean,
-  guests: readonly ProtectedGuest[],
-  { all, dryRun }: BackupArgs,
-): Promise<ExitCode> {
+  args: BackupArgs,
+): { readonly action: (typeof ACTIONS)[number]; readonly guests: readonly ProtectedGuest[] } {
+  const given = ACTIONS.find((each) => each === args.action);
+  const action = given ?? 'create';
+  const names = given === undefined ? [args.action, ...args.names] : args.names;
+  const isNamed = names.length > 0;
+  const all = isNamed
+    ? names.map((name) => requireGuest(session.inventory, name))
+    : Object.values(session.inventory.guests).filter(({ mode }) => mode !== 'off');
+  if (args.all && action !== 'prune' && action !== 'list')
+    throw new InputError('--all applies only to `backup list` and `backup prune`');
+  if (action !== 'create' && action !== 'prune') return { action, guests: all };
+  const own = isNamed ? all : guestsOfThisInstance(session, all);
+  return { action, guests: action === 'prune' ? withRetention(own, isNamed) : own };
+}
+
+function withRetention(guests: readonly ProtectedGuest[], isNamed: boolean): ProtectedGuest[] {
   const without = guests.filter((c) => c.backup.keep === null).map((c) => c.name);
-  if (without.length > 0 && (named || without.length === guests.length))
+  if (without.length > 0 && (isNamed || without.length === guests.length))
     throw new InputError(`nothing was pruned because backup.keep is not set for ${without.join(', ')}`, {
       hint: 'add backup: { keep: 3 } or { keep: { last: 3, daily: 7, weekly: 4 } }',
     });
-  const pruneGuest = async (guest: ProtectedGuest): Promise<Pruned> => {
-    const { keep } = guest.backup;
-    const found = await listGuestBackups(session, guest, { all, own: true });
-    const entries = keep === null ? [] : planPrune(session, guest, found, { keep, all });
-    const result = dryRun ? { removed: [], failures: [] } : await pruneNow(session, guest, found, entries);
-    return { ...result, rows: entries.map((entry) => pruneRow(guest.name, entry)) };
+  return guests.filter(({ name }) => !without.includes(name));
+}
+
+/** Finds the one backup that `protect` or `unprotect` names. */
+export async function requireBackup(
+  session: Session,
+  [guest, second]: readonly ProtectedGuest[],
+  { action, volid }: BackupArgs,
+): Promise<{
+  readonly container: string;
+  readonly cluster: string;
+  readonly node: string;
+  readonly storage: string;
+  readonly volid: string;
+}> {
+  if (guest === undefined || second !== undefined || volid === undefined)
+    throw new InputError(
+      `specify one guest and one backup: \`proxwarden backup ${action} NAME --volid VOLID\``,
+    );
+  const found = await listGuestBackups(session, guest, { all: false, requested: volid });
+  if (!found.backups.some((b) => b.volid === volid))
+    throw new FailedError(
+      `backup ${volid} of ${guest.name} not found on ${[...found.nodes.keys()].join(' or ')}`,
+    );
+  return {
+    container: guest.name,
+    cluster: found.current.cluster,
+    node: listingNode(found, volid),
+    storage: storageOf(volid),
+    volid,
   };
-  const withRetention = guests.filter(({ name }) => !without.includes(name));
-  return forEachGuest(session, withRetention, pruneGuest, (results) =>
-    printPruned(session.invocation, results, dryRun),
-  );
+}
+
+export function printProtection(
+  { io }: Invocation,
+  { container, volid }: { readonly container: string; readonly volid: string },
+  { action, dryRun }: BackupArgs,
+): ExitCode {
+  printResult(io, {
+    json: { container, volid, action, dryRun },
+    text: dryRun ? `would ${action} ${volid}` : `${volid} is now ${action}ed`,
+  });
+  return EXIT.ok;
+}
+
+export function printCreated(
+  { io }: Invocation,
+  made: readonly { readonly container: string; readonly volid: string }[],
+): ExitCode {
+  // A terminal has already shown each result.
+  printResult(io, {
+    json: made,
+    text: io.tty ? [] : made.map(({ container, volid }) => `${container}: ${volid}`),
+  });
+  return EXIT.ok;
+}
+
+export function printBackups(
+  { io }: Invocation,
+  rows: readonly BackupRow[],
+  { all, json }: BackupArgs,
+  now: number,
+): ExitCode {
+  const shown = all ? rows : recentRows(rows, (row) => row.use || row.protected);
+  io.out(json ? toJson(rows) : backupTable(shown, now, io.columns));
+  if (!json && shown.length < rows.length)
+    printOut(io, `Showing ${shown.length} of ${rows.length} backups. Add --all to show the older ones.`);
+  return EXIT.ok;
 }
 
 /** Throws FailedError if a backup could not be removed. */
-function printPruned({ io }: Invocation, results: readonly Pruned[], dryRun: boolean): ExitCode {
+export function printPruned({ io }: Invocation, results: readonly Pruned[], dryRun: boolean): ExitCode {
   const rows = results.flatMap((result) => result.rows);
   const removed = results.flatMap((result) => result.removed);
   const failures = results.flatMap((result) => result.failures);

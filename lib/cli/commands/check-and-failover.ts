@@ -1,5 +1,6 @@
 /** `proxwarden check-and-failover`: performs one run or a series of runs, and reports the results. */
 
+import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState, exitCodeOf } from '../../act/exit-code.ts';
 import { pollInterim } from '../../act/run/interim-poll.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
@@ -27,7 +28,6 @@ import { watchConfirmations } from '../run/confirmations.ts';
 import { afterFailedRun, afterFinishedRun } from '../run/failed-run.ts';
 import { runWorker } from '../run/handover.ts';
 import { voteOnHeartbeat } from '../run/heartbeat-vote.ts';
-import type { HousekeepingTask } from '../run/housekeeping.ts';
 import { notifyNotPolling } from '../run/notify-not-polling.ts';
 import { QuickPoller } from '../run/quick-poll.ts';
 import {
@@ -37,7 +37,7 @@ import {
   scheduleFromIntervals,
   type RepeatSchedule,
 } from '../run/repeat.ts';
-import { runOnce } from '../run/run-once.ts';
+import { openRun, type Run } from '../run/run-once.ts';
 import { onlyTurn, type IterationResult, type Turn } from '../run/series.ts';
 import { withSavedAddresses } from '../saved-addresses.ts';
 import { selectGuests } from '../select-guests.ts';
@@ -57,15 +57,13 @@ interface RunArgs extends CommonArgs {
   readonly changesOnly: boolean | undefined;
 }
 
-export async function runCheckAndFailover(
-  args: RunArgs,
-  given: Invocation,
-  tasks: readonly HousekeepingTask[],
-): Promise<ExitCode> {
+type RunOnce = (run: Run) => Promise<RunResult>;
+
+export async function runOnSchedule(args: RunArgs, given: Invocation, runOnce: RunOnce): Promise<ExitCode> {
   if (args.worker === true) return runWorker(args, given);
   const invocation = { ...given, runtime: withSavedAddresses(given.runtime, runDirsOf(args, given).state) };
   try {
-    return await pollAndReport(args, invocation, tasks);
+    return await pollAndReport(args, invocation, runOnce);
   } catch (error) {
     if (error instanceof InventoryError && !args.dryRun)
       printWarnings(given.io, await notifyNotPolling(error, runDirsOf(args, given), invocation));
@@ -76,11 +74,7 @@ export async function runCheckAndFailover(
 /**
  * Performs one or more runs. They may fall back to the last valid inventory, but an invalid one still ends in an error.
  */
-async function pollAndReport(
-  args: RunArgs,
-  given: Invocation,
-  tasks: readonly HousekeepingTask[],
-): Promise<ExitCode> {
+async function pollAndReport(args: RunArgs, given: Invocation, runOnce: RunOnce): Promise<ExitCode> {
   const pace =
     args.for !== undefined && args.every === undefined
       ? scheduleFromIntervals(args.for, (await openEffectiveInventory(args, given)).inventory)
@@ -115,7 +109,7 @@ async function pollAndReport(
         });
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
-      const run = runAndPrint(session, args, tasks, { pace, quickPolls, changes, turn });
+      const run = runAndPrint(session, args, runOnce, { pace, quickPolls, changes, turn });
       if (session.broken === null) return run;
       log.push(session.broken.message);
       const over = await run.catch(async (error: unknown): Promise<IterationResult> => {
@@ -194,7 +188,7 @@ function tooOften({ inventory }: Session, { everyMs }: RepeatSchedule): string[]
 async function runAndPrint(
   session: Session,
   args: RunArgs,
-  tasks: readonly HousekeepingTask[],
+  runOnce: RunOnce,
   {
     pace,
     quickPolls,
@@ -212,7 +206,8 @@ async function runAndPrint(
   const only = selectGuests(session.inventory, args.names, args.cluster);
   const { dryRun, detach } = args;
   const isConfirmed = watchConfirmations(session.state);
-  const result = await runOnce(session, { dryRun, detach, only, everyMs: pace?.everyMs, turn }, tasks);
+  const started = openRun(session, { dryRun, detach, only, everyMs: pace?.everyMs, turn });
+  const result = await runOnce(started);
   if (isFull(args)) await afterFinishedRun(session);
   const now = session.runtime.clock.now();
   const rows = statusRows(session.inventory, result.state, result.observation, [], now).filter(
@@ -225,7 +220,7 @@ async function runAndPrint(
     .filter((c) => c.mode === 'protect' && c.failover.auto)
     .flatMap((c) => rarePollingProblem(c, result.state.recentRuns) ?? []);
   const code = session.isolation === null ? exitCodeOf(result) : EXIT.inconclusive;
-  const hasActed = result.outcomes.length > 0 || result.hasHandedOver;
+  const hasActed = result.outcomes.length > 0 || started.operations.setAside.length > 0;
   const isSilent = args.quiet && code === EXIT.ok && !hasActed && session.broken === null;
   if (!isSilent)
     printWarnings(invocation.io, [

@@ -1,78 +1,65 @@
-/** `proxwarden check`: polls once and prints each guest's health. */
+/** Prints the result of `proxwarden check`. */
 
 import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
 import { busyGuests } from '../../act/operation/running.ts';
-import { applyObservation, saveObservation } from '../../act/run/update-state.ts';
 import { runningTwice } from '../../decide/copies/old-copies.ts';
-import { decide } from '../../decide/decide.ts';
+import type { DecideInput } from '../../decide/decision-input.ts';
 import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
-import { observe } from '../../observe/observe.ts';
+import type { Decision } from '../../model/decision.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { statusList, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
-import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { selectGuests } from '../select-guests.ts';
-import { withSession } from '../session.ts';
+import type { Session } from '../session.ts';
 import { printWarnings } from '../terminal/print.ts';
 
-interface CheckArgs extends CommonArgs {
+export interface CheckArgs extends CommonArgs {
   readonly names: readonly string[];
   readonly cluster: string | undefined;
   readonly count: boolean;
 }
 
-export async function runCheck(args: CheckArgs, invocation: Invocation): Promise<ExitCode> {
-  return withSession(args, invocation, { despiteIsolation: true }, async (session) => {
-    const { inventory, state, apis, runtime, signal } = session;
-    const only = selectGuests(inventory, args.names, args.cluster);
-    const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, only });
-    const folded = await applyObservation(session, observation, {
-      count: args.count,
-      moving: busyGuests(session).moving,
-    });
-    saveObservation(session, observation, only);
-    const now = runtime.clock.now();
-    const decisions = decide({
-      inventory,
-      observation,
-      state: folded,
-      now,
-      busy: new Map(),
-      pendingCopies: [],
-    }).filter((d) => only?.has(d.container) ?? true);
-    // The table shows the health from this poll, whether or not it was counted.
-    const shown = structuredClone(folded);
-    for (const d of decisions) {
-      const record = shown.containers[d.container];
-      if (record !== undefined) record.verdict = d.verdict;
-    }
-    const { cut } = busyGuests(session);
-    const rows = statusRows(inventory, shown, observation, cut, now).filter(
-      (r) => only?.has(r.container) ?? true,
-    );
-    const poll = { inventory, observation, state: folded };
-    const twice = runningTwice(poll);
-    const problems = [...twice.values(), ...viewProblems(poll)];
-    const endpoints = endpointProblems(observation);
-    invocation.io.out(
-      args.json
-        ? toJson({
-            at: observation.at,
-            paused: folded.paused,
-            containers: rows,
-            canaries: observation.canaries,
-            probes: observation.probes,
-            problems,
-            endpoints,
-          })
-        : statusList(rows, invocation.io.columns),
-    );
-    printWarnings(invocation.io, [...pauseLines(folded, now), ...problems, ...endpoints]);
-    const verdicts = twice.size > 0 ? EXIT.unhealthy : verdictExitCode(decisions);
-    const code =
-      verdicts === EXIT.ok && guestsInErrorState(folded, decisions).length > 0 ? EXIT.blocked : verdicts;
-    return code === EXIT.ok && problems.length > 0 ? EXIT.inconclusive : code;
-  });
+/** `input.state` includes this poll. `only`: the guests that were checked. */
+export function printHealth(
+  session: Session,
+  input: DecideInput,
+  all: readonly Decision[],
+  only: ReadonlySet<string> | undefined,
+): ExitCode {
+  const { args, invocation } = session;
+  const { inventory, observation, state: folded, now } = input;
+  const decisions = all.filter((d) => only?.has(d.container) ?? true);
+  // The table shows the health from this poll, whether or not it was counted.
+  const shown = structuredClone(folded);
+  for (const d of decisions) {
+    const record = shown.containers[d.container];
+    if (record !== undefined) record.verdict = d.verdict;
+  }
+  const { cut } = busyGuests(session);
+  const rows = statusRows(inventory, shown, observation, cut, now).filter(
+    (r) => only?.has(r.container) ?? true,
+  );
+  const poll = { inventory, observation, state: folded };
+  const twice = runningTwice(poll);
+  const problems = [...twice.values(), ...viewProblems(poll)];
+  const endpoints = endpointProblems(observation);
+  invocation.io.out(
+    args.json
+      ? toJson({
+          at: observation.at,
+          paused: folded.paused,
+          containers: rows,
+          canaries: observation.canaries,
+          probes: observation.probes,
+          problems,
+          endpoints,
+        })
+      : statusList(rows, invocation.io.columns),
+  );
+  printWarnings(invocation.io, [...pauseLines(folded, now), ...problems, ...endpoints]);
+  const verdicts = twice.size > 0 ? EXIT.unhealthy : verdictExitCode(decisions);
+  const code =
+    verdicts === EXIT.ok && guestsInErrorState(folded, decisions).length > 0 ? EXIT.blocked : verdicts;
+  return code === EXIT.ok && problems.length > 0 ? EXIT.inconclusive : code;
 }

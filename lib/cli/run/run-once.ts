@@ -1,15 +1,13 @@
-/** One run of check-and-failover. */
+/** The steps of one run, which scripts/check-and-failover.ts puts in order. */
 
 import {
-  actOnDecisions,
   checkGuests,
-  decideOnGuests,
-  resultOf,
   type DecidedPoll,
+  type Poll,
   type RunOptions,
   type RunResult,
 } from '../../act/check-and-failover.ts';
-import { trackOperations, whileResuming } from '../../act/run/operations.ts';
+import { trackOperations, whileResuming, type RunOperations } from '../../act/run/operations.ts';
 import { isQueued } from '../../decide/gate.ts';
 import { internalProblem } from '../../decide/view-problems.ts';
 import { watchForRepair } from '../../state/lone-record.ts';
@@ -24,50 +22,76 @@ import { settleWithCluster } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { handOver, waitForTakeOver } from './handover.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
-import { runIsolated } from './run-isolated.ts';
 import type { Turn } from './series.ts';
 
 /** Alerts wait this long for the housekeeping, so that its findings usually share their message. */
 const ALERT_WAIT_MS = 2_000;
 
-/** Checks the services and the cluster, decides, acts and notifies. Rejects only if there is no result at all. */
-export async function runOnce(
-  session: Session,
-  options: RunOptions & { readonly turn: Turn },
-  tasks: readonly HousekeepingTask[],
-): Promise<RunResult & { readonly hasHandedOver: boolean }> {
-  const { turn } = options;
-  const operations = trackOperations(session, options.detach);
-  const poll = async ({ count }: { readonly count: boolean }): Promise<DecidedPoll> => {
-    const wasReplaced = watchForRepair(session.state);
-    let checked = await checkGuests(session, options, count);
-    // The config database was replaced during that poll, so its findings would be false, and their advice harmful.
-    if (!options.dryRun && wasReplaced()) {
-      await settleWithCluster(session);
-      checked = await checkGuests(session, options, false);
-    }
-    const decided = await decideOnGuests(session, options, checked);
-    if (!options.dryRun) await actOnDecisions(session, decided, operations.execute);
-    return decided;
-  };
-  if (options.dryRun)
-    return { ...resultOf(session, await poll({ count: false }), operations), hasHandedOver: false };
-  if (session.isolation !== null)
-    return { ...(await runIsolated(session, session.isolation, options, tasks)), hasHandedOver: false };
+export interface Run {
+  readonly session: Session;
+  readonly options: RunOptions & { readonly turn: Turn };
+  readonly operations: RunOperations;
+  /** The errors after which the run has continued. */
+  readonly errors: string[];
+}
 
-  const errors = await prepare(session);
+export function openRun(session: Session, options: Run['options']): Run {
+  return { session, options, operations: trackOperations(session, options.detach), errors: [] };
+}
+
+/** Queues the notices that need no poll. Throws if this host may not write the state. */
+export async function prepare({ session, errors }: Run): Promise<void> {
+  const { inventory, operations, notifier, runtime, state, signal } = session;
+  recoverOperationNotices(session, operations.recent().operations);
+  errors.push(...(await sendInventoryAlerts(session, inventoryAlerts(inventory, hostOf(runtime)))));
+  if (session.broken !== null) void notifier.flush(signal);
+  // Without quorum another host must act.
+  state.assertWritable();
+}
+
+/** Resumes the interrupted operations beside `poll`, and waits for both. */
+export function resumeBeside(
+  { session, options, operations }: Run,
+  poll: () => Promise<DecidedPoll>,
+): Promise<DecidedPoll> {
   // A lease names only the process, so it does not keep this run from taking an operation of the earlier one.
   const resumable = session.operations
     .running()
-    .filter((op) => !(turn.overlaps && session.operations.hasOwner(op)));
-  const counted = await whileResuming(session, resumable, operations.execute, () => poll({ count: true }));
-  // Guests that were queued behind a resumed operation do not wait for the next run, which may be a long time away.
-  const hasQueueMoved = operations.outcomes.length > 0 && counted.decisions.some(isQueued);
-  const result = resultOf(session, hasQueueMoved ? await poll({ count: false }) : counted, operations);
-  errors.push(...(await handOver(session, operations.setAside, result.decisions)));
-  turn.markActed();
+    .filter((op) => !(options.turn.overlaps && session.operations.hasOwner(op)));
+  return whileResuming(session, resumable, operations.execute, poll);
+}
 
-  const isFull = options.only === undefined;
+/** Checks the services and the cluster. `count`: toward the failure thresholds. */
+export async function check({ session, options }: Run, count: boolean): Promise<Poll> {
+  const wasReplaced = watchForRepair(session.state);
+  const checked = await checkGuests(session, options, count);
+  if (options.dryRun || !wasReplaced()) return checked;
+  // The config database was replaced during that poll, so its findings would be false, and their advice harmful.
+  await settleWithCluster(session);
+  return checkGuests(session, options, false);
+}
+
+/** Guests that were queued behind a resumed operation must not wait for the next run, which may be a long time away. */
+export function hasQueueMoved({ operations }: Run, { decisions }: DecidedPoll): boolean {
+  return operations.outcomes.length > 0 && decisions.some(isQueued);
+}
+
+/** With --detach, passes the operations and the queue to a background process. The next run may then start. */
+export async function startBackgroundProcess(
+  { session, options, operations, errors }: Run,
+  { decisions }: RunResult,
+): Promise<void> {
+  errors.push(...(await handOver(session, operations.setAside, decisions)));
+  options.turn.markActed();
+}
+
+/** Sends the alerts and does the housekeeping. Returns the result with their errors. */
+export async function notifyAndKeepHouse(
+  { session, options: { only, turn }, operations, errors }: Run,
+  { result, counted }: { readonly result: RunResult; readonly counted: DecidedPoll },
+  tasks: readonly HousekeepingTask[],
+): Promise<RunResult> {
+  const isFull = only === undefined;
   const housekeeping = (): Promise<string[]> => keepHouse(session, tasks, { result, counted, isFull, turn });
   // A run that polls only some guests knows nothing about the alerts of the others.
   errors.push(...(await (isFull ? notifyAround(session, result, turn, housekeeping) : housekeeping())));
@@ -76,19 +100,7 @@ export async function runOnce(
     ...result,
     state: session.state.read(),
     problems: [...result.problems, ...[...new Set(errors)].map(internalProblem)],
-    hasHandedOver: operations.setAside.length > 0,
   };
-}
-
-/** Queues the notices that need no poll, and returns any errors. Throws if this host may not write the state. */
-async function prepare(session: Session): Promise<string[]> {
-  const { inventory, operations, notifier, runtime, state, signal } = session;
-  recoverOperationNotices(session, operations.recent().operations);
-  const errors = await sendInventoryAlerts(session, inventoryAlerts(inventory, hostOf(runtime)));
-  if (session.broken !== null) void notifier.flush(signal);
-  // Without quorum another host must act.
-  state.assertWritable();
-  return errors;
 }
 
 /** Sends the poll's alerts before the housekeeping, and its findings afterwards. Returns the errors of all three. */
