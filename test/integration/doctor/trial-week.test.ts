@@ -67,9 +67,10 @@ test('notifies once after a week, and init --auto enables only guests that passe
   const told: Event[] = [];
   const reporter = { report: (event: Event) => void told.push(event), end: () => Promise.resolve() };
   const look = async (): Promise<void> => {
-    await reportTrialWeek({ inventory, state, reporter, runtime: { clock } }, state.read());
+    await reportTrialWeek({ inventory, state, reporter, runtime: { clock } }, state.read(), { clusters: {} });
   };
-  await state.update(() => undefined);
+  const nodes = ['pve1', 'pve2', 'pve3'].map((name) => ({ name, ip: null }));
+  await state.update((s) => void (s.clusters['home'] = { at: 0, standalone: false, nodes }));
   await assert.rejects(enableAutoFailover(inventory, context), (error) => {
     assert.ok(
       error instanceof InputError && /web, db and own have not passed a test restore/.test(error.message),

@@ -76,7 +76,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
   });
   await announceNewGuests(session, result);
-  if (isComplete) await reportTrialWeek(session, after);
+  if (isComplete) await reportTrialWeek(session, after, examined.facts);
 }
 
 /** The diagnosis, or why there is none. */

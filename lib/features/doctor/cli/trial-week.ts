@@ -9,6 +9,8 @@ import type { State } from '../../../model/state/state.ts';
 import { readDrillResults } from '../../../state/drill-results.ts';
 import { readRegularText } from '../../../util/read-file.ts';
 import { WEEK_MS } from '../../../util/units.ts';
+import type { DoctorFacts } from '../decide/facts.ts';
+import { mayFailOverUnattended } from '../decide/unattended.ts';
 import { trialText } from '../tell/trial-week.ts';
 
 /** The key in the state. Its value is the time when monitoring started, and `REPORTED` once the report is sent. */
@@ -42,6 +44,7 @@ export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: str
 export async function reportTrialWeek(
   { inventory, runtime, state, reporter }: TrialContext,
   before: State,
+  facts: Pick<DoctorFacts, 'clusters' | 'journals'>,
 ): Promise<void> {
   // In a mutual pair, each instance has recorded the outages of its own guests.
   const guests = manualFailoverGuests(inventory).filter(
@@ -55,6 +58,11 @@ export async function reportTrialWeek(
     return;
   }
   if (now - Number(since) < WEEK_MS) return;
+  const unattended = Object.values(inventory.clusters).filter((cluster) => {
+    const { standalone = false, nodes = [] } = before.clusters[cluster.name] ?? {};
+    const layout = { ...facts.clusters[cluster.name], standalone, nodes: nodes.map(({ name }) => name) };
+    return mayFailOverUnattended(cluster, layout);
+  });
   reporter.report({
     kind: 'note',
     level: 'info',
@@ -62,6 +70,8 @@ export async function reportTrialWeek(
     title: 'ProxWarden has monitored your guests for a week',
     text: trialText({
       events: recordedEvents(state.local).events,
+      journals: facts.journals ?? [],
+      unattended: new Set(unattended.map(({ name }) => name)),
       guests,
       tested: eligibleForAuto(guests, state.dir),
       ifNodeDies: before.ahead?.ifNodeDies ?? {},
