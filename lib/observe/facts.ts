@@ -24,6 +24,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   outdated: 'fact',
   silentConfigs: 'fact',
   hasQdevice: 'fact',
+  earlierSigns: 'fact',
   cluster: 'evidence',
   at: 'evidence',
   endpoints: 'evidence',

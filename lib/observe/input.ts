@@ -26,6 +26,11 @@ export interface ObserveInput {
   readonly suspects?: readonly { readonly cluster: string; readonly node: string }[] | undefined;
   /** false: skips backups, which take a while to read. Default true. */
   readonly backups?: boolean | undefined;
+  /**
+   * Reads only what a start needs. `stop`: a copy is still running, and the observation shows whether the start
+   * after its stop would be too slow.
+   */
+  readonly before?: 'start' | 'stop' | undefined;
   /** A backup (volid) that the operator has requested. It is read regardless of which copy it belongs to. */
   readonly requestedBackup?: string | undefined;
   /** The backup that the current copy was restored from is read too, because the copy's own may not restore. */

@@ -1,14 +1,15 @@
 /** Repeats the reads of an observation that have become too old for a proof. Read-only. */
 
 import { assess } from '../decide/decide.ts';
-import { isFresh } from '../decide/proof/evidence.ts';
+import { readTimeOf, showsSignOfLife } from '../decide/nodes/unreachable-since.ts';
+import { MAX_READ_AGE_MS } from '../decide/proof/evidence.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import { withReadings } from '../model/cluster/reading.ts';
 import { withFailedStorages } from './backups/storage-hosts.ts';
 import { repeatUnansweredChecks } from './checks/check-timeouts.ts';
 import { planDetailReads } from './cluster/detail-plan.ts';
-import { unresponsiveNodesOf, withPlannedGuests } from './cluster/detail-reads.ts';
-import { prefetchDetails } from './cluster/prefetch.ts';
+import { isPlainStart, unresponsiveNodesOf, withPlannedGuests } from './cluster/detail-reads.ts';
+import { prefetchDetails, rehearseStartReads, withReusedReads } from './cluster/prefetch.ts';
 import { readBootTimes } from './cluster/view-details.ts';
 import { mapViews, type ViewDeps } from './cluster/view.ts';
 import { withFacts } from './facts.ts';
@@ -18,6 +19,10 @@ import { pollCluster, runChecks, type ResolvedInput } from './poll.ts';
 /** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
 const REFRESH_AFTER_MS = 7_500;
 const EXTRA_REFRESHES = 3;
+/** A proof after the stop needs more reads. Unless the first round leaves this much time for them, they are tried out. */
+const REHEARSE_AFTER_MS = MAX_READ_AGE_MS / 2;
+/** The rest is a margin for the start. */
+const MAX_AGE_BEFORE_STOP_MS = 0.9 * MAX_READ_AGE_MS;
 
 /**
  * The third round of reads. While slow checks, plugs or archives were read, the first cluster and fence readings became
@@ -34,13 +39,22 @@ export async function withFreshEvidence(
     const quick = [...deps].filter(([name]) => (tookMs.get(name) ?? 0) <= REFRESH_AFTER_MS);
     return refresh(input, first, first, new Map(quick));
   }
-  const isSpoiled = ({ via, at }: ClusterView): boolean =>
-    via !== null && !isFresh(at, input.runtime.clock.now());
+  const ageOf = ({ clusters }: Observation): number =>
+    Math.max(
+      0,
+      ...Object.values(clusters).map(({ via, at }) =>
+        via === null ? 0 : Math.abs(input.runtime.clock.now() - at),
+      ),
+    );
+  const limitMs = input.before === 'stop' ? MAX_AGE_BEFORE_STOP_MS : MAX_READ_AGE_MS;
   let observation = await refresh(input, first, first, deps);
+  let bestMs = ageOf(observation);
   // One slow call spoils a proof, and its own reads are cheaper to repeat than the whole observation.
-  for (let left = EXTRA_REFRESHES; left > 0 && Object.values(observation.clusters).some(isSpoiled); left -= 1)
+  for (let left = EXTRA_REFRESHES; left > 0 && bestMs > limitMs; left -= 1) {
     observation = await refresh(input, observation, first, deps);
-  return observation;
+    bestMs = Math.min(bestMs, ageOf(observation));
+  }
+  return input.before === 'stop' && bestMs > limitMs ? { ...observation, tooSlowMs: bestMs } : observation;
 }
 
 /** The facts come from `first`, because a failed read of an earlier refresh may have lost a guest or a node. */
@@ -58,7 +72,7 @@ async function refresh(
     return (
       view !== undefined &&
       (view.via !== null || view.remembered !== undefined) &&
-      now - view.at > REFRESH_AFTER_MS
+      now - view.at > (input.before === 'stop' ? REHEARSE_AFTER_MS : REFRESH_AFTER_MS)
     );
   });
   if (aged.length === 0) return observation;
@@ -70,16 +84,19 @@ async function refresh(
       isForAction ? prefetchDetails(d, observation.clusters[name]?.details ?? []) : d,
     ]),
   );
+  const reuse = { names: input.focus ?? new Set<string>(), isPlain: isPlainStart(input, observation) };
   const [probes, { clusters }] = await Promise.all([
     isForAction && stale.size > 0
       ? repeatUnansweredChecks(observation.probes, inventory.guests, { runtime, signal, timeouts })
       : observation.probes,
     mapViews(observation, stale, async (before, d) => {
       const unresponsive = unresponsiveNodesOf(before, troubled);
+      const lean = isForAction ? withReusedReads(prefetched.get(before.cluster) ?? d, before, reuse) : d;
       const [view, read, bootTimes] = await Promise.all([
-        pollCluster(d, input),
+        pollCluster(lean, input),
         readFences(before, unresponsive, state, d),
-        readBootTimes(before, d),
+        reuse.isPlain ? {} : readBootTimes(before, d),
+        input.before === 'stop' ? rehearseStartReads(d, before.details) : undefined,
       ]);
       // The backups and privileges of a cluster that has only now responded were not read, so its view stays stale.
       if (isForAction && before.via === null && view.via !== null && !view.standalone)
@@ -89,7 +106,11 @@ async function refresh(
         // A node that responded a moment ago may count as isolated by now.
         ...watchdogReads(view, unresponsiveNodesOf(view, troubled), state, d),
       ];
-      return withFacts(withReadings(view, { fences }, bootTimes), first.clusters[view.cluster]);
+      const signs = earlierSigns(before, view, readTimeOf(observation, before));
+      return withFacts(
+        { ...withReadings(view, { fences }, bootTimes), ...signs },
+        first.clusters[view.cluster],
+      );
     }),
   ]);
   const polled = withFailedStorages({ ...observation, probes, clusters });
@@ -103,6 +124,16 @@ async function refresh(
     ),
   ]);
   return { ...detailed, probes: { ...probes, ...rechecked } };
+}
+
+/** A sign of life counts even if the node is silent again at the end of the poll. `at`: when `before` had been read. */
+function earlierSigns(before: ClusterView, view: ClusterView, at: number): Pick<ClusterView, 'earlierSigns'> {
+  const isAlive = (name: string): boolean =>
+    view.nodes.some((node) => node.name === name && showsSignOfLife(node));
+  const lost =
+    before.via === null ? [] : before.nodes.filter((node) => showsSignOfLife(node) && !isAlive(node.name));
+  const signs = [...(before.earlierSigns ?? []), ...lost.map(({ name }) => ({ node: name, at }))];
+  return signs.length === 0 ? {} : { earlierSigns: signs };
 }
 
 /**

@@ -19,7 +19,7 @@ import type { ActContext } from './context.ts';
 import { withExtension } from './extend-confirmation.ts';
 
 type Options = Partial<
-  Pick<ObserveInput, 'backups' | 'services' | 'suspects' | 'requestedBackup' | 'restoreFailed'>
+  Pick<ObserveInput, 'backups' | 'before' | 'services' | 'suspects' | 'requestedBackup' | 'restoreFailed'>
 > & {
   readonly neighbours?: boolean;
   /** What a journal knows about the guests, and the state does not yet. */
@@ -59,6 +59,7 @@ async function observeOnce(
   {
     neighbours = false,
     backups = true,
+    before,
     services = true,
     suspects = [],
     requestedBackup,
@@ -84,6 +85,7 @@ async function observeOnce(
     only,
     focus,
     backups,
+    before,
     services,
     suspects,
     requestedBackup,

@@ -7,9 +7,11 @@
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsWithOldCopies, staysStopped } from '../../decide/copies/old-copies.ts';
 import { planQuickPolls, type QuickPollPlan } from '../../decide/health/next-poll.ts';
+import { endsSilence, recordReachability } from '../../decide/nodes/unreachable-since.ts';
 import { watchdogNodes } from '../../decide/nodes/watchdog.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
@@ -21,6 +23,7 @@ import {
 import { openCheckSchedule } from '../../observe/checks/schedule.ts';
 import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../../state/last-poll.ts';
 import { hasPeerMarker } from '../../state/lone-record.ts';
+import { rethrowUnlessExpected } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import { connectClusters } from '../connect.ts';
 import type { Session } from '../session.ts';
@@ -31,7 +34,7 @@ type RunContext = Pick<Session, 'inventory' | 'operations'>;
 
 interface FullRun extends RunContext, QuickPollPlan, Pick<RunResult, 'state' | 'observation'> {
   readonly at: number;
-  readonly stateDir: string;
+  readonly store: Session['state'];
   readonly run: IterationResult;
   readonly oldCopies: readonly Copy[];
 }
@@ -60,7 +63,7 @@ export class QuickPoller {
     this.#last = null;
     if (last === null || startedAt + this.#pace.everyMs > last.at + QUICK_POLL_WINDOW_MS) return null;
     if ((await openInventory()).inventory.digest !== last.inventory.digest) return null;
-    if (hasPeerMarker(last.stateDir)) return null;
+    if (hasPeerMarker(last.store.dir)) return null;
     const recovered = recoveredSince(last);
     if (recovered === null) return null;
     const schedule = openCheckSchedule(this.#folder, last, { now: startedAt, everyMs: this.#pace.everyMs });
@@ -76,7 +79,7 @@ export class QuickPoller {
   recordFullRun(
     at: number,
     run: IterationResult,
-    { inventory, operations, state: { dir: stateDir } }: RunContext & Pick<Session, 'state'>,
+    { inventory, operations, state: store }: RunContext & Pick<Session, 'state'>,
     result: RunResult,
   ): void {
     this.#last = null;
@@ -92,16 +95,28 @@ export class QuickPoller {
           plan.recovering.length === 0 || apiResponds(observation.clusters[cluster], node),
       );
     if (oldCopies.every((copy) => staysStopped(detailOfCopy(observation, copy))))
-      this.#last = { ...plan, stateDir, at, run, inventory, operations, state, observation, oldCopies };
+      this.#last = { ...plan, store, at, run, inventory, operations, state, observation, oldCopies };
+  }
+
+  /** Records a sign of life of a failed node, since the full run that follows may no longer find it. */
+  async #record({ inventory, store }: FullRun, view: ClusterView): Promise<void> {
+    const { runtime, signal } = this.#invocation;
+    try {
+      if (endsSilence(store.read(), view))
+        await store.update((s) => recordReachability(s, view, inventory, view.at, runtime.clock.now()));
+    } catch (error) {
+      // That run reports a state that cannot be written.
+      rethrowUnlessExpected(error, signal);
+    }
   }
 
   /** No check reveals that an old copy was started, because either copy passes it. */
-  async #areClustersUnchanged({ inventory, observation, oldCopies, recovering }: FullRun): Promise<boolean> {
+  async #areClustersUnchanged(last: FullRun): Promise<boolean> {
+    const { inventory, observation, oldCopies, recovering } = last;
     // A watchdog's wait starts when a poll finds its node offline, and the guests may respond for another minute.
     const views = Object.values(observation.clusters).filter(
       ({ cluster }) => recovering.length + watchdogNodes(inventory.clusters[cluster]).length > 0,
     );
-    const isUnchanged = recovering.length > 0 ? areNodesUnchanged : areMembersUnchanged;
     if (oldCopies.length + views.length === 0) return true;
     const { runtime, signal } = this.#invocation;
     const apis = await connectClusters(inventory, this.#invocation, { lenient: true });
@@ -109,7 +124,12 @@ export class QuickPoller {
       for (const view of views) {
         const [api, cluster] = [apis.get(view.cluster), inventory.clusters[view.cluster]];
         if (api === undefined || cluster === undefined) return false;
-        if (!(await isUnchanged(view, { api, cluster, runtime, signal }))) return false;
+        const deps = { api, cluster, runtime, signal };
+        const isUnchanged =
+          recovering.length > 0
+            ? areNodesUnchanged(view, deps, (changed) => this.#record(last, changed))
+            : areMembersUnchanged(view, deps);
+        if (!(await isUnchanged)) return false;
       }
       return await allStayStopped(oldCopies, apis, signal);
     } finally {

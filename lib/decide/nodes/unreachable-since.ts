@@ -3,7 +3,7 @@
 import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { isLater, MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
@@ -16,7 +16,7 @@ const MIN_INTERVAL_MS = 5 * MINUTE_MS;
 type Silence = State['silent'][string];
 type ReachabilityState = Pick<
   State,
-  'silent' | 'lastSeenOnline' | 'clusters' | 'fenced' | 'nodeStops' | 'returned'
+  'silent' | 'lastSeenOnline' | 'clusters' | 'fenced' | 'fenceConfirmed' | 'nodeStops' | 'returned'
 >;
 
 /** Whether there is any sign of life of the machine itself. */
@@ -25,10 +25,12 @@ export function showsSignOfLife(node: NodeView): boolean {
 }
 
 /** Whether the view shows a sign of life of a node that the state has as silent. The next poll may miss it. */
-export function endsSilence({ silent }: Pick<State, 'silent'>, { cluster, nodes }: ClusterView): boolean {
-  return nodes.some(
-    (node) => showsSignOfLife(node) && silent[nodeKey({ cluster, node: node.name })] !== undefined,
-  );
+export function endsSilence({ silent }: Pick<State, 'silent'>, view: ClusterView): boolean {
+  const alive = [
+    ...view.nodes.filter(showsSignOfLife).map(({ name }) => name),
+    ...(view.earlierSigns ?? []).map(({ node }) => node),
+  ];
+  return alive.some((node) => silent[nodeKey({ cluster: view.cluster, node })] !== undefined);
 }
 
 /** When a view of this observation had been read. A slow poll reads it again at its end. */
@@ -52,33 +54,59 @@ export function recordReachability(
   at: number,
   now = at,
 ): void {
+  const { cluster } = view;
+  for (const sign of view.earlierSigns ?? [])
+    recordSignOfLife(state, { cluster, node: sign.node }, { at: sign.at, now, isLate: true });
   if (view.via === null) {
     for (const place of poweredNodes(state, view))
       if (!isLater(state.fenced[place]?.offAt, at, now)) delete state.fenced[place]?.offAt;
+    // Such a node may have outdated configs, so it does not count as seen online. But it is not off either.
+    for (const { ok, node } of view.endpoints) {
+      const place = nodeKey({ cluster, node: node ?? '' });
+      if (ok && (state.fenceConfirmed[place]?.at ?? Infinity) < view.at) delete state.fenceConfirmed[place];
+    }
     return;
   }
   const isLate = isOvertaken(state, view, now);
   for (const node of view.nodes) {
-    const place = nodeKey({ cluster: view.cluster, node: node.name });
-    const before = state.silent[place] ?? state.clusters[view.cluster]?.silent;
-    if (showsSignOfLife(node)) {
-      if (!isLater(state.lastSeenOnline[place], at, now)) state.lastSeenOnline[place] = at;
-      if (at > (state.fenced[place]?.offAt ?? Infinity) + MEMBERSHIP_LAG_MS)
-        delete state.fenced[place]?.offAt;
-      if (before === undefined) continue;
-      if (isLate || isLater(before.at, at, now)) restartSilence(before, at);
-      else {
-        recordReturn(state, place, before.since, at);
-        delete state.silent[place];
-      }
-    } else if (!isLate && !isLater(state.lastSeenOnline[place], at, now))
-      state.silent[place] = extendSilence(before, maxPollGapMs(inventory, view.cluster), at, now);
+    const target = { cluster, node: node.name };
+    const place = nodeKey(target);
+    if (showsSignOfLife(node)) recordSignOfLife(state, target, { at, now, isLate });
+    else if (!isLate && !isLater(state.lastSeenOnline[place], at, now))
+      state.silent[place] = extendSilence(
+        silenceOf(state, target),
+        maxPollGapMs(inventory, cluster),
+        at,
+        now,
+      );
   }
 }
 
-/** After a late sign of life, only the last poll is known to have found the node silent since. */
-function restartSilence(silence: Silence, aliveAt: number): void {
-  if (silence.since <= aliveAt) silence.since = silence.at = Math.max(silence.at, aliveAt);
+function silenceOf(
+  { silent, clusters }: Pick<State, 'silent' | 'clusters'>,
+  node: Target,
+): Silence | undefined {
+  return silent[nodeKey(node)] ?? clusters[node.cluster]?.silent;
+}
+
+/** `isLate`: a later read may have found the node silent. */
+function recordSignOfLife(
+  state: ReachabilityState,
+  node: Target,
+  { at, now, isLate }: { readonly at: number; readonly now: number; readonly isLate: boolean },
+): void {
+  const [place, silence] = [nodeKey(node), silenceOf(state, node)];
+  if (!isLater(state.lastSeenOnline[place], at, now)) state.lastSeenOnline[place] = at;
+  if (at > (state.fenced[place]?.offAt ?? Infinity) + MEMBERSHIP_LAG_MS) delete state.fenced[place]?.offAt;
+  if (silence === undefined) return;
+  if (!isLate && !isLater(silence.at, at, now)) {
+    recordReturn(state, place, silence.since, at);
+    delete state.silent[place];
+  } else if (silence.since <= at) {
+    // Only the last poll is known to have found the node silent since then.
+    silence.at = Math.max(silence.at, at);
+    silence.since = silence.at;
+  }
 }
 
 function recordReturn(state: ReachabilityState, place: string, silentSince: number, now: number): void {

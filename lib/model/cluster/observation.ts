@@ -169,6 +169,8 @@ export const ClusterView = z.object({
   bootedAlone: BootedAlone.optional(),
   /** Current copies that the state has recorded and this view lacks; absent: none. */
   outdated: z.array(OutdatedEntry).optional(),
+  /** The signs of life in earlier reads of this poll, of nodes that show none now; absent: none. */
+  earlierSigns: z.array(z.object({ node: z.string(), at: z.number() })).optional(),
   /** Whether a QDevice votes. Read only while one of an even number of nodes is offline. */
   hasQdevice: z.boolean().optional(),
   /** ProxWarden runs on one of two nodes, the other is not responding, and no QDevice shows which one has failed. */
@@ -265,6 +267,8 @@ export const Observation = z.object({
   startedAt: z.number().optional(),
   /** When the checks and the first views had been read. A view that was read again is newer. */
   at: z.number(),
+  /** Before a stop: the shortest time in which the views could be read, if that is too long for a start. */
+  tooSlowMs: z.number().optional(),
   inventory: z.string(),
   canaries: z.array(ProbeResult),
   /** By guest name. */

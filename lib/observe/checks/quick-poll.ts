@@ -76,8 +76,15 @@ export async function areMembersUnchanged(before: ClusterView, { api, signal }: 
   );
 }
 
-/** Whether the same nodes and endpoints respond as in `before`. Like a full poll, it does not wait for failed nodes. */
-export async function areNodesUnchanged(before: ClusterView, deps: ViewDeps): Promise<boolean> {
+/**
+ * Whether the same nodes and endpoints respond as in `before`. Like a full poll, it does not wait for failed nodes.
+ * `onChange` gets a view that differs.
+ */
+export async function areNodesUnchanged(
+  before: ClusterView,
+  deps: ViewDeps,
+  onChange?: (view: ClusterView) => Promise<void>,
+): Promise<boolean> {
   deps.api.expectNodes(before.nodes);
   const failed = before.nodes.filter(({ online }) => !online);
   const quiet = new Map(failed.map(({ name, ip }) => [name, ip ?? null]));
@@ -85,7 +92,9 @@ export async function areNodesUnchanged(before: ClusterView, deps: ViewDeps): Pr
     const now = await withDeadline(deps.runtime.clock, QUICK_TIMEOUT_MS, deps.signal, (signal) =>
       clusterView({ ...deps, signal, quiet, lineageOf: () => Promise.resolve(null) }),
     );
-    return isDeepStrictEqual(responsesIn(now), responsesIn(before));
+    const isSame = isDeepStrictEqual(responsesIn(now), responsesIn(before));
+    if (!isSame) await onChange?.(now);
+    return isSame;
   } catch (error) {
     if (error instanceof DeadlineError) return false;
     throw error;

@@ -3,9 +3,13 @@
 import { intervalOf, isResultCurrent, pollGapMs } from '../../decide/health/check-intervals.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { isLater } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { readCheckResults, writeCheckResults } from '../../state/check-results.ts';
 import type { KeyedProbe } from './probe-pool.ts';
+
+/** A result that is dated even further after a poll's start predates a change of the clock. */
+const LONGEST_POLL_MS = 300_000;
 
 /** The results that stand in for checks, by guest and in the order of its checks; undefined: the check is due. */
 export type KnownResults = Readonly<Record<string, readonly (ProbeResult | undefined)[]>>;
@@ -42,11 +46,14 @@ export function openCheckSchedule(
         const result = probes[guest.name]?.[index];
         return result === undefined || result.reused === true ? [] : [[key, { at: now, result }] as const];
       });
-      if (fresh.length > 0)
-        writeCheckResults(dir, {
-          inventory: inventory.digest,
-          results: { ...results, ...Object.fromEntries(fresh) },
-        });
+      if (fresh.length === 0) return;
+      // A poll that began later may have stored its results meanwhile.
+      const stored = readCheckResults(dir, inventory.digest);
+      const newer = fresh.filter(([key]) => !isLater(stored[key]?.at, now, now + LONGEST_POLL_MS));
+      writeCheckResults(dir, {
+        inventory: inventory.digest,
+        results: { ...stored, ...Object.fromEntries(newer) },
+      });
     },
   };
 }

@@ -39,7 +39,9 @@ export async function withDetails(
   const { state } = input;
   const plan = planDetailReads(input, polled);
   const { due, targets } = plan;
-  const observation = await mapViews(polled, deps, (view, d) => withPlannedReads(view, plan, input, d));
+  const observation = await mapViews(polled, deps, (view, d) =>
+    isPlainStart(input, polled) ? withPlannedGuests(view, plan, d) : withPlannedReads(view, plan, input, d),
+  );
   // Guests that turn out to be stopped manually, or inconclusive, need no backups, but reading them does no harm.
   if (input.backups === false || due.length === 0) return observation;
   const assessments = plan.assessments.filter(({ guest }) => due.includes(guest));
@@ -66,6 +68,17 @@ export async function withDetails(
     ]);
     return withReadings(view, ...readings);
   });
+}
+
+/** If every node responds, a start depends only on what they report of the copies. */
+export function isPlainStart({ before }: ObserveInput, { clusters }: Observation): boolean {
+  return (
+    before !== undefined &&
+    Object.values(clusters).every(
+      ({ quorate, nodes }) =>
+        quorate && nodes.every(({ online, apiAnswers }) => online && apiAnswers === true),
+    )
+  );
 }
 
 async function withPlannedReads(

@@ -79,6 +79,7 @@ async function evaluateOnce(
   const seen = await observeGuestFresh(context, input.guest, {
     neighbours: true,
     backups: false,
+    before: 'start',
     suspects: input.from === null ? [] : [input.from],
   });
   // A job for all guests also backs up a copy that has not been started yet.
@@ -155,7 +156,13 @@ export async function stopGate(
   at: Copy,
   inPlace?: 'restart',
 ): Promise<Copy[]> {
-  const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
+  const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false, before: 'stop' });
+  const notStopped = `${guest.name}: ${guestLabel(at)} on ${at.node} was not stopped because it would not be allowed to start again`;
+  if (seen.tooSlowMs !== undefined)
+    throw new BlockedError(
+      `${notStopped}: the nodes take ${(seen.tooSlowMs / 1000).toFixed(1)} s to report their guests, and the limit for a start is ${MAX_READ_AGE_MS / 1000} s`,
+      { hint: 'wait until the running backups and restores have finished, then repeat the command' },
+    );
   const observation = await withOnbootOff(context, guest, seen, null);
   const problems = startProblems({
     guest,
@@ -167,10 +174,7 @@ export async function stopGate(
     now: context.runtime.clock.now(),
     state: context.state.read(),
   });
-  if (problems.length > 0)
-    throw new BlockedError(
-      `${guest.name}: ${guestLabel(at)} on ${at.node} was not stopped because it would not be allowed to start again: ${problems.join('; ')}`,
-    );
+  if (problems.length > 0) throw new BlockedError(`${notStopped}: ${problems.join('; ')}`);
   const { superseded } = copiesOf(guest, seen, context.state.read().containers[guest.name]);
   return superseded.filter((old) => detailOfCopy(seen, old)?.status === 'stopped');
 }

@@ -78,3 +78,15 @@ test('a node that has booted without quorum refuses connections, so it no longer
   assert.equal(state.fenced['home/pve1']?.offAt, undefined);
   assert.equal(state.fenced['home/pve2']?.offAt, NOW);
 });
+
+test('a response of a node without quorum ends its confirmation, unless it was read before', () => {
+  const { view, inventory } = world();
+  const endpoints = view.endpoints.map((e) => ({ ...e, ok: e.node === 'pve1', quorate: false }));
+  const staysConfirmed = (at: number): boolean => {
+    const state = { ...emptyState(), fenceConfirmed: { 'home/pve1': { at, by: 'anna' } } };
+    recordReachability(state, { ...view, via: null, endpoints }, inventory, view.at + MINUTE);
+    assert.deepEqual(state.lastSeenOnline, {});
+    return 'home/pve1' in state.fenceConfirmed;
+  };
+  assert.deepEqual([staysConfirmed(view.at - MINUTE), staysConfirmed(view.at + 1)], [false, true]);
+});
