@@ -1,5 +1,6 @@
 /** `proxwarden check`: polls once and prints each guest's health. */
 
+import { watchConfirmedNodes } from '../lib/act/operation/extend-confirmation.ts';
 import { busyGuests } from '../lib/act/operation/running.ts';
 import { applyObservation, saveObservation } from '../lib/act/run/update-state.ts';
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
@@ -31,6 +32,7 @@ async function poll(session: Session, { names, cluster, count }: CheckArgs): Pro
   const only = selectGuests(inventory, names, cluster);
   const observation = await observe({ inventory, state: session.state.read(), apis, runtime, signal, only });
   const state = await applyObservation(session, observation, { count, moving: busyGuests(session).moving });
+  await watchConfirmedNodes(session, observation);
   saveObservation(session, observation, only);
   const input = {
     inventory,

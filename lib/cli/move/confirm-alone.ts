@@ -6,12 +6,14 @@ import { autostartGuestsOf, awaitStarts } from '../../act/run/await-starts.ts';
 import { assertMayContinueAlone, continueAlone } from '../../act/run/continue-alone.ts';
 import { loneNodeOf, recordNewerCopies } from '../../act/run/newer-copies.ts';
 import { decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
+import { secondConfirmationText } from '../../act/run/second-confirmation.ts';
 import { hasRebooted, needsAttestation, outdatedRefusal, type TwoNodes } from '../../decide/lone-node.ts';
 import { failoverNodeCommand } from '../../decide/remedies/failed-node.ts';
 import { afterDeclinedConfirmation, confirmByFlag } from '../../decide/remedies/replies.ts';
 import { powerOffOutdated } from '../../decide/remedies/running-node.ts';
 import { pauseText } from '../../decide/suspensions.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import { noQuorumError } from '../../state/directory/members.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
@@ -94,9 +96,12 @@ export async function confirmAlone(
     const requests = (await findGuestsDownOn(session, peer)).guests.map(
       (guest) => [guest, { container: guest.name, mode: 'by-hand', despitePause: true }] as const,
     );
-    say(
-      confirmationPrompt(other, requests.length === 0 ? [] : await decideRequests(session, requests, peer)),
-    );
+    const seen: Observation[] = [];
+    const onObserved = (observation: Observation): void => void (seen[0] = observation);
+    const moves =
+      requests.length === 0 ? [] : await decideRequests({ ...session, onObserved }, requests, peer);
+    const again = await secondConfirmationText(session, seen[0], peer, moves);
+    say([confirmationPrompt(other, moves), ...again].join('\n'));
     if (!(await asker.confirm(`Is ${other} powered off?`)))
       throw new InputError('nothing was done', { hint: afterDeclinedConfirmation(other) });
   }

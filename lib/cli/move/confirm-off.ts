@@ -4,12 +4,15 @@ import { checkConfirmable, confirmNodeOff, confirmationText } from '../../act/fe
 import type { ActContext } from '../../act/operation/context.ts';
 import { withRetryCommand } from '../../act/operation/repeat-reads.ts';
 import { decideOnCompleteReads } from '../../act/run/repeat-request.ts';
+import { secondConfirmationText } from '../../act/run/second-confirmation.ts';
 import { stopAt, nodesAwaitingConfirmation } from '../../decide/gate.ts';
+import { nodesDown } from '../../decide/node-down.ts';
 import { outageOf, confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 import { obstaclesOf } from '../../decide/refusal.ts';
 import { failoverNodeCommand } from '../../decide/remedies/failed-node.ts';
 import { afterDeclinedConfirmation, confirmationWarning } from '../../decide/remedies/replies.ts';
 import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Decision, Gate, Plan } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
@@ -51,19 +54,22 @@ export async function decideWithConfirmation(
   const note = (text: string): void =>
     reporter.report({ kind: 'note', level: 'info', container: null, text });
   const since = runtime.clock.now();
+  const seen: Observation[] = [];
+  const watched: ActContext = { ...session, onObserved: (observation) => void (seen[0] = observation) };
   if (args.dryRun && args.confirmOff !== null) {
     const place = args.confirmOff;
     const node = parseNodeKey(place);
     const outage = outageOf(session.state.read(), place);
     await checkConfirmable(session, node, args.despitePower);
-    const assumed = await decideOnCompleteReads(session, { since, isConfirmed: false }, (context) =>
+    const assumed = await decideOnCompleteReads(watched, { since, isConfirmed: false }, (context) =>
       decide(context, node),
     );
+    for (const text of await secondConfirmationText(session, seen[0], node, assumed)) note(text);
     return { decisions: assumed, isAgreed: false, confirms: { place, outage } };
   }
   const decideRepeatedly = async (isConfirmed: boolean): Promise<readonly Decision[]> => {
     if (args.planned === true) return decide(session);
-    const found = await decideOnCompleteReads(session, { since, isConfirmed }, decide);
+    const found = await decideOnCompleteReads(watched, { since, isConfirmed }, decide);
     return isConfirmed ? found.map(withRetryAdvice) : found;
   };
   const decisions = await decideRepeatedly(args.confirmOff !== null || hasValidConfirmation(session));
@@ -82,7 +88,9 @@ export async function decideWithConfirmation(
         note(`if ${node} is powered off, confirm it on a terminal or with \`--confirm-off ${place}\``);
         continue;
       }
-      io.err(wrapLines(confirmationPrompt(node, waiting), io.columns));
+      const confirmed = afterConfirmation(session, seen[0], waiting);
+      const again = await secondConfirmationText(session, seen[0], parseNodeKey(place), confirmed);
+      io.err(wrapLines([confirmationPrompt(node, waiting), ...again].join('\n'), io.columns));
       if (!(await asker.confirm(`Is ${node} powered off?`)))
         throw new InputError('nothing was done', { hint: afterDeclinedConfirmation(node) });
       // Without quorum the backups are not known yet, so the plan is shown afterwards.
@@ -105,6 +113,17 @@ export async function decideWithConfirmation(
     ),
     isAgreed: approved.size === decisions.length,
   };
+}
+
+/** The decisions on these guests once their node is confirmed as off. */
+function afterConfirmation(
+  { inventory, state, runtime }: Session,
+  observation: Observation | undefined,
+  waiting: readonly Decision[],
+): Decision[] {
+  if (observation === undefined) return [];
+  const situation = { inventory, observation, state: state.read(), now: runtime.clock.now() };
+  return nodesDown(situation, waiting).flatMap(({ requested }) => requested);
 }
 
 /** Whether an operator has run `fence confirm` before this command. */

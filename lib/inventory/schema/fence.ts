@@ -85,7 +85,7 @@ const manual = f
     valid: f
       .duration({ maxMs: DAY_MS })
       .optional()
-      .describe('How long a confirmation is valid. Default 30m, and up to 4h for its own recovery.')
+      .describe('How long a confirmation is valid. If unset, its own recovery extends it to 4h. Default 30m.')
       .meta({ written: ['30m'] }),
   })
   .transform(({ valid }): FenceConfig =>

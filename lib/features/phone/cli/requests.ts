@@ -7,6 +7,7 @@ import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
 import { resumeStoppedMoves } from '../../../act/run/await-starts.ts';
 import { continueAlone } from '../../../act/run/continue-alone.ts';
 import { loneNodeOf } from '../../../act/run/newer-copies.ts';
+import { secondConfirmationText } from '../../../act/run/second-confirmation.ts';
 import { startsAfterLowering } from '../../../cli/move/confirm-alone.ts';
 import { moveSeveral } from '../../../cli/move/move-several.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
@@ -202,9 +203,13 @@ async function sendQuestion(session: Session, request: PhoneRequest): Promise<vo
     target,
     choices.map((choice) => ({ place, choice })),
   );
+  const question = questionOf(situation, at, review, estimatorFromJournals(session));
+  const again = choices.some((choice) => choice.kind === 'failover' && choice.basis === 'unplugged')
+    ? await secondConfirmationText(session, situation.observation, at, review.decisions)
+    : [];
   await deliver(
     target,
-    { ...questionOf(situation, at, review, estimatorFromJournals(session)), buttons },
+    { ...question, text: [question.text, ...again].join('\n'), buttons },
     runtime,
     signal,
   );
