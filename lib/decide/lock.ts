@@ -3,9 +3,11 @@
  * Pure.
  */
 
+import { volumeBytes } from '../model/cluster/guest-config.ts';
 import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
+import { limitForSize } from '../model/task-limit.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { isEmptiedVm } from './copies/half-restored.ts';
 import { goBackAdvice } from './copies/unsettled.ts';
@@ -14,7 +16,7 @@ import { fail, waitGate, pass } from './gate.ts';
 
 /**
  * A backup that takes longer than this while its guest is down may be hung, perhaps on an unresponsive storage, and
- * raises an alert.
+ * raises an alert. A large guest gets longer.
  */
 const HUNG_BACKUP_MS = HOUR_MS;
 
@@ -63,7 +65,8 @@ export function lockGate({
   if (backup !== undefined && request !== undefined && request.backup === undefined)
     return pass('lock', `a backup of ${where} is running; the failover waits for it`);
   if (backup !== undefined) {
-    const gate = now - (record.firstFailureAt ?? now) < HUNG_BACKUP_MS ? waitGate : fail;
+    const hungMs = limitForSize(HUNG_BACKUP_MS, detail === undefined ? null : volumeBytes(detail.config));
+    const gate = now - (record.firstFailureAt ?? now) < hungMs ? waitGate : fail;
     return gate('lock', `a backup of ${where} is running`, 'wait for the backup to finish, or stop its task');
   }
   return fail(

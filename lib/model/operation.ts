@@ -56,6 +56,8 @@ export const StepRecord = z.object({
   status: z.enum(['started', 'done', 'failed', 'undone']),
   startedAt: z.number(),
   endedAt: z.number().nullable(),
+  /** When a long wait was last seen to go on. The time until then does not age its operation. */
+  waitingAt: z.number().optional(),
   /** A sentence: the result, or why the step failed. */
   note: z.string(),
   /**

@@ -34,6 +34,8 @@ export interface TaskWait {
   readonly clock: Clock;
   /** The wait ends after this many milliseconds; the task itself continues. */
   readonly limitMs: number;
+  /** When the task last showed progress, epoch ms. If given, the limit counts from then. */
+  readonly progressAt?: (() => number) | undefined;
   /** The inventory key that sets the limit, for the error. */
   readonly limitKey?: string;
   /** The kind of guest, for messages. The UPID of a vzdump or an HA task does not show it. */
@@ -126,11 +128,12 @@ async function followTask(
     if (end !== null) return resultOrThrow(name, parseUpid(upid)?.user ?? '', end, log);
     const elapsedMs = clock.now() - startedAt;
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
-    if (elapsedMs >= limitMs)
+    const leftMs = limitMs - (clock.now() - Math.max(startedAt, wait.progressAt?.() ?? 0));
+    if (leftMs <= 0)
       throw unknownEnd(
         `${name} did not finish within ${formatDuration(limitMs)}${wait.limitKey === undefined ? '' : ` (${wait.limitKey})`} and may still be running`,
       );
-    const pauseMs = Math.min(Math.max(elapsedMs * POLL_SHARE, POLL_MIN_MS), POLL_MAX_MS, limitMs - elapsedMs);
+    const pauseMs = Math.min(Math.max(elapsedMs * POLL_SHARE, POLL_MIN_MS), POLL_MAX_MS, leftMs);
     try {
       await clock.sleep(pauseMs, signal);
     } catch (error) {

@@ -7,8 +7,14 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun, phaseOf } from '../../model/phase.ts';
-import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { formatDuration, HOUR_MS } from '../../util/units.ts';
+import {
+  BlockedError,
+  messageOf,
+  orUnknown,
+  PveError,
+  rethrowUnlessRequestFailed,
+} from '../../util/errors.ts';
+import { formatDuration, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { progressOf } from '../operation/progress.ts';
@@ -20,7 +26,9 @@ const WAIT_STEP = 'wait for backup';
 const POLL_INTERVAL_MS = 5_000;
 /** How often a waiting move checks that it is still needed. */
 const RECHECK_MS = 60_000;
-/** How long Proxmox VE itself lets a backup wait for another one. */
+/** How often the log of the running backup is read, to see whether it makes progress. */
+const LOG_INTERVAL_MS = 10 * MINUTE_MS;
+/** The limit without progress. It is how long Proxmox VE itself lets a backup wait for another one. */
 const WAIT_MAX_MS = 3 * HOUR_MS;
 /** How long a move that is under way waits for a backup that got ahead of it. A frequent job has ended by then. */
 export const SHORT_WAIT_MINUTES = 3;
@@ -84,6 +92,7 @@ async function wait(
   const { clock } = context.runtime;
   const begun = clock.now();
   let checkedAt = begun;
+  const progressAt = watchBackupLog(context, from);
   for (;;) {
     const why = await backupAhead().catch(async (error: unknown) => {
       rethrowUnlessRequestFailed(error, signal);
@@ -93,7 +102,7 @@ async function wait(
     const elapsedMs = clock.now() - begun;
     if (why === null)
       return `waited ${formatDuration(elapsedMs)} for other backups; ${guestLabel(from)} kept running`;
-    if (elapsedMs >= WAIT_MAX_MS)
+    if (clock.now() - (await progressAt()) >= WAIT_MAX_MS)
       throw new CancelledError(`timed out after ${formatDuration(WAIT_MAX_MS)} in the backup queue: ${why}`);
     const progress = progressOf({ elapsedMs, expectedMs: null, doing: why });
     reporter.report({
@@ -109,6 +118,28 @@ async function wait(
     }
     await waitingFor(`the running backup on ${from.node}`, clock.sleep(POLL_INTERVAL_MS, signal));
   }
+}
+
+/**
+ * Returns a function that tells when the log of the node's running backup last grew, as that of a job does with each guest.
+ * A new backup is no progress, since a frequent job may never leave a gap.
+ */
+function watchBackupLog(context: OperationContext, { cluster, node }: Copy): () => Promise<number> {
+  const { apis, runtime, signal } = context;
+  let [progressAt, readAt] = [runtime.clock.now(), runtime.clock.now()];
+  let known = { upid: '', lines: 0 };
+  return async () => {
+    const api = apis.get(cluster);
+    if (api === undefined || runtime.clock.now() - readAt < LOG_INTERVAL_MS) return progressAt;
+    readAt = runtime.clock.now();
+    const [task] = (await orUnknown(api.runningTasks(node, 'vzdump', { signal }), signal)) ?? [];
+    if (task === undefined) return progressAt;
+    const start = task.upid === known.upid ? known.lines : 0;
+    const added = (await orUnknown(api.taskLog(task.upid, { start, signal }), signal))?.length ?? 0;
+    if (start > 0 && added > 0) progressAt = readAt;
+    known = { upid: task.upid, lines: start + added };
+    return progressAt;
+  };
 }
 
 /**

@@ -8,6 +8,7 @@ import {
 } from '../../decide/backups/job-coverage.ts';
 import { missingReplication } from '../../decide/backups/replicas.ts';
 import { clustersOf, guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
+import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -23,7 +24,7 @@ import type { ActContext } from '../operation/context.ts';
 /** After this time an uncovered copy is checked again, because the job may have been changed. */
 const RECHECK_MS = 15 * MINUTE_MS;
 
-/** The command for a job must include the copies of all guests that move together, so it waits this long for them. */
+/** The command for a job must include the copies of all guests that move together, so it waits for them until they have made no progress for this long. */
 export const MOVE_WAIT_MS = 30 * MINUTE_MS;
 
 /**
@@ -43,7 +44,7 @@ export async function checkJobCoverage(
   if (!moved.some(({ guest, isDue }) => isDue || cleaned.includes(guest.name))) return;
   const at = runtime.clock.now();
   const isMoving = (op: Operation): boolean =>
-    op.kind === 'failover' && phaseOf(op) !== 'verified' && at - op.createdAt < MOVE_WAIT_MS;
+    op.kind === 'failover' && phaseOf(op) !== 'verified' && at - lastProgressAt([op], 0) < MOVE_WAIT_MS;
   if (operations.running().some(isMoving)) return;
   // A node with outdated configs has outdated jobs too, and knows none of the newer copies.
   const views = lastObservation(state.local, at)?.clusters;

@@ -18,6 +18,7 @@ import { ARCHIVE_STEPS, keptArchiveNotes, UNVERIFIED } from '../../model/copies/
 import type { Copy, FailoverAction, OriginalArchive } from '../../model/decision.ts';
 import { type StepRecord, ownDataOf } from '../../model/operation.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
+import { limitForSize } from '../../model/task-limit.ts';
 import {
   BlockedError,
   FailedError,
@@ -39,7 +40,7 @@ import { quorateApi, runStep, type OperationContext } from '../operation/steps.t
 import { runTask } from '../operation/task.ts';
 import { yieldingToFailover } from '../operation/yield-to-failover.ts';
 
-/** How long a backup server gets to verify a new snapshot, if there is no space for a test restore. */
+/** The least time that a backup server gets to verify a new snapshot, if there is no space for a test restore. */
 const SERVER_VERIFICATION_MS = 15 * MINUTE_MS;
 const POLL_INTERVAL_MS = 15_000;
 /** The current copy's node counts as failed after not responding for this long. */
@@ -157,16 +158,20 @@ async function verifyArchive(
 ): Promise<StepNote> {
   const { runtime, signal } = context;
   const mayWait = testOn === null && !acceptedLosses.includes(UNVERIFIED);
+  let limitMs = SERVER_VERIFICATION_MS;
   if (isPbsSnapshot(volid) && record.task === null) {
+    const since = runtime.clock.now();
     const result = await pollUntil(runtime.clock, signal, {
       what: `the verification of ${volid}`,
       everyMs: POLL_INTERVAL_MS,
-      limitMs: mayWait ? SERVER_VERIFICATION_MS : 0,
+      limitMs: mayWait ? Infinity : 0,
       read: async () => {
         const listed = await listBackupsOf(context, original, storageOf(volid));
-        return listed.find((backup) => backup.volid === volid)?.verification;
+        const archive = listed.find((backup) => backup.volid === volid);
+        limitMs = limitForSize(limitMs, archive?.size);
+        return archive?.verification;
       },
-      isDone: (state) => state === 'ok' || state === 'failed',
+      isDone: (state) => state === 'ok' || state === 'failed' || runtime.clock.now() - since >= limitMs,
     });
     if (result === 'ok') return 'the backup server has verified the archive';
     if (result === 'failed') throw new FailedError('it has failed its verification on the backup server');
@@ -174,7 +179,7 @@ async function verifyArchive(
   if (testOn !== null) return restoreForTest(context, record, { original, volid, ...testOn });
   if (!mayWait) return { note: 'no node has free space for a test restore', result: 'skipped' };
   throw new FailedError(
-    `no node has free space for a test restore, and the backup server did not verify it within ${formatDuration(SERVER_VERIFICATION_MS)}; start its verification there`,
+    `no node has free space for a test restore, and the backup server did not verify it within ${formatDuration(limitMs)}; start its verification there`,
   );
 }
 

@@ -26,6 +26,10 @@ export function operationAgeMs(
   return now - createdAt - ms - waitedBetweenMs(steps, at, now);
 }
 
+export function isWaitStep(name: string): boolean {
+  return name.startsWith('wait for ');
+}
+
 interface Waiting {
   readonly steps: Operation['steps'];
   readonly data: Pick<Operation['data'], 'waited'>;
@@ -41,9 +45,9 @@ const ARCHIVE_STEP_MS = 4 * HOUR_MS;
 function waitedBetweenMs(steps: Operation['steps'], from: number, until: number): number {
   const isArchiving = (name: string): boolean => name === ARCHIVE_STEPS.create || name === ARCHIVE_STEPS.test;
   return steps
-    .map(({ name, startedAt, endedAt, task }) => {
-      const seenAt = task?.runningAt ?? startedAt;
-      const isWait = name.startsWith('wait for ') || isArchiving(name);
+    .map(({ name, startedAt, endedAt, waitingAt, task }) => {
+      const seenAt = task?.runningAt ?? waitingAt ?? startedAt;
+      const isWait = isWaitStep(name) || isArchiving(name);
       const end = isWait ? (endedAt ?? seenAt + (isArchiving(name) ? ARCHIVE_STEP_MS : 0)) : seenAt;
       return Math.min(end, until) - Math.max(startedAt, from);
     })

@@ -4,6 +4,7 @@ import type { Operation, TaskRecord } from '../../model/operation.ts';
 import { LockedError, StateError } from '../../util/errors.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
+import { isWaitStep } from './age.ts';
 import type { ActContext } from './context.ts';
 
 /** More than two heartbeat intervals: a running owner has renewed its lease by then. */
@@ -19,7 +20,15 @@ export function withHeartbeat<T>(
   { op, operations, runtime }: Pick<ActContext, 'operations' | 'runtime'> & { readonly op: Operation },
   work: () => Promise<T>,
 ): Promise<T> {
-  return whileRenewing(runtime, () => operations.renew(op), work);
+  const renew = (): void => {
+    const [step, now] = [op.steps.at(-1), runtime.clock.now()];
+    const isWaiting = step?.status === 'started' && isWaitStep(step.name);
+    if (!isWaiting || now - (step.waitingAt ?? step.startedAt) < RECORD_RUNNING_MS)
+      return operations.renew(op);
+    step.waitingAt = now;
+    operations.save(op);
+  };
+  return whileRenewing(runtime, renew, work);
 }
 
 /**

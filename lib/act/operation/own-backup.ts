@@ -1,5 +1,6 @@
 /** Lets a planned move wait for a backup that ProxWarden is making of the guest. */
 
+import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import type { Operation } from '../../model/operation.ts';
 import { livenessOf } from '../../state/lock/owner.ts';
 import { pollUntil } from '../../util/poll.ts';
@@ -22,7 +23,7 @@ export function ownBackupOf({ operations, runtime }: ActContext, guest: string):
     .find((op) => op.container === guest && isBackingUp(op) && liveness(op.lease) !== 'dead');
 }
 
-/** Also returns when the time is up. The move is then refused because the guest is busy. */
+/** Also returns if the backup makes no progress for three hours. The move is then refused because the guest is busy. */
 export async function waitForOwnBackup(context: ActContext, guest: string): Promise<void> {
   const { runtime, reporter, signal } = context;
   if (ownBackupOf(context, guest) === undefined) return;
@@ -32,12 +33,14 @@ export async function waitForOwnBackup(context: ActContext, guest: string): Prom
     container: guest,
     text: 'waiting for its backup to finish',
   });
+  const since = runtime.clock.now();
   await pollUntil(runtime.clock, signal, {
     what: `the backup of ${guest}`,
     everyMs: POLL_INTERVAL_MS,
-    limitMs: WAIT_MAX_MS,
+    limitMs: Infinity,
     read: () => ownBackupOf(context, guest),
-    isDone: (backup) => backup === undefined,
+    isDone: (backup) =>
+      backup === undefined || runtime.clock.now() - lastProgressAt([backup], since) >= WAIT_MAX_MS,
   });
 }
 

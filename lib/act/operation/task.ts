@@ -17,7 +17,7 @@ import { TASK_LIMIT_MS } from '../../model/task-limit.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
-import { waitForTask } from '../../pve/task.ts';
+import { waitForTask, type TaskWait } from '../../pve/task.ts';
 import { messageOf, PveError } from '../../util/errors.ts';
 import { watchBackupStorage } from './backup-storage-watch.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
@@ -122,6 +122,7 @@ export async function awaitTask(
   // The time already spent on a task that was interrupted or initially refused.
   const sinceMs = Math.max(clock.now() - (request.askedAt ?? task.requestedAt), 0);
   let message = NO_PROGRESS;
+  let progressAt = 0;
   const watch =
     isTask(task, 'restore') && request.work !== undefined
       ? watchBackupStorage(context, {
@@ -133,13 +134,17 @@ export async function awaitTask(
   const ended = waitForTask(api, task.upid, {
     clock,
     signal: context.signal,
-    ...(request.limitMs === undefined ? timeoutOf(context, task) : { limitMs: request.limitMs }),
+    ...(request.limitMs === undefined
+      ? timeoutOf(context, task, expected, () => progressAt)
+      : { limitMs: request.limitMs }),
     guest: task.guest ?? 'lxc',
     ...(request.endsWithNode === true
       ? { isDown: () => isOffline(context, request.cluster, task.node) }
       : {}),
     onLog: (lines) => {
-      message = readProgress(message, lines);
+      const before = message;
+      message = readProgress(before, lines);
+      if (message.percent !== before.percent || message.bytes !== before.bytes) progressAt = clock.now();
     },
     onProgress: ({ elapsedMs, silent }) => {
       if (silent === null && isTask(task, 'restore')) task.ran = true;
@@ -171,13 +176,22 @@ export async function awaitTask(
   operations.save(op);
 }
 
-/** How long to wait for a task, and the inventory key that sets it. */
-function timeoutOf({ guest }: OperationContext, task: TaskRecord): { limitMs: number; limitKey?: string } {
-  if (task.type === 'vzdump')
-    return { limitMs: guest.backup.timeoutMs ?? TASK_LIMIT_MS, limitKey: 'backup.timeout' };
-  if (isTask(task, 'restore'))
-    return { limitMs: guest.failover.restoreTimeoutMs ?? TASK_LIMIT_MS, limitKey: 'failover.restoreTimeout' };
-  return { limitMs: TASK_LIMIT_MS };
+/** A task that shows no progress, as that of a container, gets this many times its expected duration. */
+const SLOWDOWN = 4;
+
+/** How long to wait for a task, and the inventory key that sets it. Only a limit in the inventory ignores size and progress. */
+function timeoutOf(
+  { guest }: OperationContext,
+  task: TaskRecord,
+  expectedMs: number | null,
+  progressAt: () => number,
+): Pick<TaskWait, 'limitMs' | 'limitKey' | 'progressAt'> {
+  const byDefault = { limitMs: Math.max(TASK_LIMIT_MS, SLOWDOWN * (expectedMs ?? 0)), progressAt };
+  const isBackup = task.type === 'vzdump';
+  if (!isBackup && !isTask(task, 'restore')) return byDefault;
+  const limitMs = isBackup ? guest.backup.timeoutMs : guest.failover.restoreTimeoutMs;
+  const limitKey = isBackup ? 'backup.timeout' : 'failover.restoreTimeout';
+  return limitMs === undefined ? { ...byDefault, limitKey } : { limitMs, limitKey };
 }
 
 /** Whether the quorate endpoints report the node as offline. */

@@ -2,7 +2,7 @@
 
 import type { Startup } from '../../model/cluster/guest-config.ts';
 
-/** After this time a copy starts although an earlier guest has not: a late start is better than none. */
+/** This long after their restores, a copy starts although the earlier guests have not: a late start is better than none. */
 export const BOOT_ORDER_WAIT_MAX_MS = 600_000;
 
 export interface Ordered {

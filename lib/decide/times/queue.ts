@@ -39,7 +39,12 @@ export function estimateRecoveryTimes(
 ): ReadonlyMap<string, number> {
   const begun: RunningFailover[] = [];
   const found = new Map<string, number>();
-  const started: { readonly priority: number; readonly startup: Startup; readonly until: number }[] = [];
+  const started: {
+    readonly priority: number;
+    readonly startup: Startup;
+    readonly ready: number;
+    readonly until: number;
+  }[] = [];
   const never = Math.min(limits.failoversPerRun, limits.failoversPerHour) === 0;
   for (const turn of turns) {
     const { container, manual, alone, noticedMs, target, storage, way } = turn;
@@ -59,9 +64,9 @@ export function estimateRecoveryTimes(
       way.restoreMs === 0 ? [] : started.filter((other) => startsBefore(other, { priority, startup }));
     const start = Math.min(
       Math.max(ready, ...earlier.map(({ until }) => until)),
-      ready + BOOT_ORDER_WAIT_MAX_MS,
+      Math.max(ready, ...earlier.map((other) => other.ready)) + BOOT_ORDER_WAIT_MAX_MS,
     );
-    if (startup !== undefined) started.push({ priority, startup, until: start + way.answerMs });
+    if (startup !== undefined) started.push({ priority, startup, ready, until: start + way.answerMs });
     found.set(container, start + way.answerMs);
   }
   return found;

@@ -94,7 +94,9 @@ const backup = f.strict({
     ),
   timeout: taskTimeout
     .optional()
-    .describe('How long ProxWarden waits for a backup that it has started. Default 4h.')
+    .describe(
+      'How long ProxWarden waits for a backup that it has started. If unset, it grows with size and progress. Default 4h.',
+    )
     .meta({ written: ['4h'] }),
   keep: keep
     .optional()
@@ -155,7 +157,7 @@ const failoverShape = {
   restoreTimeout: taskTimeout
     .optional()
     .describe(
-      'How long ProxWarden waits for a restore, including that of a test copy or a standby. Default 4h.',
+      'How long ProxWarden waits for a restore, including that of a test copy or a standby. If unset, it grows with size and progress. Default 4h.',
     )
     .meta({ written: ['4h'] }),
   placement: z
@@ -292,7 +294,7 @@ export const guest = f.strict({
     .max(20)
     .optional()
     .describe(
-      'Guests that must be healthy before this one starts; it waits up to 30 minutes. While one of them is down, this guest is not restarted or moved off an online node.',
+      'Guests that must be healthy before this one starts; it waits for their failovers, and then up to 30 minutes. While one of them is down, this guest is not restarted or moved off an online node.',
     )
     .meta({ written: [['db']] }),
   home: f.nodeName

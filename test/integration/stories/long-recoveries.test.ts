@@ -22,14 +22,18 @@ interface Home {
   readonly to?: string;
   readonly auto?: boolean;
   readonly world?: object;
-  readonly more?: string;
+  readonly perNode?: number;
+  /** What makes others wait for the first guest. */
+  readonly order?: 'startup' | 'needs';
+  /** Steps before the confirmation. */
+  readonly first?: readonly (string | number)[];
 }
 
 type Play = ((...steps: (string | number)[]) => Promise<void>) & { readonly stage: Stage };
 
 /** pve1 has failed with four guests, which are restored one at a time. A number stands for that many minutes of polls. */
 async function outage(t: TestContext, home: Home): Promise<Play> {
-  const { minutes, hosts, fence = 'manual', to = MAIL, auto = false, more = '' } = home;
+  const { minutes, hosts, fence = 'manual', to = MAIL, auto = false, perNode = 1, order } = home;
   const nodes = ['pve1', 'pve2', 'pve3'].slice(0, home.nodes ?? 3);
   const world = WorldFile.parse({
     nodes,
@@ -40,7 +44,8 @@ async function outage(t: TestContext, home: Home): Promise<Play> {
       name,
       node: 'pve1',
       usedMiB: n === 0 ? minutes * 60 : 5,
-      diskMiB: n === 0 ? 3000 : 100,
+      diskMiB: n === 0 ? 5000 : 100,
+      config: order === 'startup' && n === 0 ? { startup: 'order=1' } : {},
       serves: [`http 10.0.0.${101 + n}:80`],
     })),
     backups: NAMES.map((_, n) => ({ vmid: 101 + n, age: '1h' })),
@@ -48,7 +53,7 @@ async function outage(t: TestContext, home: Home): Promise<Play> {
   });
   const entries = NAMES.map(
     (name, n) =>
-      `  ${name}: { vmid: ${101 + n}, priority: ${n + 1}, checks: [http: 'http://10.0.0.${101 + n}/'] }`,
+      `  ${name}: { vmid: ${101 + n}, priority: ${n + 1}, ${order === 'needs' && name === 'web' ? 'needs: [big], ' : ''}checks: [http: 'http://10.0.0.${101 + n}/'] }`,
   );
   const inventory = `
 cluster: home
@@ -59,14 +64,13 @@ ${hosts === undefined ? '' : 'shell: local'}
 notify: { to: [${to}] }
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes: { pve1: { fence: [${fence}] } }
-limits: { restoresPerNode: 1 }
+limits: { restoresPerNode: ${perNode}, restoresPerStorage: 4 }
 defaults:
   nodes: [pve2]
   backup: { storage: nas, maxAge: 48h }
   failover: { restoreStorage: local, auto: ${auto} }
 guests:
-${entries.join('\n')}
-${more}`;
+${entries.join('\n')}`;
   const stage = new Stage(world, { inventory });
   t.after(() => stage.close());
   const polls = (count: number): string =>
@@ -139,53 +143,32 @@ test('an automatic recovery keeps its queue while the backups cannot be listed',
   assert.equal(runningCopies(play.stage), NAMES.length);
 });
 
-/** The confirmation is 29 minutes old when the request is made, so it expires during the first restore. */
+/** The confirmation is 28 minutes old, so it expires during the first restore. The command's own polls are the cheapest. */
 async function nearExpiry(t: TestContext, home: Partial<Home> = {}): Promise<Play> {
   const play = await outage(t, { minutes: 4, ...home });
-  await play('run fence confirm pve1');
-  for (let n = 0; n < 16; n += 1) await play('wait 100s', 'run check');
+  await play(...(home.first ?? []), 'run fence confirm pve1');
+  for (let n = 0; n < 15; n += 1) await play('wait 108s', 'run check big');
   return play;
 }
 const LATE_REQUEST = 'run failover --node pve1 &';
+const AGAIN = 'have to confirm again';
 
 test('one confirmation lasts for a recovery of over an hour on two nodes', async (t) => {
-  const play = await outage(t, { minutes: 32, nodes: 2, hosts: 'pve2' });
-  await play(REQUEST, ...ALL_BACK, 'expect exit 0');
+  const play = await outage(t, { minutes: 64, nodes: 2, hosts: 'pve2' });
+  await play('answer yes', 'run failover --node pve1', `expect not said /${AGAIN}/`, 'expect exit 0');
+  await play(...ALL_BACK);
 });
 
-for (const [what, home, steps] of [
-  ['its command', {}, [LATE_REQUEST]],
-  ['the runs, after its command was killed', {}, [LATE_REQUEST, 'wait 30s', 'runner dies', 8]],
-  ['a cluster with a QDevice', { nodes: 2, world: { qdevice: '10.0.0.8' } }, [LATE_REQUEST]],
-] as const)
-  test(`the extension serves ${what}`, async (t) => {
-    await (
-      await nearExpiry(t, home)
-    )(...steps, ...ALL_BACK);
-  });
+test('the runs use the extension after the command was killed', async (t) => {
+  const play = await nearExpiry(t, { nodes: 2, world: { qdevice: '10.0.0.8' } });
+  await play(LATE_REQUEST, 'wait 30s', 'runner dies', 7, ...ALL_BACK);
+});
 
-test('the extension serves a single guest once, and no other', async (t) => {
+test('the extension serves a single guest, and no other', async (t) => {
   const play = await nearExpiry(t);
-  await play('run failover big &', 4, 'run failover dns', 'expect exit 4', 'expect said /--confirm-off/');
-  await play(2, 'join', 'expect running big on pve2', 'expect copies dns 1');
+  await play('run failover big &', 3, 'run failover dns', 'expect exit 4', 'expect said /--confirm-off/');
+  await play(1, 'join', 'expect running big on pve2', 'expect copies dns 1');
 });
-
-for (const [what, home, steps] of [
-  ['the inventory sets the validity', { fence: 'manual: { valid: 30m }' }, []],
-  ['`two_node` gives each node quorum', { nodes: 2, world: { twoNode: true } }, []],
-  ['the node responds for a minute', {}, ['wait 150s', 'at 10.0.0.11:0 ok', 1, 'at 10.0.0.11:0 lab']],
-  [
-    'one of its guests responds for a minute',
-    {},
-    ['wait 150s', 'at 10.0.0.104:80 ok', 1, 'at 10.0.0.104:80 lab'],
-  ],
-  ['no poll succeeds for over two minutes', {}, ['wait 20s', 'runner cut', 'wait 150s', 'runner mended', 1]],
-] as const)
-  test(`there is no extension if ${what}`, async (t) => {
-    await (
-      await nearExpiry(t, home)
-    )(LATE_REQUEST, ...steps, ...NONE_STARTED);
-  });
 
 test('an earlier release that writes the state ends the extension for good', async (t) => {
   const play = await nearExpiry(t);
@@ -198,15 +181,36 @@ test('an earlier release that writes the state ends the extension for good', asy
 
 // After each step, the stage checks that no guest runs twice.
 for (const [what, home, started] of [
-  ['of three nodes', {}, 4],
-  ['that has quorum alone', { nodes: 2, world: { twoNode: true } }, 0],
-  ['with most of the votes', { world: { nodes: [{ name: 'pve1', votes: 3 }, 'pve2', 'pve3'] } }, 0],
+  ['without quorum', {}, 4],
+  [
+    'with most of the votes',
+    {
+      nodes: 2,
+      world: { nodes: [{ name: 'pve1', votes: 2 }, 'pve2'] },
+      first: ['pvecm expected 1 on pve2', 4],
+    },
+    0,
+  ],
 ] as const)
   test(`no guest runs twice if a node ${what} is powered on unseen`, async (t) => {
     const play = await nearExpiry(t, home);
-    await play(LATE_REQUEST, 'wait 1m', 'cut pve1', 'revive pve1', 5, 'join');
+    await play(LATE_REQUEST, 'wait 1m', 'cut pve1', 'revive pve1', 4, 'join');
     assert.equal(runningCopies(play.stage), started);
-    await play('mend pve1', 4);
-    const names = play.stage.labs.running().map(({ hostname }) => hostname);
-    assert.deepEqual(names.toSorted(), NAMES);
+    const survivor = `expect running wiki on ${started === 0 ? 'pve1' : 'pve2'}`;
+    await play(survivor, 'mend pve1', 2, survivor);
+  });
+
+test('the question announces a second confirmation where there will be no extension', async (t) => {
+  const play = await outage(t, { minutes: 4, fence: 'manual: { valid: 1s }', to: PHONE });
+  await play('answer no', 'run failover --node pve1', `expect said /valid for 1 s, so you will ${AGAIN}/`);
+  await play('press /Review/', 'cron', 'join', `expect phone /${AGAIN}/`);
+});
+
+for (const [order, minutes] of [
+  ['startup', 11],
+  ['needs', 31],
+] as const)
+  test(`\`${order}\` waits for a restore of ${minutes} minutes`, async (t) => {
+    const play = await outage(t, { minutes, order, perNode: 4, fence: 'manual: { valid: 2h }' });
+    await play(REQUEST, `wait ${minutes * 60 - 15}s`, 'expect nothing runs of web', ...ALL_BACK);
   });

@@ -167,6 +167,16 @@ test('does not advise restoring quorum if every endpoint denies access', () => {
   assert.match(shut('tls', 1), /^restore quorum, or make/);
 });
 
+test('the backup of a large guest may hold the lock for hours', () => {
+  const w = world().answers('dns', 'refused').failed().changeDetail('pve1', 101, { lock: 'backup' });
+  w.view.backupLocks = [{ node: 'pve1', vmid: 101, cut: false }];
+  const disk = { key: 'rootfs', kind: 'volume', source: 'local:1', path: '/', backup: true } as const;
+  for (const { config } of w.view.details) config.mounts = [{ ...disk, bytes: 270e9, options: {} }];
+  const kindAfter = (minutes: number): string =>
+    w.record('dns', { firstFailureAt: NOW - minutes * MINUTE }).decides().kind;
+  assert.deepEqual([179, 181].map(kindAfter), ['wait', 'blocked']);
+});
+
 test('waits up to an hour for a backup that holds the lock, and leaves the lock of an interrupted one to an operator', () => {
   for (const [cut, minutes, kind, why] of [
     [false, 59, 'wait', /a backup of CT 101 on pve1 is running/],

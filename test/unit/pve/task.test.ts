@@ -153,6 +153,14 @@ test('the limit ends the wait, not the task', async () => {
   assert.equal(clock.now() - start, 30_000);
 });
 
+test('the limit counts from the last progress', async () => {
+  const clock = jumpingClock();
+  const start = clock.now();
+  const progressAt = (): number => Math.min(clock.now(), start + 100_000);
+  await failure(waitForTask(fakeApi(Infinity, '').api, UPID, { clock, limitMs: 30_000, progressAt }));
+  assert.equal(clock.now() - start, 130_000);
+});
+
 test('an aborted wait reports the reason', async () => {
   const controller = new AbortController();
   const wait = waitForTask(fakeApi(Infinity, '').api, UPID, {

@@ -5,7 +5,7 @@ import { isTask } from '../../../model/cluster/guest-kind.ts';
 import { plannedSource } from '../../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
 import type { Operation } from '../../../model/operation.ts';
-import { phaseOf } from '../../../model/phase.ts';
+import { hasCopy, phaseOf } from '../../../model/phase.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
@@ -33,11 +33,16 @@ export async function waitForBootOrder(context: OperationContext): Promise<numbe
   await runStep(context, {
     name: STEP,
     async run(_, { startedAt }) {
+      let since = startedAt;
       for (;;) {
+        // The restore of an earlier guest has its own limit.
+        if (earlierGuests(context).some((other) => other.kind === 'failover' && !hasCopy(other)))
+          since = runtime.clock.now();
         const names = listed(await earlier());
         const ms = runtime.clock.now() - startedAt;
         if (names === '') return `waited ${formatDuration(ms)} for guests that start first (startup)`;
-        if (ms >= BOOT_ORDER_WAIT_MAX_MS) return `continuing without ${names} after ${formatDuration(ms)}`;
+        if (runtime.clock.now() - since >= BOOT_ORDER_WAIT_MAX_MS)
+          return `continuing without ${names} after ${formatDuration(ms)}`;
         await waitingFor(`${names} to start`, runtime.clock.sleep(POLL_INTERVAL_MS, signal));
       }
     },

@@ -4,8 +4,11 @@
  */
 
 import { dependenciesOf, dependsOn } from '../../../decide/dependencies.ts';
+import { wasFailoverDue } from '../../../decide/gate.ts';
 import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
 import { probesPass } from '../../../decide/health/verdict.ts';
+import { pendingCopyOf } from '../../../decide/target/restore-slots.ts';
+import { lastProgressAt } from '../../../decide/times/last-progress.ts';
 import type { Operation, StepRecord } from '../../../model/operation.ts';
 import { DeferredError } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
@@ -19,7 +22,7 @@ import { probeOnce, readStatus } from './verify.ts';
 const DEPENDENCY_WAIT_STEP = 'wait for needs';
 const POLL_INTERVAL_MS = 2_000;
 const DEFER_AFTER_MS = 60_000;
-/** After this time the guest is started anyway, because a late start is better than none. */
+/** If its dependencies make no progress for this long, the guest is started anyway, because a late start is better than none. */
 const WAIT_MAX_MS = 30 * MINUTE_MS;
 
 /**
@@ -44,7 +47,7 @@ async function wait(context: OperationContext, { startedAt }: StepRecord): Promi
     if (names.length === 0)
       return `the dependencies of ${op.container} are up after ${formatDuration(waitedMs)}`;
     const why = `${op.container} needs ${listed(names)}, which ${names.length === 1 ? 'does' : 'do'} not respond`;
-    if (waitedMs >= WAIT_MAX_MS) {
+    if (clock.now() - lastProgressAt(recoveriesOf(context, names), startedAt) >= WAIT_MAX_MS) {
       const text = `${why}; starting ${op.container} anyway after ${formatDuration(waitedMs)}`;
       reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
       return text;
@@ -71,11 +74,27 @@ export function mayWaitFor({ op, inventory }: OperationContext, other: Operation
 }
 
 /** Whether an operation in any process is recovering one of these guests. The wait for such an operation is bounded. */
-function isBeingRecovered({ operations, runtime }: OperationContext, names: readonly string[]): boolean {
-  const now = runtime.clock.now();
-  return operations
+function isBeingRecovered(context: OperationContext, names: readonly string[]): boolean {
+  const now = context.runtime.clock.now();
+  return context.operations
     .running()
-    .some((running) => names.includes(running.container) && holdsQueuePosition(running, now));
+    .some((other) => bringsBack(context, other, names) && holdsQueuePosition(other, now));
+}
+
+/** The failovers, also ended ones, that these guests depend on. */
+function recoveriesOf(context: OperationContext, names: readonly string[]): Operation[] {
+  return context.operations
+    .recent()
+    .operations.filter((other) => other.kind === 'failover' && bringsBack(context, other, names));
+}
+
+/** Whether the operation is that of one of these guests, or a restore that one of them is queued behind. */
+function bringsBack({ state }: OperationContext, other: Operation, names: readonly string[]): boolean {
+  return (
+    names.includes(other.container) ||
+    (pendingCopyOf(other)?.restoring === true &&
+      names.some((name) => wasFailoverDue(state.read().told, name)))
+  );
 }
 
 /** The dependencies that currently fail their checks, except those that an operator has stopped. */

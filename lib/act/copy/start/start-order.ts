@@ -5,6 +5,7 @@
 
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
 import { BOOT_SPREAD_S } from '../../../decide/nodes/silent-peer.ts';
+import { lastProgressAt } from '../../../decide/times/last-progress.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { BlockedError } from '../../../util/errors.ts';
@@ -14,7 +15,7 @@ import { waitForSlotChange, priorityOf, SLOT_WAIT_STEP } from '../../operation/r
 import { quorateApi, runStep, type OperationContext } from '../../operation/steps.ts';
 import { mayWaitFor } from './dependencies.ts';
 
-/** Leaves each earlier guest its verify time. After this, the guest starts anyway: a late start is better than none. */
+/** If the earlier guests make no progress for this long, the guest starts anyway: a late start is better than none. */
 const WAIT_MAX_MS = 600_000;
 const POLL_INTERVAL_MS = 5_000;
 
@@ -28,13 +29,15 @@ async function waitForEarlierStarts(context: OperationContext): Promise<string> 
   const { runtime } = context;
   const from = runtime.clock.now();
   const before = new Set<string>();
+  let progressAt = from;
   for (;;) {
     const earlier = earlierStarts(context);
     for (const { id } of earlier) before.add(id);
     const waited = runtime.clock.now() - from;
     if (earlier.length === 0)
       return `waited ${formatDuration(waited)} for guests that start first (priority)${overtakenText(context, before)}`;
-    if (waited >= WAIT_MAX_MS)
+    progressAt = lastProgressAt(earlier, progressAt);
+    if (runtime.clock.now() - progressAt >= WAIT_MAX_MS)
       return `${earlier[0]?.container ?? 'another guest'} did not start within ${formatDuration(WAIT_MAX_MS)}; continuing without it`;
     await waitForSlotChange(context, false);
   }

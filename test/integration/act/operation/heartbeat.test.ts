@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { takeOverOperation } from '../../../../lib/act/failover/execute.ts';
+import { operationAgeMs } from '../../../../lib/act/operation/age.ts';
 import { runStep } from '../../../../lib/act/operation/steps.ts';
 import type { Owner } from '../../../../lib/state/lock/owner.ts';
 import { openOperations, type OperationStore } from '../../../../lib/state/operations.ts';
@@ -14,6 +15,23 @@ function elsewhere(bench: ActBench): OperationStore {
   const self: Owner = { host: 'elsewhere.example', pid: 7, started: null };
   return openOperations(bench.dir, { clock: bench.clock, self });
 }
+
+test('a wait of hours does not make an operation too old to be resumed', async (t) => {
+  const bench = new ActBench(t);
+  const own = bench.operation();
+  let ageMs = Infinity;
+  await bench.run(
+    runStep(own, {
+      name: 'wait for turn',
+      async run({ runtime: { clock }, operations }) {
+        await clock.sleep(125 * MINUTE);
+        ageMs = operationAgeMs(operations.load(own.op.id), clock.now());
+        return 'done';
+      },
+    }),
+  );
+  assert.equal(ageMs, 5 * MINUTE);
+});
 
 test('renews the lease every 30 s while a step runs', async (t) => {
   const bench = new ActBench(t);

@@ -1,7 +1,6 @@
-/** Compares the expected duration of each guest's restore with its time limit. Pure. */
+/** Compares the expected duration of each guest's restore with the time limit that the inventory sets. Pure. */
 
 import { createEstimator, formatRoughDuration } from '../../../../decide/times/estimates.ts';
-import { TASK_LIMIT_MS } from '../../../../model/task-limit.ts';
 import { formatDuration, HOUR_MS } from '../../../../util/units.ts';
 import { finding, protectedGuests, type DoctorContext } from '../context.ts';
 import type { DoctorFinding } from '../facts.ts';
@@ -18,8 +17,8 @@ export function checkRestoreTimes(context: DoctorContext): DoctorFinding[] {
     const { node } = nodes.find((target) => target.node !== at.node) ?? at;
     const { storage, size: bytes } = backup;
     const ms = times.task({ container: name, type: at.type, verb: 'restore', node, storage, bytes }) ?? 0;
-    const limitMs = failover.restoreTimeoutMs ?? TASK_LIMIT_MS;
-    if (ms < TIGHT_SHARE * limitMs) return [];
+    const limitMs = failover.restoreTimeoutMs;
+    if (limitMs === undefined || ms < TIGHT_SHARE * limitMs) return [];
     const found = finding(
       'restore-slow',
       { cluster, kind: 'container', name },
