@@ -63,32 +63,10 @@ function preparationSteps(
     ...claimSteps(context, action),
     { name: 'hooks before', run: (c) => runHooks(c, 'before', c.guest.hooks.before) },
   ];
-  const steps: Step[] = [];
-  if (action.stopsOlder !== undefined) steps.push(...keepStoppedSteps(action.stopsOlder, action.from));
+  const { sourceAlive, stopped, stopsOlder, lowerVotes: alone } = action;
   const sameVmid = action.retire === 'config-moved';
-  if (sameVmid) steps.push({ name: 'check config', run: (c) => checkConfigMovable(c, action) });
-  // Autostart blocks precede any stop: without them neither the copy nor the stopped source would be allowed to start.
-  const guard: Step[] =
-    action.from.epoch > 0 ? [{ name: 'guard older copies', run: (c) => guardSuperseded(c) }] : [];
-  const { lowerVotes: alone } = action;
-  if (alone === undefined) steps.push(...guard);
-  for (const place of action.fence)
-    steps.push({
-      name: `fence ${place}`,
-      run: (c) => fenceNode(c, c.guest, { ...parseNodeKey(place), isRequested: action.mode === 'by-hand' }),
-    });
-  // Lower the votes first: without quorum nothing can be written, not even autostart blocks.
-  if (alone !== undefined)
-    steps.push({ name: 'lower expected votes', run: (c) => lowerVotes(c, action.from, alone) }, ...guard);
-  if (action.sourceAlive)
-    steps.push(
-      action.stopped === undefined
-        ? { name: 'stop source', run: (c, r) => stopToMove(c, r, action, () => preflight(c, action)) }
-        : { name: 'source stays stopped', run: (c) => assertStillStopped(c, action) },
-      ...(action.volid === null
-        ? [{ name: 'backup source', run: (c, r) => backUpSource(c, r, action) } satisfies Step]
-        : []),
-    );
+  const hasOlder = action.from.epoch > 0;
+  const guard: Step = { name: 'guard older copies', run: (c) => guardSuperseded(c) };
   const prove: Step = {
     name: 'prove',
     run: async (c) => {
@@ -97,17 +75,44 @@ function preparationSteps(
       return said;
     },
   };
-  const protect: Step = {
-    name: 'protect backup',
-    run: (c) => driverOf(plannedSource(action)).hold(c, action),
-  };
-  const retired: Step = { name: 'retire', run: (c) => retire(c, action) };
-  const moved: Step = { name: 'move config', run: (c) => moveConfig(c, action) };
-  // On an online node the proof (stopped) requires onboot=0, so `retire`, which sets it, comes first. For a failed
-  // node the proof comes first. Moving a config includes its own proof.
-  if (sameVmid) steps.push(protect, ...(action.sourceAlive ? [retired] : []), moved);
-  else steps.push(...(action.sourceAlive ? [protect, retired, prove] : [prove, protect, retired]));
-  return [...first, ...steps.map((step) => repeating(step))];
+  const steps: (Step & { readonly when?: boolean })[] = [
+    ...(stopsOlder === undefined ? [] : keepStoppedSteps(stopsOlder, action.from)),
+    { name: 'check config', when: sameVmid, run: (c) => checkConfigMovable(c, action) },
+    // Autostart blocks precede any stop: without them neither the copy nor the stopped source would be allowed to start.
+    { ...guard, when: hasOlder && alone === undefined },
+    ...action.fence.map((place): Step => ({
+      name: `fence ${place}`,
+      run: (c) => fenceNode(c, c.guest, { ...parseNodeKey(place), isRequested: action.mode === 'by-hand' }),
+    })),
+    ...(alone === undefined
+      ? []
+      : [{ name: 'lower expected votes', run: (c) => lowerVotes(c, action.from, alone) } satisfies Step]),
+    // Without quorum nothing could be written, not even autostart blocks.
+    { ...guard, when: hasOlder && alone !== undefined },
+    {
+      name: 'stop source',
+      when: sourceAlive && stopped === undefined,
+      run: (c, r) => stopToMove(c, r, action, () => preflight(c, action)),
+    },
+    {
+      name: 'source stays stopped',
+      when: sourceAlive && stopped !== undefined,
+      run: (c) => assertStillStopped(c, action),
+    },
+    {
+      name: 'backup source',
+      when: sourceAlive && action.volid === null,
+      run: (c, r) => backUpSource(c, r, action),
+    },
+    { ...prove, when: !sourceAlive && !sameVmid },
+    { name: 'protect backup', run: (c) => driverOf(plannedSource(action)).hold(c, action) },
+    { name: 'retire', when: sourceAlive || !sameVmid, run: (c) => retire(c, action) },
+    // On an online node the proof requires onboot=0, which `retire` has just set.
+    { ...prove, when: sourceAlive && !sameVmid },
+    // This includes its own proof.
+    { name: 'move config', when: sameVmid, run: (c) => moveConfig(c, action) },
+  ];
+  return [...first, ...steps.filter(({ when = true }) => when).map((step) => repeating(step))];
 }
 
 /** All step names, for a progress display. */
