@@ -7,6 +7,7 @@ import {
   type RunOptions,
   type RunResult,
 } from '../../act/check-and-failover.ts';
+import type { ActContext } from '../../act/operation/context.ts';
 import { trackOperations, whileResuming, type RunOperations } from '../../act/run/operations.ts';
 import { isQueued } from '../../decide/gate.ts';
 import { internalProblem } from '../../decide/view-problems.ts';
@@ -50,10 +51,10 @@ export async function prepare({ session, errors }: Run): Promise<void> {
 }
 
 /** Resumes the interrupted operations beside `poll`, and waits for both. */
-export function resumeBeside(
-  { session, options, operations }: Run,
-  poll: () => Promise<DecidedPoll>,
-): Promise<DecidedPoll> {
+export function resumeBeside<T>(
+  { session, options, operations }: Pick<Run, 'options' | 'operations'> & { readonly session: ActContext },
+  poll: () => Promise<T>,
+): Promise<T> {
   // A lease names only the process, so it does not keep this run from taking an operation of the earlier one.
   const resumable = session.operations
     .running()

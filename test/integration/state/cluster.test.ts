@@ -220,6 +220,19 @@ describe('replacing a file that a process has open', () => {
     });
   }
 
+  for (const [how, size] of Object.entries({ 'in place': SMALL, 'by rename': LARGE }))
+    test(`a writer that has lost the lock writes nothing ${how}`, () => {
+      new Cluster().on('pve1', () => {
+        const path = '/etc/pve/priv/a.json';
+        const assertHeld = (): void => {
+          throw new LockedError('the lock has expired');
+        };
+        writeDurable(path, '[1]');
+        assert.throws(() => writeDurable(path, JSON.stringify(noise(size)), assertHeld), LockedError);
+        assert.equal(readRegularText(path), '[1]');
+      });
+    });
+
   test('a file that grows just before the write keeps none of its end', () => {
     new Cluster().on('pve1', () => {
       const path = '/etc/pve/priv/a.json';

@@ -8,7 +8,7 @@ import {
   scheduleFromIntervals,
   repeatWithoutGaps,
 } from '../../../../lib/cli/run/repeat.ts';
-import type { IterationResult } from '../../../../lib/cli/run/series.ts';
+import { Series, type IterationResult, type Turn } from '../../../../lib/cli/run/series.ts';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../../../lib/util/errors.ts';
 import { containerOf } from '../../../unit/decide/parts.ts';
@@ -225,4 +225,29 @@ test('validates --for and --every together', () => {
     [{ for: '55', every: '10s' }, /--for 55 is not a duration/],
   ] as const)
     assert.throws(() => parseSchedule(flags), says);
+});
+
+test('a run is overtaken once a later one has acted, and not before', async () => {
+  const series = new Series({
+    clock: new VirtualClock(),
+    signal: new AbortController().signal,
+    failed: assert.fail,
+  });
+  const turns: Turn[] = [];
+  const startAndAct = (): Promise<IterationResult> =>
+    series.start((turn) => {
+      turns.push(turn);
+      assert.ok(!turns.some(({ isOvertaken }) => isOvertaken()));
+      turn.markActed();
+      return Promise.resolve({ code: EXIT.ok });
+    });
+  await Promise.all([startAndAct(), startAndAct()]);
+  assert.equal(await series.end(), EXIT.ok);
+  assert.deepEqual(
+    turns.map(({ overlaps, isOvertaken }) => [overlaps, isOvertaken()]),
+    [
+      [false, true],
+      [true, false],
+    ],
+  );
 });
