@@ -11,7 +11,7 @@ export const lab = defineCommand({
       .positional('name', {
         type: 'string',
         describe:
-          'a node, a guest, `qdevice`, a storage (fill, drain, mount, unmount; nas@pve1 for one node), or a volid (verify, spoil)',
+          'a node, a guest (web@pve1 with break), `qdevice`, a storage (fill, drain, mount, unmount; nas@pve1 for one node), or a volid (verify, spoil)',
       })
       .option('nodes', {
         type: 'number',
@@ -72,6 +72,7 @@ export const lab = defineCommand({
       .example('$0 lab hang pve2', 'make its API accept connections but never respond; undo with mend')
       .example('$0 lab mend pve2', 'undo cut and hang; for a node, mend-network does the same')
       .example('$0 lab break web', 'make its services fail, even after a restart; undo with mend')
+      .example('$0 lab break web@pve1', 'make them fail only on pve1, so that a move cures them')
       .example('$0 lab stop-by-hand web', 'stop a guest as in the web interface; undo with start-by-hand')
       .example('$0 lab spoil VOLID', 'with --pbs: mark a backup as failed verification; undo with verify')
       .example('$0 lab fill nas', 'fill a storage; undo with drain')

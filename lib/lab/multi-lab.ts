@@ -79,8 +79,8 @@ class MultiLab implements LabControl {
   unhang(node: string): void {
     this.#of(node).unhang(node);
   }
-  breakService(hostname: string): void {
-    for (const lab of this.#labs) lab.breakService(hostname);
+  breakService(hostname: string, node?: string): void {
+    for (const lab of this.#labs) lab.breakService(hostname, node);
   }
   mendService(hostname: string): void {
     for (const lab of this.#labs) lab.mendService(hostname);

@@ -149,8 +149,8 @@ export interface LabControl {
   hang(node: string): void;
   /** Resumes the API daemon, which then processes the requests that it received while hung. */
   unhang(node: string): void;
-  /** Breaks or restores the services of a guest (by hostname) while the guest keeps running. */
-  breakService(hostname: string): void;
+  /** Breaks or restores the services of a guest (by hostname) while the guest keeps running: on `node`, or anywhere. */
+  breakService(hostname: string, node?: string): void;
   mendService(hostname: string): void;
   fill(storage: string): void;
   drain(storage: string): void;

@@ -153,8 +153,7 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
       lab.unhang(name);
       return `${name} is reconnected to the network, and its API responds`;
     case 'break':
-      lab.breakService(hostname());
-      return `the services of ${name} no longer respond; the guest keeps running`;
+      return breakService(lab, name, hostnames, nodeNames);
     case 'mend':
       if (nodeNames.includes(name)) return perform(options, 'mend-network', name);
       lab.mendService(hostname());
@@ -195,6 +194,18 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
     default:
       return verb satisfies never;
   }
+}
+
+/** `name`: a guest, or GUEST@NODE. */
+function breakService(
+  lab: ControlOptions['lab'],
+  name: string,
+  guests: readonly string[],
+  nodes: readonly string[],
+): string {
+  const [guest = '', node] = name.split('@', 2);
+  lab.breakService(known('guest', guests, guest), node === undefined ? node : known('node', nodes, node));
+  return `the services of ${guest} no longer respond${node === undefined ? '' : ` while it is on ${node}`}; the guest keeps running`;
 }
 
 function known(kind: string, names: readonly string[], name: string): string {

@@ -27,7 +27,8 @@ interface Beginning {
 export class Guests {
   readonly #world: World;
   readonly #copies = new Map<string, LabCopy>();
-  readonly #broken = new Set<string>();
+  /** By hostname: the node on which the guest's services fail; null: on every node. */
+  readonly #broken = new Map<string, string | null>();
   /** Network namespaces of VMs, by node and vmid. They persist after the VM stops. */
   readonly namespaces = new Set<string>();
   readonly starts: Starts;
@@ -246,11 +247,18 @@ export class Guests {
     this.changed();
   }
 
-  breakService(hostname: string, broken: boolean): void {
-    if (broken) this.#broken.add(hostname);
+  breakService(hostname: string, broken: boolean, node: string | null = null): void {
+    if (broken) this.#broken.set(hostname, node);
     else this.#broken.delete(hostname);
-    this.#world.core.event(`service of ${hostname}: ${broken ? 'broken' : 'mended'}`);
+    this.#world.core.event(
+      `service of ${hostname}: ${broken ? 'broken' : 'mended'}${node === null ? '' : ` on ${node}`}`,
+    );
     this.#world.core.changed();
+  }
+
+  #isBroken({ hostname, node }: { readonly hostname: string; readonly node: string }): boolean {
+    const where = this.#broken.get(hostname);
+    return where === null || where === node;
   }
 
   running(host?: string): RunningCopy[] {
@@ -261,7 +269,7 @@ export class Guests {
     );
     return guests.map((copy) => {
       const reachable = this.#world.nodes.get(copy.node).network === 'up' && !copy.linkDown;
-      const up = reachable && this.isBooted(copy) && !this.#broken.has(copy.hostname);
+      const up = reachable && this.isBooted(copy) && !this.#isBroken(copy);
       const upForMs =
         this.#world.core.since(copy.bootedAt) - (copy.disk?.content.system?.bootSeconds ?? 0) * 1000;
       return {
@@ -285,7 +293,7 @@ export class Guests {
   inside(node: string, vmid: number): readonly ServiceSpec[] | null {
     const copy = this.copy(node, vmid);
     if (copy === undefined || copy.state === 'prelaunch') return null;
-    return this.#broken.has(copy.hostname) ? [] : (copy.disk?.content.services ?? []);
+    return this.#isBroken(copy) ? [] : (copy.disk?.content.services ?? []);
   }
 
   changed(): void {

@@ -1,9 +1,8 @@
 - cron
-- break web
+- break web on pve1
 - cron 3
 - expect running web on pve1
 - cron 2
-- 'after /POST .nodes.pve1.vzdump/: fix web'
 - cron
 - expect exit 0
 - expect running web on pve2

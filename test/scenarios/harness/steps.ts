@@ -101,6 +101,10 @@ const sentences: readonly Sentence[] = [
   { pattern: /^maintain (\S+)$/, act: (s, node) => s.labs.of(node).maintain(node, 'enable') },
   { pattern: /^unmaintain (\S+)$/, act: (s, node) => s.labs.of(node).maintain(node, 'disable') },
   { pattern: /^break (\S+)$/, act: (s, name) => s.labs.serving(name).breakService(name) },
+  {
+    pattern: /^break (\S+) on (\S+)$/,
+    act: (s, name, node) => s.labs.serving(name).breakService(name, node),
+  },
   { pattern: /^fix (\S+)$/, act: (s, name) => s.labs.serving(name).mendService(name) },
   {
     pattern: /^(\S+) keeps its (cpu|disk|network) busy for (\w+)$/,

@@ -101,8 +101,8 @@ export class FakeLab implements LabControl {
     this.calls.push(`unhang ${node}`);
     this.set(node, { hung: false });
   }
-  breakService(hostname: string): void {
-    this.calls.push(`break ${hostname}`);
+  breakService(hostname: string, node = 'all'): void {
+    this.calls.push(`break ${hostname} ${node}`);
   }
   mendService(hostname: string): void {
     this.calls.push(`mend ${hostname}`);
