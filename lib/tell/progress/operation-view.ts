@@ -4,10 +4,15 @@ import type { DefaultRenderer, Listr, ListrTask, ListrTaskWrapper, SimpleRendere
 import { stepLabel } from '../../model/step-names.ts';
 import { redact } from '../../util/redact.ts';
 import { printable } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
 import { toAscii } from '../formats/ascii.ts';
 import { wrapText } from '../formats/wrap.ts';
 
-type Result = { readonly kind: 'done' | 'failed' | 'skipped' | 'unstarted' | 'cut'; readonly note: string };
+interface Result {
+  readonly kind: 'done' | 'failed' | 'skipped' | 'unstarted' | 'cut';
+  readonly note: string;
+  readonly tookMs?: number | undefined;
+}
 
 type Task = ListrTaskWrapper<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
 type Steps = Listr<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
@@ -133,7 +138,7 @@ async function drawStep(
 ): Promise<void> {
   slot.show = (text) => (task.title = fitToWidth(`${slot.label} ${text}`.trimEnd(), terminal));
   if (slot.text !== '') slot.show(slot.text);
-  const { kind, note } = await slot.result;
+  const { kind, note, tookMs } = await slot.result;
   // Listr2 does not draw a task without a title.
   const hide = (): void => void delete task.task.title;
   if (kind === 'skipped') return hide();
@@ -141,8 +146,9 @@ async function drawStep(
     task.skip(fitToWidth(`${slot.label} (${note})`, terminal));
     return;
   }
+  const took = tookMs === undefined ? '' : ` [${formatDuration(tookMs)}]`;
   task.title = wrapToWidth(
-    kind === 'cut' ? `${slot.label}: interrupted` : `${slot.label}: ${note}`,
+    kind === 'cut' ? `${slot.label}: interrupted` : `${slot.label}${took}: ${note}`,
     terminal,
   );
   if (kind !== 'done') throw new Error(task.title);

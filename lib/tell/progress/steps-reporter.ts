@@ -28,6 +28,9 @@ export function stepsReporter({
   const held: (() => void)[] = [];
   /** The guests whose latest note says that they are queued, until their operation starts. */
   const queued = new Set<string | null>();
+  /** When the current step of each operation began. */
+  const stepBegunAt = new Map<string, number>();
+  const failovers = new Set<string>();
   let screen: TaskList | null = null;
   let drawn: Promise<void> = Promise.resolve();
   let hints: NodeJS.Timeout | undefined;
@@ -40,6 +43,7 @@ export function stepsReporter({
 
   function open(event: Extract<Event, { kind: 'operation-started' | 'operation-resumed' }>): void {
     queued.delete(event.container);
+    if (event.kind === 'operation-started' && event.of === 'failover') failovers.add(event.operation);
     const title =
       event.kind === 'operation-started'
         ? operationTitle(event, brief)
@@ -80,6 +84,18 @@ export function stepsReporter({
     else drawing.show(next, event.kind === 'step-done' ? '' : '(queued)');
   }
 
+  /** The finished steps of one failover stay on the screen. Those of several would not fit. */
+  function isOnlyFailover(operation: string): boolean {
+    return failovers.has(operation) && failovers.size === 1 && queued.size === 0;
+  }
+
+  function finish({ operation, step, note, skipped }: Extract<Event, { kind: 'step-done' }>): void {
+    const begunAt = stepBegunAt.get(operation);
+    stepBegunAt.delete(operation);
+    const tookMs = begunAt === undefined ? undefined : now() - begunAt;
+    drawings.get(operation)?.finish(step, { kind: skipped === true ? 'skipped' : 'done', note, tookMs });
+  }
+
   function report(event: Event): void {
     if ('step' in event && event.step === SLOT_WAIT_STEP) return waitsForTurn(event);
     switch (event.kind) {
@@ -87,22 +103,21 @@ export function stepsReporter({
       case 'operation-resumed':
         return open(event);
       case 'step-started':
+        stepBegunAt.set(event.operation, now());
         drawings.get(event.operation)?.begin(event.step);
         return;
       case 'step-progress':
         drawings.get(event.operation)?.show(event.step, `${bar(event.percent)}${event.text}`);
         return;
       case 'step-done':
-        drawings
-          .get(event.operation)
-          ?.finish(event.step, { kind: event.skipped === true ? 'skipped' : 'done', note: event.note });
-        return;
+        return finish(event);
       case 'step-failed':
         drawings.get(event.operation)?.finish(event.step, { kind: 'failed', note: event.note });
         return;
       case 'operation-ended':
         hold(event);
-        if (brief && event.status === 'done') drawings.get(event.operation)?.collapse();
+        if (brief && event.status === 'done' && !isOnlyFailover(event.operation))
+          drawings.get(event.operation)?.collapse();
         end(event.operation, 'skipped');
         return;
       case 'answers':

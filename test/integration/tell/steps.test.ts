@@ -91,8 +91,8 @@ test('draws steps, and prints other messages after the list with their original 
   assert.deepEqual(lines, [NOTE, ENDED, 'warning: dns: later']);
   assert.deepEqual(seconds, [2, 7, 8]);
   assert.ok(screen.includes(STARTED));
-  assert.match(screen, /restore: restored/);
-  assert.match(screen, /start: restored/);
+  assert.match(screen, /restore \[3 s\]: restored/);
+  assert.match(screen, /start \[1 s\]: restored/);
 });
 
 test('draws a failed step and unplanned steps, and omits steps that did not start', async () => {
@@ -106,8 +106,8 @@ test('draws a failed step and unplanned steps, and omits steps that did not star
   ]);
   assert.match(lines[0] ?? '', /^dns: op-1 failed: /);
   assert.match(screen, /restore: disk full/);
-  assert.match(screen, /roll back copy: restored/);
-  assert.doesNotMatch(screen, /start: /);
+  assert.match(screen, /roll back copy \[1 s\]: restored/);
+  assert.doesNotMatch(screen, /start[: ].*restored/);
 });
 
 test('marks an interrupted operation, and does not hang', async () => {
@@ -151,20 +151,30 @@ test('operations of a batch are drawn in one list, the steps of each below it', 
   const { lines, screen } = await draw(BATCH);
   assert.deepEqual(lastFrame(screen), [
     '✔ dns: op-1',
-    '  ✔ restore: restored',
-    '  ✔ start: restored',
+    '  ✔ restore [7 s]: restored',
+    '  ✔ start [1 s]: restored',
     '⚠ web: op-2',
     '  ✖ restore: disk full',
-    '  ✔ roll back copy: restored',
+    '  ✔ roll back copy [1 s]: restored',
   ]);
   assert.deepEqual(lines, ['web: op-2 failed: disk full', 'dns: op-1 done: it runs']);
   assert.ok(
-    screen.indexOf('web: op-2') < screen.indexOf('start: restored'),
+    screen.indexOf('web: op-2') < screen.indexOf('start [1 s]: restored'),
     'drawn while the other operation runs',
   );
 });
 
-test('without --verbose, a finished operation keeps only its warnings, and a failed one all its steps', async () => {
+test('the steps of a single failover stay on the screen with their times', async () => {
+  const alone = BATCH.filter((event) => 'operation' in event && event.operation === 'op-1');
+  const { screen } = await draw(alone, { brief: true });
+  assert.deepEqual(lastFrame(screen, 'dns: failover'), [
+    '✔ dns: failover',
+    '  ✔ restore [1 s]: restored',
+    '  ✔ start [1 s]: restored',
+  ]);
+});
+
+test('without --verbose, a finished operation of several keeps only its warnings, and a failed one all its steps', async () => {
   const warned = { ...EVENTS['step-done'], step: 'backup', note: 'warning: no space' };
   const { lines, screen } = await draw(BATCH.toSpliced(-1, 0, warned), { brief: true });
   assert.deepEqual(lastFrame(screen, 'dns: failover'), [
@@ -172,7 +182,7 @@ test('without --verbose, a finished operation keeps only its warnings, and a fai
     '  ✔ backup: warning: no space',
     '⚠ web: failover',
     '  ✖ restore: disk full',
-    '  ✔ roll back copy: restored',
+    '  ✔ roll back copy [1 s]: restored',
   ]);
   assert.deepEqual(lines, ['web: failover failed: see above', 'dns: failover done: it runs']);
 });
@@ -249,7 +259,7 @@ for (const archive of [
       EVENTS['operation-ended'],
     ];
     const shown = async (columns: number) => lastFrame((await draw(events, { columns })).screen).join('\n');
-    assert.match(await shown(80), /restore: backup 2026-11-22 09:18 restored on pve2, with all/);
+    assert.match(await shown(80), /restore \[1 s\]: backup 2026-11-22 09:18 restored on pve2, with/);
     assert.ok((await shown(160)).includes(note));
   });
 
@@ -264,7 +274,10 @@ test('draws a planned step that runs after an unplanned one', async () => {
     step('start', 'step-done'),
     EVENTS['operation-ended'],
   ]);
-  assert.match(lastFrame(screen).join('\n'), /✔ restore \(attempt 2\): restored\n {2}✔ start: restored$/);
+  assert.match(
+    lastFrame(screen).join('\n'),
+    /✔ restore \(attempt 2\) \[1 s\]: restored\n {2}✔ start \[1 s\]: restored$/,
+  );
 });
 
 test('shows a wait in the queue on the step that follows it', async () => {
@@ -276,7 +289,7 @@ test('shows a wait in the queue on the step that follows it', async () => {
     step('restore', 'step-done'),
     EVENTS['operation-ended'],
   ]);
-  assert.match(screen, /restore: /);
+  assert.match(screen, /restore \[1 s\]: /);
   assert.match(screen, /restore \(queued\)/);
   assert.doesNotMatch(screen, /restore \(not needed|wait for turn|wait in queue/);
 });
@@ -320,5 +333,5 @@ test('the finished list has labels, and omits steps that were skipped or not nee
     { ...EVENTS['step-done'], step: 'lift protection', skipped: true },
     { ...EVENTS['operation-ended'], status: 'done' },
   ]);
-  assert.deepEqual(lastFrame(screen), ['✔ dns: op-1', '  ✔ disable autostart: restored']);
+  assert.deepEqual(lastFrame(screen), ['✔ dns: op-1', '  ✔ disable autostart [1 s]: restored']);
 });
