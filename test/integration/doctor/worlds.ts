@@ -9,6 +9,7 @@ import {
   entry,
   extra,
   fs,
+  node,
   pin,
   reply,
   rights,
@@ -58,6 +59,14 @@ export const WORLDS: readonly Fault[] = [
       // The ProxWarden host is a node, which is correct in this setup.
       p.runner = { ...p.runner, addresses: ['10.0.0.15'] };
       p.state.runners = { pve5: Date.UTC(2026, 10, 22, 12), pve6: Date.UTC(2026, 10, 22, 11, 50) };
+    },
+  ],
+  [
+    'state-torn',
+    (p) => {
+      fs(p, { kind: 'cluster', type: 'pmxcfs' });
+      p.runner = { ...p.runner, addresses: ['10.0.0.15'] };
+      for (const { name } of p.world.nodes) node(p, name, { version: name === 'pve4' ? '8.2.7' : '8.3.0' });
     },
   ],
   ['cron-rare', (p) => void (p.state.recentRuns = runs(3600))],
@@ -387,7 +396,7 @@ export const WORLDS: readonly Fault[] = [
       const config = { hostpci0: '01:00.0', hostpci1: '0000:02:00,pcie=1' };
       p.world = {
         ...p.world,
-        nodes: p.world.nodes.map((node) => ({ ...node, pci })),
+        nodes: p.world.nodes.map((each) => ({ ...each, pci })),
         vms: [{ vmid: 201, node: 'pve1', hostname: 'files', running: true, config }],
       };
       extra(p, 'files', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');

@@ -176,6 +176,7 @@ export const FINDINGS = {
   'state-volatile': ['warn', 'the state directory is lost with ProxWarden’s container, or at the next boot'],
   'state-untried': ['note', 'the file system of the state directory is untested'],
   'state-shared': ['note', 'several ProxWarden hosts can share the state directory'],
+  'state-torn': ['warn', 'before Proxmox VE 8.3, a crash can damage the state in /etc/pve'],
   'runner-alone': ['warn', 'the nodes share the state, but only one runs check-and-failover'],
   'cron-silent': ['warn', 'check-and-failover has not run for more than three intervals'],
   'cron-rare': ['fail', 'check-and-failover runs too rarely to count consecutive failures'],

@@ -8,6 +8,7 @@ import {
 } from '../../../../decide/health/poll-rate.ts';
 import { pauseText } from '../../../../decide/suspensions.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import { isAtLeast } from '../../../../model/cluster/node-version.ts';
 import type { ProbeSpec } from '../../../../model/inventory/probe.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { lastPollOn } from '../../../../state/installed-nodes.ts';
@@ -56,7 +57,7 @@ function checkStateFilesystem(context: DoctorContext, about: Subject): DoctorFin
     case 'own':
       return [];
     case 'cluster':
-      return checkSingleHost(context, about);
+      return [...checkSingleHost(context, about), ...checkWholeWrites(context, about)];
     case 'refused':
       return [
         finding('state-unsafe', about, `${on}: ${stateFs.why}; ProxWarden refuses to use it`, useLocalDisk),
@@ -197,6 +198,26 @@ function checkHostLocation({ clusters, facts, inventory }: DoctorContext, about:
         );
   }
   return found;
+}
+
+/** Earlier versions split a write to /etc/pve into transactions of 4 KiB (util/write-file.ts needs one). */
+const WHOLE_WRITES_SINCE = '8.3';
+
+function checkWholeWrites({ clusters }: DoctorContext, about: Subject): DoctorFinding[] {
+  const old = clusters
+    .flatMap((cluster) => cluster.facts.nodes)
+    .flatMap(({ name, version }) =>
+      version === null || isAtLeast(version, WHOLE_WRITES_SINCE) ? [] : `${name} runs Proxmox VE ${version}`,
+    );
+  if (old.length === 0) return [];
+  return [
+    finding(
+      'state-torn',
+      about,
+      `${listed(old)}; before ${WHOLE_WRITES_SINCE}, a crash during a write can damage the state in /etc/pve`,
+      `upgrade to Proxmox VE ${WHOLE_WRITES_SINCE} or later`,
+    ),
+  ];
 }
 
 /** Finds a state that all nodes share while at most one of them runs check-and-failover. */
