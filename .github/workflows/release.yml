@@ -28,3 +28,5 @@ jobs:
       - run: node scripts/dev/run.mjs scripts/package/release.ts
         env:
           GH_TOKEN: ${{ github.token }}
+          # Optional: an armored OpenPGP secret key without a passphrase. It makes the release an apt repository.
+          APT_SIGNING_KEY: ${{ secrets.APT_SIGNING_KEY }}

@@ -1,6 +1,7 @@
 /**
  * Builds and uploads the release files for a tag: npm package, Debian package, container images, checksums.
  * GITHUB_REF_NAME is the tag, GITHUB_REPOSITORY its repository, GH_TOKEN a token that may write its releases.
+ * With APT_SIGNING_KEY, the release is also an apt repository.
  *   node scripts/dev/run.mjs scripts/package/release.ts
  */
 
@@ -8,8 +9,12 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { $ } from '../dev/sh.ts';
+import { addAptRepository } from './apt-repository.ts';
 
 const { GITHUB_REF_NAME: tag = '', GITHUB_REPOSITORY: repository = '' } = process.env;
+const { GITHUB_SERVER_URL: server = '', APT_SIGNING_KEY: signingKey = '' } = process.env;
+// No other program may inherit the key.
+delete process.env['APT_SIGNING_KEY'];
 /** The output of these commands goes to the job's log. */
 const shown = $({ stdio: 'inherit' });
 
@@ -30,20 +35,24 @@ async function build(version: string, out: string, context: string): Promise<voi
   }
 }
 
-/** Adds the checksums and uploads everything to GitHub. */
+/** Adds the apt repository and the checksums, and uploads everything to GitHub. */
 async function offer(out: string): Promise<void> {
   // GitHub replaces the `~` in the Debian version of a pre-release with a dot. The checksums need the names of the
   // downloads.
   for (const file of readdirSync(out)) renameSync(join(out, file), join(out, file.replaceAll('~', '.')));
+  if (signingKey !== '')
+    await addAptRepository(out, `${server}/${repository}/releases/latest/download/`, signingKey);
   // gh can't find the repository in a checkout here, so it needs the variable.
   const there = { cwd: out, env: { ...process.env, GH_REPO: repository } };
   await $(there)`sha256sum -- ${readdirSync(out).toSorted()} >SHA256SUMS`;
   await shown(there)`cat SHA256SUMS`;
   const files = readdirSync(out);
+  // A pre-release must not become the latest one, from which apt upgrades.
+  const kind = tag.includes('-') ? ['--prerelease'] : [];
   // A manually created release keeps its notes.
   if ((await $({ ...there, nothrow: true, quiet: true })`gh release view ${tag}`).ok)
     await shown(there)`gh release upload ${tag} --clobber -- ${files}`;
-  else await shown(there)`gh release create ${tag} --verify-tag --generate-notes -- ${files}`;
+  else await shown(there)`gh release create ${tag} --verify-tag --generate-notes ${kind} -- ${files}`;
 }
 
 const version = (await $`${process.execPath} dist/proxwarden.js --version`).stdout.trim();

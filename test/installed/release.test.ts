@@ -20,14 +20,15 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { readWorkflow, runWorkflow, type JobRan } from '../integration/ci/workflow.ts';
+import { createSigningKey, hasGpg } from './signing-key.ts';
 
-const skip = spawnSync('dpkg-deb', ['--version']).status !== 0 && 'needs dpkg-deb';
+const skip = !(hasGpg && spawnSync('dpkg-deb', ['--version']).status === 0) && 'needs dpkg-deb and gpg';
 
 /** The files that the packages are made of. */
 const NEEDED = '.github LICENSE README.md dist docs inventory lib package.json scripts'.split(' ');
 
 const FAKES = {
-  docker: '[ "$1" != save ] || echo "an image of $2"',
+  docker: '[ -z "${APT_SIGNING_KEY:-}" ] || exit 1; [ "$1" != save ] || echo "an image of $2"',
   // Outside a checkout gh needs to be told the repository. GitHub renames uploaded files with unusual names.
   gh: `if [ -z "\${GH_TOKEN:-}" ]; then
   echo 'gh: To use GitHub CLI in a GitHub Actions workflow, set the GH_TOKEN environment variable.' >&2
@@ -68,16 +69,18 @@ test(
     const release = (
       tag: string,
       name: string,
-      { built = version, ...more }: Record<string, string> = {},
+      { built = version, key = '', ...more }: Record<string, string> = {},
     ): Promise<JobRan> => {
       rmSync(asked, { force: true });
       return runWorkflow('release', {
         folder,
         event: {},
-        contexts: { 'github.token': 'the-token-of-the-job' },
+        contexts: { 'github.token': 'the-token-of-the-job', 'secrets.APT_SIGNING_KEY': key },
         env: {
           PATH: `${bin}:${process.env['PATH'] ?? ''}`,
           GITHUB_REF_NAME: tag,
+          GITHUB_SERVER_URL: 'https://forge.invalid',
+          GITHUB_REPOSITORY: 'owner/name',
           SOURCE_DATE_EPOCH: '1766000000',
           // Compression would take three seconds each time.
           DPKG_DEB_COMPRESSOR_LEVEL: '0',
@@ -114,9 +117,20 @@ test(
     assert.doesNotMatch(manifest, /"(preinstall|install|postinstall|prepare)":/);
 
     const early = `${version}-rc.1`;
-    const again = await release(`v${early}`, 'again', { built: early, RELEASED: 'yes' });
+    const again = await release(`v${early}`, 'again', {
+      built: early,
+      RELEASED: 'yes',
+      key: createSigningKey(),
+    });
     assert.equal(again.code, 0, again.log);
-    offers(join(folder, 'again'), early, `${version}.rc.1`);
+    offers(join(folder, 'again'), early, `${version}.rc.1`, ['InRelease', 'Packages', 'proxwarden.sources']);
+    const offered = (file: string): string[] => readFileSync(join(folder, 'again', file), 'utf8').split('\n');
+    assert.ok(offered('Packages').includes(`Filename: proxwarden_${version}.rc.1_all.deb`));
+    assert.ok(
+      offered('proxwarden.sources').includes(
+        'URIs: https://forge.invalid/owner/name/releases/latest/download/',
+      ),
+    );
     assert.match(readFileSync(asked, 'utf8'), new RegExp(`^gh release upload v${early} --clobber`, 'm'));
     assert.equal(readWorkflow('release').concurrency?.['cancel-in-progress'], false);
   },
@@ -129,14 +143,15 @@ function rename(file: string, version: string, built: string): void {
 }
 
 /** Checks the release assets, and that the checksums match them under their download names. */
-function offers(assets: string, version: string, debian = version): void {
+function offers(assets: string, version: string, debian = version, more: readonly string[] = []): void {
   const files = [
     `proxwarden-${version}-image-amd64.tar.gz`,
     `proxwarden-${version}-image-arm64.tar.gz`,
     `proxwarden-${version}.tgz`,
     `proxwarden_${debian}_all.deb`,
-  ];
-  assert.deepEqual(readdirSync(assets), ['SHA256SUMS', ...files]);
+    ...more,
+  ].toSorted();
+  assert.deepEqual(readdirSync(assets), ['SHA256SUMS', ...files].toSorted());
   const sums = readFileSync(join(assets, 'SHA256SUMS'), 'utf8').trimEnd().split('\n');
   assert.deepEqual(
     sums.map((line) => line.replace(/^\S+ [ *]/, '')),
