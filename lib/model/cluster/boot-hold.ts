@@ -12,9 +12,19 @@ const DROP_IN_DIRECTORY = 'systemd/system/pve-guests.service.d';
 export const HOLD_FILE = `${DROP_IN_DIRECTORY}/proxwarden-boot-hold.conf`;
 
 /**
- * The marker rule, for a cluster of two. A node with quorum alone saves the configs in LONE_RECORD, and creates a marker:
- * MARKER_PREFIX and its name, containing the name of its peer. A marker that exists while both are online shows whose
- * database has won. That node's hold waits until the peer has repaired what it lost, and has removed the marker.
+ * The marker rule, for a cluster of two. If both nodes have had quorum alone, Proxmox VE keeps one config database when
+ * they meet, and discards the other with its failovers.
+ *
+ * 1. A node with quorum alone saves the configs in LONE_RECORD on its own disk, at each poll and before each start. It
+ *    creates its marker in /etc/pve: MARKER_PREFIX and its name, containing the name of its peer.
+ * 2. The nodes meet. Only the marker in the winning database remains.
+ * 3. If the winner is booting, its hold waits while that marker exists and the peer is online (SCRIPT).
+ * 4. The peer finds the marker at its next poll. It repeats its failovers from its own LONE_RECORD, if it has one
+ *    (act/fence/repair-database.ts), and removes the marker. The winner's guests then start.
+ * 5. If the peer does not poll, a winner that has not rebooted removes its own marker after 150 s. A hold ends only by an
+ *    operator's command (act/run/end-hold.ts).
+ *
+ * act/fence/marker-rule.ts carries out 1, 4 and 5, with the files of state/lone-record.ts.
  */
 export const MARKER_PREFIX = '/etc/pve/proxwarden/ran-alone-';
 export const LONE_RECORD = '/var/lib/proxwarden/record/alone.json';
