@@ -1,15 +1,17 @@
-/** Runs the example script as an owner does: a copy of it, with only the built program. */
+/** Runs the scripts as an owner does: with npm in a clone, and a copy of the zx script with only the built program. */
 
 import assert from 'node:assert/strict';
-import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { COMMAND, openStage, proxwarden, told, type Ran } from './stage.ts';
 
 test('the example script restores a backup of a healthy guest, and recovers a failed one', async (t) => {
   const stage = await openStage(t, { speed: 20 });
   const cwd = stage.folder;
-  copyFileSync('docs/examples/steps.mjs', join(cwd, 'steps.mjs'));
+  copyFileSync('scripts/steps.mjs', join(cwd, 'steps.mjs'));
   symlinkSync(COMMAND, join(cwd, 'proxwarden'));
   const env = { PATH: `${cwd}:${process.env['PATH']}` };
   const script = (...words: string[]): Promise<Ran> =>
@@ -28,4 +30,26 @@ test('the example script restores a backup of a healthy guest, and recovers a fa
   assert.match(elsewhere.stderr, /nowhere: the inventory directory does not exist/);
   writeFileSync(join(cwd, 'broken.mjs'), 'await $`exit 7`;');
   assert.match((await script('broken.mjs')).stderr, /^proxwarden: the script broken\.mjs failed: .*7.*\n$/);
+});
+
+test('the path that earlier releases documented has the same script', () => {
+  // npm packs no links, and a file that only imports the other could not be copied.
+  assert.equal(readFileSync('docs/examples/steps.mjs', 'utf8'), readFileSync('scripts/steps.mjs', 'utf8'));
+});
+
+test('npm runs each of the six scripts in a clone', async (t) => {
+  const manifest = readFileSync('package.json', 'utf8');
+  for (const name of ['check', 'decide', 'backup', 'restore', 'failover', 'check-and-failover'])
+    assert.ok(manifest.includes(`"${name}": "node dist/proxwarden.js ${name}"`), name);
+  const { folder } = await openStage(t, { speed: 20 });
+  const places = ['--inventory', join(folder, 'inventory'), '--state', join(folder, 'state')];
+  const { stdout } = await promisify(execFile)('npm', [
+    'run',
+    '--no-update-notifier',
+    'check',
+    '--',
+    'db',
+    ...places,
+  ]);
+  assert.match(stdout, /^db +protect +healthy/m);
 });
