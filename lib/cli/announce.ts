@@ -1,6 +1,8 @@
 /** Records and notifies the start or end of a pause or maintenance, which other operators must know of. */
 
 import { InventoryError } from '../inventory/problems.ts';
+import type { ConditionKey } from '../model/conditions.ts';
+import { INTERNAL } from '../model/internal.ts';
 import { memberName, ownMember } from '../model/inventory/mutual.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
 import { messageOf, rethrowUnlessExpected } from '../util/errors.ts';
@@ -14,6 +16,8 @@ interface Change {
   /** Null: a node, or all guests. */
   readonly container: string | null;
   readonly text: string;
+  readonly key: ConditionKey;
+  readonly isOver: boolean;
 }
 
 /**
@@ -29,7 +33,12 @@ export async function announce(
   if (changes.length === 0) return;
   const { io, runtime, signal } = invocation;
   const at = runtime.clock.now();
-  const events = changes.map((change) => ({ kind: 'brake' as const, ...change }));
+  const events = changes.map(({ container, text, ...change }) => ({
+    kind: 'brake' as const,
+    container,
+    text,
+    [INTERNAL]: change,
+  }));
   recordEvents(
     local,
     events.map((event) => ({ at, ...event })),

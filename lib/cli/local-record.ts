@@ -8,6 +8,7 @@ import type { ActContext } from '../act/operation/context.ts';
 import { secretLocations } from '../inventory/secret-locations.ts';
 import { parseNodeKey } from '../model/cluster/node-key.ts';
 import type { Reporter } from '../model/events.ts';
+import { INTERNAL } from '../model/internal.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { Isolation } from '../model/state/own-node.ts';
 import { readMembership } from '../state/directory/members.ts';
@@ -49,6 +50,7 @@ export function openSharedState(dir: string, runtime: Runtime, report: Reporter[
         urgent: true,
         title: 'the shared state is outdated',
         text: `${dir} has gone back by ${formatDuration(lostMs)}, probably because an outdated node has replaced /etc/pve. Guest configs and inventory edits from that time may be lost. Run \`proxwarden status\`.`,
+        [INTERNAL]: { next: 'Run `proxwarden status`.' },
       });
   });
 }

@@ -6,6 +6,7 @@ import { expectedVmids } from '../decide/copies/expected-vmids.ts';
 import { withPinnedFiles } from '../inventory/pin-files.ts';
 import type { InventoryError } from '../inventory/problems.ts';
 import { findWorldWritable } from '../inventory/read/files.ts';
+import type { Decision } from '../model/decision.ts';
 import { isTransition, type Event, type Reporter } from '../model/events.ts';
 import { memberName, ownMember } from '../model/inventory/mutual.ts';
 import type { Isolation } from '../model/state/own-node.ts';
@@ -13,7 +14,7 @@ import { withGuestProbes } from '../observe/checks/guest-probes.ts';
 import { createTimeoutCache } from '../observe/checks/timeout-cache.ts';
 import { LineageCache } from '../observe/cluster/lineage-cache.ts';
 import { withOneWitnessQuery } from '../observe/nodes/witness.ts';
-import { forkState } from '../state/local-record.ts';
+import { forkState, isSharedByNodes } from '../state/local-record.ts';
 import { openOperations } from '../state/operations.ts';
 import { targetsWithLog } from '../tell/notify/cluster-log.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
@@ -158,10 +159,17 @@ export async function openSession(
     brief: io.verbose !== true,
   });
   const own = ownMember(inventory);
+  const decisions = new Map<string, Decision>();
   const notifier = createNotifier({
+    runsOnAllNodes: isolation === null && isSharedByNodes(state),
     host: own === null ? undefined : memberName(inventory, own.cluster),
     targets: args.dryRun === true ? [] : targetsWithLog(inventory.notify),
-    progress: () => ({ state: state.read(), running: operations.running(), now: runtime.clock.now() }),
+    progress: () => ({
+      state: state.read(),
+      running: operations.running(),
+      now: runtime.clock.now(),
+      decisions,
+    }),
     outbox: usableOutbox(state, runtime),
     runtime,
   });
@@ -185,6 +193,7 @@ export async function openSession(
       screen.report(event);
       // An isolated node sends one alert for everything.
       if (isolation !== null) return;
+      if (event.kind === 'decision') decisions.set(event.decision.container, event.decision);
       const notice = noticeOf(event, runtime.clock.now());
       if (event.kind === 'operation-ended') delayedNotices.cancel(event.operation);
       if (notice !== null && event.kind === 'answers')

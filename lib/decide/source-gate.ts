@@ -91,7 +91,7 @@ function unreachableSourceGate(input: GuestCase, view: ClusterView, current: Cop
     return fail(
       'source',
       `node ${node} is online in the cluster, but its API does not respond`,
-      advice`restart pveproxy on ${node}. If ${node} has failed, ${ifFailed(hungNodeAdvice(input, current))}`,
+      advice`restart pveproxy on ${node}${advice`. If ${node} has failed, ${ifFailed(hungNodeAdvice(input, current))}` ?? ''}`,
     );
   return pass('source', `node ${node} does not respond`);
 }

@@ -6,6 +6,7 @@
 import { nodeKey, parseNodeKey } from '../model/cluster/node-key.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { Observation } from '../model/cluster/observation.ts';
+import type { ConditionKey } from '../model/conditions.ts';
 import type { Gate, Copy } from '../model/decision.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Operation } from '../model/operation.ts';
@@ -146,6 +147,7 @@ export function resetCounts(record: GuestState): GuestState {
 }
 
 export interface EndedSuspension {
+  readonly key?: ConditionKey;
   readonly container: string | null;
   readonly text: string;
 }
@@ -164,6 +166,7 @@ export function endExpiredSuspensions(
     endPause(state);
     ended.push({
       container: null,
+      key: 'paused',
       text: `the pause set by ${paused.by} has ended; ProxWarden is active again`,
     });
   }
@@ -175,6 +178,7 @@ export function endExpiredSuspensions(
     endMaintenance(state, key);
     ended.push({
       container,
+      key: `maintenance ${key}`,
       text:
         gone === null
           ? `the maintenance of ${what} (set by ${brake.by}) has ended`

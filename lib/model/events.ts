@@ -3,6 +3,7 @@
  * (progress/format.ts).
  */
 
+import type { ConditionKey } from './conditions.ts';
 import type { Decision, Verdict } from './decision.ts';
 import type { INTERNAL } from './internal.ts';
 import type { Operation } from './operation.ts';
@@ -24,6 +25,8 @@ export type Event =
         readonly untilStarted?: boolean;
         /** The required action can wait, because no guest is down and no data is at risk. */
         readonly isHarmless?: true;
+        /** With a title: the step that the notification begins with. It may be part of `text`. */
+        readonly next?: string | undefined;
       };
     }
   | {
@@ -136,6 +139,9 @@ export type Event =
       readonly lostMs?: number | null;
       /** When the restored backup was created, epoch ms. */
       readonly backupAt?: number | null;
+      /** The node of the new copy, and whether that is not running. */
+      readonly node?: string;
+      readonly isStopped?: true;
     }
   | {
       /**
@@ -147,6 +153,8 @@ export type Event =
       readonly container: string;
       readonly text: string;
       /** As for the end of the operation. */
+      readonly failback?: true | undefined;
+      readonly node?: string;
       readonly outageMs: number | null;
       readonly lostMs: number | null;
       readonly backupAt?: number | null;
@@ -162,6 +170,7 @@ export type Event =
       readonly kind: 'brake';
       readonly container: string | null;
       readonly text: string;
+      readonly [INTERNAL]?: { readonly key: ConditionKey; readonly isOver: boolean } | undefined;
     };
 
 /** An old copy that ProxWarden now keeps stopped. */
@@ -169,6 +178,7 @@ export interface OldCopy {
   /** `CT 101`. */
   readonly label: string;
   readonly node: string;
+  readonly epoch: number;
   /** Its node has been unreachable since the failover. */
   readonly wasAway: boolean;
   readonly wasRunning: boolean;

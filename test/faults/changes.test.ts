@@ -14,7 +14,7 @@ const { SOAK, CHANGE, SHOW } = process.env;
 /** No node has failed when these would be sent. */
 const SUPPOSED_FACT =
   /report pve\d as offline|is powered off|probably off|--accept-data-loss|failover --node/;
-const FOLLOWED = /^.*automatic change made\n/;
+const FOLLOWED = /^.*ProxWarden has made a change for .*\n/;
 
 // As root, `init` would install the service on the machine that runs the tests.
 process.geteuid = () => 1000;

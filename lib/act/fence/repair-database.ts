@@ -79,15 +79,17 @@ function reportRepair(
   const dir = keepLostFiles(state.local, files, runtime.clock.now());
   const sentence = (start: string, items: readonly string[]): string[] =>
     items.length === 0 ? [] : [`${start} ${listed(items, LIST_MAX)}.`];
+  const next =
+    Object.keys(files).length === 0
+      ? undefined
+      : `Compare the files in ${dir} on ${node} with those in /etc/pve (docs/two-nodes.md).`;
   const text = [
     `Both nodes have had quorum alone, so Proxmox VE has replaced /etc/pve of ${node} with that of ${peer}.`,
     ...sentence('ProxWarden has put back the config of', restored.map(nameOf)),
     ...sentence('To prevent split-brain, it has set onboot=0 for', blocked.map(nameOf)),
     ...sentence(`Changes that were made on ${node} are lost in`, lost),
     ...displaced.map(({ copy }) => `${nameOf(copy)} has no config, because ${peer} has used its vmid.`),
-    ...(Object.keys(files).length === 0
-      ? []
-      : [`Compare the files in ${dir} on ${node} with those in /etc/pve (docs/two-nodes.md).`]),
+    ...(next === undefined ? [] : [next]),
   ].join(' ');
   reporter.report({
     kind: 'note',
@@ -96,7 +98,7 @@ function reportRepair(
     title: `the configs of ${peer} have replaced those of ${node}`,
     text,
     ...(lost.length === 0 ? {} : { urgent: true }),
-    ...(displaced.length === 0 ? { [INTERNAL]: { isHarmless: true } } : {}),
+    [INTERNAL]: { next, ...(displaced.length === 0 ? { isHarmless: true } : {}) },
   });
 }
 

@@ -6,6 +6,7 @@ import { beforeNetworkWork } from '../../decide/remedies/watchdog.ts';
 import { HOLD_INSTALLED } from '../../model/cluster/boot-hold.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
 import { shellOutput, type NodeAddress } from '../../observe/nodes/shell-reads.ts';
 import { orUnknown } from '../../util/errors.ts';
@@ -94,6 +95,7 @@ async function reportReset(
       level: 'warn',
       container: null,
       title: `${node} was reset`,
+      [INTERNAL]: { next: `unless ${node} lost power, check its corosync link` },
       text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}), and has rejoined the cluster. Unless it lost power, its watchdog reset it for lack of quorum. ${capitalize(beforeNetworkWork(cluster))}`,
     });
 }

@@ -42,7 +42,8 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     kind: 'operation-ended',
     operation: op.id,
     of: op.kind,
-    failback: dataOf(op, 'failover')?.failback,
+    ...arrivalOf(op),
+    ...(outcome.isDown === true ? { isStopped: true } : {}),
     container: op.container,
     status: outcome.status,
     [INTERNAL]: endingOf(op),
@@ -73,7 +74,24 @@ export async function recordServiceUp(
     { shallow: true },
   );
   const cost = { ...failoverCost({ ...op, status: 'done' }), backupAt: op.data.backupAt };
-  reporter.report({ kind: 'answers', operation: op.id, container: op.container, text, ...cost });
+  reporter.report({
+    kind: 'answers',
+    operation: op.id,
+    container: op.container,
+    text,
+    ...cost,
+    ...arrivalOf(op),
+  });
+}
+
+/** Where an operation has brought its guest. */
+export function arrivalOf(op: Operation): { failback: true | undefined; node?: string; isStopped?: true } {
+  const node = op.kind === 'failover' ? resultingCopy(op)?.node : undefined;
+  return {
+    failback: dataOf(op, 'failover')?.failback,
+    ...(node === undefined ? {} : { node }),
+    ...(op.action?.stopped === undefined ? {} : { isStopped: true }),
+  };
 }
 
 /** Whether a failover failed, or incurred a stop or a restore without moving the guest. */

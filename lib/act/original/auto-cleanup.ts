@@ -7,6 +7,7 @@ import { removableEntries, type CleanupPlan } from '../../decide/leftovers/clean
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { DAY_MS, formatSize } from '../../util/units.ts';
@@ -90,7 +91,8 @@ async function remindOfOldCopies(
     const bytes = volumeBytes({ mounts: [...disks] });
     return `${copyName(old)}${bytes === null ? '' : ` (${formatSize(bytes)})`}: ${stays ?? ''}`;
   });
-  const text = `old copies are kept until you delete them: ${copies.join('; ')}. Run \`proxwarden cleanup ${name} --dry-run\` to review them`;
+  const next = `Run \`proxwarden cleanup ${name} --dry-run\` to review them`;
+  const text = `old copies are kept until you delete them: ${copies.join('; ')}. ${next}`;
   const title = `${name}: old copies need manual cleanup`;
-  reporter.report({ kind: 'note', level: 'warn', container: name, title, text });
+  reporter.report({ kind: 'note', level: 'warn', container: name, title, text, [INTERNAL]: { next } });
 }

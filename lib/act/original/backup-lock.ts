@@ -18,7 +18,7 @@ import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
-import type { ReconcileFinding } from './finding.ts';
+import { withStep, type ReconcileFinding } from './finding.ts';
 
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 
@@ -42,9 +42,12 @@ export function staleLockFinding(
   if (isLocked && inventory.clusters[cluster]?.shell == null)
     return {
       container: guest.name,
-      text: isEmpty
-        ? `${empty}; the VM is still locked, so ${unlocking}, then ProxWarden stops the process`
-        : `${what}, so it cannot be ${copy.type === 'qemu' ? '' : 'started, '}stopped or backed up; ${unlocking}`,
+      ...(isEmpty
+        ? withStep(`${empty}; the VM is still locked`, `${unlocking}, then ProxWarden stops the process`)
+        : withStep(
+            `${what}, so it cannot be ${copy.type === 'qemu' ? '' : 'started, '}stopped or backed up`,
+            unlocking,
+          )),
       act: null,
       isHarmless: !isEmpty,
     };

@@ -5,6 +5,8 @@ import type { ActContext } from '../operation/context.ts';
 export interface ReconcileFinding {
   readonly container: string;
   readonly text: string;
+  /** The part of `text` with which its alert begins, because it tells the operator what to do. */
+  readonly next?: string | undefined;
   /** Two copies are running, or are about to. This must be alerted even if it is being fixed. */
   readonly loud?: boolean;
   /** Fixes the problem and returns whether that succeeded; null: an operator must fix it. */
@@ -17,4 +19,9 @@ export interface ReconcileFinding {
   readonly part?: string;
   /** The fix prevents a second running copy (split-brain), so it applies even during a pause or maintenance. */
   readonly neverTwo?: boolean | undefined;
+}
+
+/** The fields of a finding that ends with a step for the operator. */
+export function withStep(problem: string, next: string): Pick<ReconcileFinding, 'text' | 'next'> {
+  return { text: `${problem}; ${next}`, next };
 }

@@ -9,6 +9,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
 import type { Copy } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
@@ -99,8 +100,17 @@ async function reportMissedStart(
   const { onboot, status } = await api.guestDetail(at.node, at.vmid, { signal });
   if (!onboot || status !== 'stopped') return;
   const title = `${guestLabel(at)} was kept from starting`;
-  const text = `${guestLabel(at)} could not be told from an old copy while ${at.node} was down; to start it, run \`${guestCommand(at, 'start')}\` on ${at.node}`;
-  reporter.report({ kind: 'note', level: 'warn', container: guest.name, title, text, urgent: true });
+  const next = `to start it, run \`${guestCommand(at, 'start')}\` on ${at.node}`;
+  const text = `${guestLabel(at)} could not be told from an old copy while ${at.node} was down; ${next}`;
+  reporter.report({
+    kind: 'note',
+    level: 'warn',
+    container: guest.name,
+    title,
+    text,
+    urgent: true,
+    [INTERNAL]: { next },
+  });
 }
 
 function guardText({ entry, rule, group }: GuardParts): string {

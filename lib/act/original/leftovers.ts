@@ -15,7 +15,7 @@ import { removeUnstarted } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
-import type { ReconcileFinding } from './finding.ts';
+import { withStep, type ReconcileFinding } from './finding.ts';
 import { writeOnboot } from './missing-onboot.ts';
 import { moveConfigBack } from './move-config.ts';
 import { removedNodeFinding, partialRestoreFinding } from './partial-restores.ts';
@@ -32,9 +32,9 @@ export function unstartedCopyFinding(
   observation: Observation,
 ): ReconcileFinding {
   const key = copyName(pending, guest.cluster);
-  const toFinding = (text: string): ReconcileFinding => ({
+  const toFinding = (text: string, next?: string): ReconcileFinding => ({
     container: guest.name,
-    text: `${key} ${text}`,
+    ...(next === undefined ? { text: `${key} ${text}` } : withStep(`${key} ${text}`, next)),
     act: null,
     isHarmless: detailOfCopy(observation, pending)?.status === 'stopped',
   });
@@ -60,22 +60,24 @@ export function unstartedCopyFinding(
       ),
       later: true,
     };
-  const manual = 'keep the copy or destroy it manually';
+  const manual = `keep ${guestLabel(pending)} or destroy it manually`;
   if (detail !== undefined && isRetired(detail))
     return toFinding(
-      `was being replaced by the restore of ${pending.operation ?? '?'}, which was interrupted; once no restore of it is running, run \`${guestCommand(pending, 'unlock')}\` on ${node}`,
+      `was being replaced by the restore of ${pending.operation ?? '?'}, which was interrupted`,
+      `once no restore of ${guestLabel(pending)} is running, run \`${guestCommand(pending, 'unlock')}\` on ${node}`,
     );
   if (detail !== undefined && parseLineage(detail.description) === null)
     return partialRestoreFinding(context, guest, { remains: attempt ?? pending, detail, op });
   if (op === undefined) return unknown;
   // Anyone can edit the lineage line in the GUI, and a manual start does not update it.
   if (op.steps.some(({ task }) => isTask(task, 'start') && task.vmid === pending.vmid))
-    return toFinding(`was started by ${op.id}, but its lineage says that it was never started; ${manual}`);
+    return toFinding(`was started by ${op.id}, but its lineage says that it was never started`, manual);
   if (detail?.status === 'running')
-    return toFinding(`is left over from ${op.id}, and was started outside ProxWarden; ${manual}`);
+    return toFinding(`is left over from ${op.id}, and was started outside ProxWarden`, manual);
   if (detail?.lastTask != null && detail.lastTask.endedAt >= pending.since)
     return toFinding(
-      `is left over from ${op.id}, and ${detail.lastTask.user} has used it since (${detail.lastTask.type}); ${manual}`,
+      `is left over from ${op.id}, and ${detail.lastTask.user} has used it since (${detail.lastTask.type})`,
+      manual,
     );
   const { moved } = op.data;
   const remove: Step = { name: 'remove copy', run: (o, r) => removeUnstarted(o, r, pending, op.id) };
@@ -165,7 +167,10 @@ export function wronglyRetiredFinding(
   if (!wasUnsuccessful)
     return {
       container: guest.name,
-      text: `${text}; if no newer copy is in use, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${node} and remove the tag ${RETIRED_TAG}`,
+      ...withStep(
+        text,
+        `if no newer copy is in use, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${node} and remove the tag ${RETIRED_TAG}`,
+      ),
       act: null,
     };
   const onboot = guest.failover.autostart === 'proxwarden' ? null : op.data.onboot;

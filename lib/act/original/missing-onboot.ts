@@ -74,9 +74,11 @@ export function withheldOnbootFinding(
     };
   if (record.onbootBefore === 'on')
     return restoreOnbootFinding(guest, current, `${what}; planned action: set onboot=1`);
+  const next = `To enable autostart, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}`;
   return {
     container: guest.name,
-    text: `${what}. The previous value is unknown. To enable autostart, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}; to keep onboot=0, run \`proxwarden ack ${guest.name}\``,
+    next,
+    text: `${what}. The previous value is unknown. ${next}; to keep onboot=0, run \`proxwarden ack ${guest.name}\``,
     act: null,
     isHarmless: true,
   };

@@ -22,7 +22,7 @@ import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import type { ReconcileFinding } from './finding.ts';
+import { withStep, type ReconcileFinding } from './finding.ts';
 
 /**
  * A copy without a lineage line, which a restore writes last. `op`: the journal of that restore, unless it has been
@@ -42,7 +42,7 @@ export function partialRestoreFinding(
   if (op === undefined || isOwnVmid || !canDelete || remains.unproven === true)
     return {
       container: guest.name,
-      text: `${what}; ${deletionAdvice(detail, isOwnVmid)}`,
+      ...withStep(what, deletionAdvice(detail, isOwnVmid)),
       act: null,
       isHarmless: true,
     };
@@ -62,17 +62,19 @@ function placeholderFinding(
 ): ReconcileFinding {
   const toFinding = (advice: string): ReconcileFinding => ({
     container: guest.name,
-    text: `${what}; ${advice}`,
+    ...withStep(what, advice),
     act: null,
     isHarmless: true,
   });
   if (detail.lock !== null)
     return toFinding(
-      `once no restore of it is running, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}; do not delete it, because its permissions would be deleted too`,
+      `once no restore of ${guestLabel(detail)} is running, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}; do not delete it, because its permissions would be deleted too`,
     );
   if (!isHalfRestored(detail)) return toFinding(deletionAdvice(detail, true));
   return {
-    ...toFinding('planned action: mark it as retired'),
+    container: guest.name,
+    text: `${what}; planned action: mark it as retired`,
+    isHarmless: true,
     act: reconcileAction(guest, `retire the partial restore ${copyName(remains, guest.cluster)}`, [
       { name: 'list disks', run: (c) => reportLeftoverDisks(c, remains) },
       { name: 'keep its vmid', run: (c) => keepPartialAsPlaceholder(c, remains) },
@@ -97,19 +99,25 @@ async function reportLeftoverDisks(context: OperationContext, remains: Abandoned
   const left = disks.filter(({ volume }) => volume.node === node && volume.vmid === vmid);
   if (left.length + problems.length === 0) return { note: 'no disk is left', result: 'skipped' };
   const free = left.map(({ volume }) => `pvesm free ${shellWord(volume.volid)}`).join(' && ');
-  const text =
+  const [problem, next] =
     left.length > 0
-      ? `the interrupted restore has left disks of ${guestLabel(remains)} that no config refers to; if you need none of their data, run \`${free}\` on ${node}`
-      : `the interrupted restore may have left ${listed(await loggedDisks(context, remains)) || 'disks'} on ${node}; before the next failback, run \`pvesm list ${guest.failover.restoreStorage} --vmid ${vmid}\` there, and delete what you do not need with \`pvesm free VOLID\``;
+      ? [
+          `the interrupted restore has left disks of ${guestLabel(remains)} that no config refers to`,
+          `if you need none of their data, run \`${free}\` on ${node}`,
+        ]
+      : [
+          `the interrupted restore may have left ${listed(await loggedDisks(context, remains)) || 'disks'} on ${node}`,
+          `before the next failback, run \`pvesm list ${guest.failover.restoreStorage} --vmid ${vmid}\` there, and delete what you do not need with \`pvesm free VOLID\``,
+        ];
   const title = `${guest.name}: leftover disks on ${node}`;
   reporter.report({
     kind: 'note',
     level: 'warn',
     container: guest.name,
     title,
-    text,
+    text: `${problem}; ${next}`,
     urgent: true,
-    [INTERNAL]: { isHarmless: true },
+    [INTERNAL]: { isHarmless: true, next },
   });
   return 'reported';
 }
@@ -168,7 +176,10 @@ export function removedNodeFinding(guest: ProtectedGuest, copy: AbandonedCopy): 
   const { node } = copy;
   return {
     container: guest.name,
-    text: `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster; make sure that ${node} stays powered off, then run \`rm /etc/pve/${configPath(node, copy)}\` on another node`,
+    ...withStep(
+      `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster`,
+      `make sure that ${node} stays powered off, then run \`rm /etc/pve/${configPath(node, copy)}\` on another node`,
+    ),
     act: null,
     isHarmless: true,
   };

@@ -8,14 +8,17 @@ import { copyName } from '../../decide/copies/names.ts';
 import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { OldCopy } from '../../model/events.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import type { State } from '../../model/state/state.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 import { FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
@@ -26,7 +29,7 @@ import { setConfig } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { removeBackupLock, staleLockFinding } from './backup-lock.ts';
-import type { ReconcileFinding } from './finding.ts';
+import { withStep, type ReconcileFinding } from './finding.ts';
 import { removeGuard } from './ha-guard.ts';
 import { retireOnline } from './retire.ts';
 import { stopSource } from './source.ts';
@@ -95,13 +98,17 @@ export function returnedCopyFinding(
   if (detail.lock !== null && !unlock)
     return {
       container: guest.name,
-      text: `${what} and is locked (${detail.lock}, status ${detail.status ?? 'unknown'}); run \`${guestCommand(old, 'unlock')}\` on ${old.node} so that ProxWarden can keep it stopped`,
+      ...withStep(
+        `${what} and is locked (${detail.lock}, status ${detail.status ?? 'unknown'})`,
+        `run \`${guestCommand(old, 'unlock')}\` on ${old.node} so that ProxWarden can keep it stopped`,
+      ),
       act: null,
     };
   const home = homeOf(guest, copies, observation);
   const oldCopy: OldCopy = {
     label: guestLabel(old),
     node: old.node,
+    epoch: old.epoch,
     // An old copy is marked as retired as soon as its node responds. Only a rollback leaves one unmarked otherwise.
     wasAway:
       !isRetired(detail) &&
@@ -170,6 +177,7 @@ async function keepStopped(
       title: `${guest.name} is running twice`,
       urgent: true,
       text: `${copyName(old, guest.cluster)} is running alongside ${copyName(current, guest.cluster)} (split-brain) and is being stopped. Data that clients wrote to it is not in the current copy.`,
+      [INTERNAL]: { next: `check ${guest.name} for missing data, and do not start the old copy again` },
     });
   const steps = [
     ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
@@ -177,7 +185,21 @@ async function keepStopped(
     ...(isPaired ? [{ name: 'read back', run: (c: OperationContext) => assertOnbootOff(c, old) }] : []),
     ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
   ];
-  return reconcileAction(guest, `keep ${copyName(old, guest.cluster)} stopped`, steps, {}, oldCopy)(context);
+  const wasAway = oldCopy.wasAway && hasBeenOffline(context.state.read(), old, current);
+  return reconcileAction(
+    guest,
+    `keep ${copyName(old, guest.cluster)} stopped`,
+    steps,
+    {},
+    { ...oldCopy, wasAway },
+  )(context);
+}
+
+/** Whether the polls have missed the old copy's node since both copies exist. */
+function hasBeenOffline({ silent, clusters, returned }: State, old: Copy, current: Copy): boolean {
+  const place = nodeKey(old);
+  const isSilent = (silent[place] ?? clusters[old.cluster]?.silent) !== undefined;
+  return isSilent || (returned?.[place]?.at ?? 0) > Math.max(old.since, current.since);
 }
 
 /** The steps that stop an older copy and keep it stopped. `runsTwice`: the reason is that the current copy runs too. */

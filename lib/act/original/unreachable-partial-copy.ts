@@ -18,7 +18,7 @@ import type { Copy, Proof } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasTakenOver } from '../../model/phase.ts';
 import type { ActContext } from '../operation/context.ts';
-import type { ReconcileFinding } from './finding.ts';
+import { withStep, type ReconcileFinding } from './finding.ts';
 
 type Context = Pick<ActContext, 'inventory' | 'operations' | 'runtime' | 'state'>;
 
@@ -58,7 +58,7 @@ export function keptStoppedFinding(
   const todo = isOperationAbandoned(context, partial)
     ? `the guest starts once ${partial.node} is back online or fenced; ${powerOffHint(context, guest, partial, observation)}`
     : `if no other ProxWarden host is working on this guest, run \`${removeBlockCommand(haSid(current))}\` and \`${guestCommand(current, 'start')}\` on ${node}`;
-  return { container: guest.name, text: `${what}; ${todo}`, act: null };
+  return { container: guest.name, ...withStep(what, todo), act: null };
 }
 
 function isOperationAbandoned({ operations }: Context, { operation }: Copy): boolean {

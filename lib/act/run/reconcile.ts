@@ -29,7 +29,7 @@ import { BlockedError, LockedError, messageOf } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import type { ActContext } from '../operation/context.ts';
 import { staleLockFinding } from '../original/backup-lock.ts';
-import type { ReconcileFinding } from '../original/finding.ts';
+import { withStep, type ReconcileFinding } from '../original/finding.ts';
 import { identityFindings } from '../original/identity-findings.ts';
 import { leftoverGuardFinding } from '../original/leftover-blocks.ts';
 import {
@@ -86,7 +86,12 @@ export function reconcileFindings(
     }
     if (voided !== null) found.push(voidFailoverFinding(guest, voided));
     if (op !== undefined || voided !== null) continue;
-    const problems = copies.problems.map((text) => ({ container: guest.name, text, act: null }));
+    const problems = copies.problems.map((text) => ({
+      container: guest.name,
+      text,
+      next: copies.unsettled?.next,
+      act: null,
+    }));
     found.push(...identityFindings(subject, copies));
     // Nothing else is changed until an operator has adopted a guest.
     if (copies.unsettled !== undefined) {
@@ -192,7 +197,10 @@ function trackedGuestFindings(
       ...acts,
       {
         container: guest.name,
-        text: `no longer in the inventory; ${current === null ? 'its current copy is unknown' : `its current copy is ${copyName(current)}`}${oldCopies === '' ? '' : `, and ${oldCopies} ${superseded.length === 1 ? 'is' : 'are'} still kept stopped`}; add the guest again, or run \`proxwarden forget ${guest.name}\``,
+        ...withStep(
+          `no longer in the inventory; ${current === null ? 'its current copy is unknown' : `its current copy is ${copyName(current)}`}${oldCopies === '' ? '' : `, and ${oldCopies} ${superseded.length === 1 ? 'is' : 'are'} still kept stopped`}`,
+          `add the guest again, or run \`proxwarden forget ${guest.name}\``,
+        ),
         act: null,
       },
     ];

@@ -26,6 +26,7 @@ import { nodeKey, nodeOfHost } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Decision } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { toStoredGuest } from '../../model/inventory/protected-guest-schema.ts';
 import { isLater } from '../../model/state/clock-skew.ts';
@@ -91,7 +92,8 @@ export async function applyObservation(
     if (count && !isLate)
       s.inconclusive = isAllInconclusive(poll) ? (s.inconclusive ?? { since: now, told: false }) : null;
   });
-  for (const { container, text } of ended) reporter.report({ kind: 'brake', container, text });
+  for (const { container, text, key } of ended)
+    reporter.report({ kind: 'brake', container, text, [INTERNAL]: key && { key, isOver: true } });
   if (before.lastRunAt === null && after.lastRunAt !== null) reportAdoptedCopies(context, before, after);
   for (const [name, record] of Object.entries(after.containers)) {
     if (observation.probes[name] === undefined) continue;

@@ -67,9 +67,14 @@ async function open(args: CommonArgs, invocation: Invocation) {
     clock,
     now: clock.now(),
     io: invocation.io,
-    announce: (changes: readonly { readonly key: string; readonly text: string }[]) =>
+    announce: (changes: readonly { readonly key: string; readonly text: string }[], isOver = false) =>
       announce(
-        changes.map(({ key, text }) => ({ container: key.includes('/') ? null : key, text })),
+        changes.map(({ key, text }) => ({
+          container: key.includes('/') ? null : key,
+          text,
+          key: `maintenance ${key}`,
+          isOver,
+        })),
         store.local,
         args,
         invocation,
@@ -171,6 +176,7 @@ async function end(work: Work, keys: readonly string[]) {
       key,
       text: `${key.includes('/') ? `maintenance of node ${key}` : 'maintenance'} ended by ${person}`,
     })),
+    true,
   );
   return EXIT.ok;
 }

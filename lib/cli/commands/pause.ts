@@ -57,7 +57,7 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
     printWarnings(io, [`a pause does not disarm the HA watchdogs; ${beforeNetworkWork()}`]);
   await warnThatStateIsLocal(args, invocation);
   if (JSON.stringify(before) !== JSON.stringify(paused))
-    await announce([{ container: null, text }], store.local, args, invocation);
+    await announce([{ container: null, text, key: 'paused', isOver: false }], store.local, args, invocation);
   if (args.wait)
     await pollUntil(runtime.clock, signal, {
       what: 'running operations to finish',

@@ -27,7 +27,8 @@ export async function runUnpause(args: CommonArgs, invocation: Invocation): Prom
   if (args.json) io.out(toJson({ ended }));
   else printOut(io, text);
   await warnThatStateIsLocal(args, invocation);
-  if (ended !== null) await announce([{ container: null, text }], store.local, args, invocation);
+  if (ended !== null)
+    await announce([{ container: null, text, key: 'paused', isOver: true }], store.local, args, invocation);
   return EXIT.ok;
 }
 

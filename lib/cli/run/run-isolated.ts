@@ -6,6 +6,7 @@ import { decide } from '../../decide/decide.ts';
 import { internalProblem } from '../../decide/view-problems.ts';
 import type { Isolation } from '../../model/state/own-node.ts';
 import { isolationAlert } from '../../tell/notify/node-alerts.ts';
+import { wordedAlert } from '../../tell/notify/notices.ts';
 import { sendOnlyAlert } from '../../tell/notify/send-alerts.ts';
 import { stateDir } from '../directories.ts';
 import { findIsolation } from '../local-record.ts';
@@ -41,6 +42,7 @@ export async function runIsolated(
   const { turn } = options;
   turn.markActed();
   errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true, turn })));
-  const text = `${alert.text.startsWith(alert.title) ? '' : `${alert.title}: `}${alert.text} → ${alert.next ?? ''}`;
+  const { title } = wordedAlert(alert);
+  const text = `${alert.text.startsWith(title) ? '' : `${title}: `}${alert.text} → ${alert.next ?? ''}`;
   return { ...result, problems: [{ kind: 'sight', text }, ...errors.map(internalProblem)] };
 }

@@ -87,7 +87,7 @@ export function mismatchProblem(
   return {
     text: `${whyLeftAlone(subject, current) ?? ''}, so that guest is left alone and ${guest.name} is not protected`,
     next: canAdopt
-      ? `if that guest is ${guest.name}, run ${adoptCommand(guest, current)}; otherwise ${replace}`
+      ? `choose one: if that guest is ${guest.name}, run ${adoptCommand(guest, current)}; otherwise ${replace}`
       : replace,
   };
 }
@@ -194,6 +194,6 @@ export function successorProblem(
   const otherwise = wanted === 'any' && goBack !== undefined ? `; otherwise ${goBack}` : '';
   return {
     text: `${copyName(was, guest.cluster)} ${wanted === 'any' ? 'no longer exists' : 'is stopped'}, and ${name} has the MAC address of ${guest.name} but is not one of its copies, so ${guest.name} is not protected`,
-    next: `if ${name} is ${guest.name}, run ${adoptCommand(guest, successor)}${otherwise}`,
+    next: `choose one: if ${name} is ${guest.name}, run ${adoptCommand(guest, successor)}${otherwise}`,
   };
 }

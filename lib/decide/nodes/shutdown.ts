@@ -133,6 +133,12 @@ export function wasShutDownManually(
   );
 }
 
+/** Whether an operator has shut a node (`cluster/node`) down, and it has not booted since. */
+export function isShutDown(state: Pick<State, 'nodeStops' | 'fenced'>, place: string): boolean {
+  const stop = state.nodeStops[place];
+  return stop?.downAt != null && stop.backAt === null && !isOfFence(state, place, stop);
+}
+
 /** Whether an online node is still shutting down, or has booted and is still starting its guests. */
 function isStillRebooting(stop: NodeStop, detail: GuestDetail | undefined, now: number): boolean {
   const at = stoppedAt(stop);

@@ -1,4 +1,4 @@
-/** The remedies that cut a node's power or declare it off. Each is null for a node that works. Pure. */
+/** The remedies that cut a node's power or declare it off. Each is null for a node that works, or runs alone. Pure. */
 
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
@@ -23,13 +23,23 @@ export function isWorking(view: ClusterView | undefined, node: string): boolean 
   );
 }
 
+/** Whether the cluster lists no other node as online. Its API may be stalled, but no guest could move anywhere. */
+function runsAlone(view: ClusterView | undefined, node: string): boolean {
+  return (
+    view?.standalone === false &&
+    view.nodes.length > 0 &&
+    view.nodes.every(({ name, online }) => online === (name === node))
+  );
+}
+
 function unlessWorking(
   { observation }: Pick<Observed, 'observation'>,
   target: Target,
   text: string,
   remedy: Omit<Remedy, 'subject'>,
 ): Advice | null {
-  return isWorking(observation.clusters[target.cluster], target.node)
+  const view = observation.clusters[target.cluster];
+  return isWorking(view, target.node) || runsAlone(view, target.node)
     ? null
     : { text, remedies: [{ ...remedy, subject: nodeKey(target) }] };
 }

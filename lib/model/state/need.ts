@@ -1,6 +1,7 @@
 /** A condition that requires action: what is true now, and what the operator has been sent. */
 
 import * as z from 'zod';
+import { StoredAbout } from '../about.ts';
 import { StoredRemedies } from '../remedy.ts';
 
 export const Need = z.object({
@@ -10,6 +11,7 @@ export const Need = z.object({
   container: z.string().nullable(),
   title: z.string().default('ProxWarden requires action'),
   text: z.string(),
+  about: StoredAbout,
   /** The next step for the operator. */
   next: z.string().optional(),
   remedies: StoredRemedies,

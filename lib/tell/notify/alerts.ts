@@ -14,7 +14,6 @@ import { isAwaitingPeer } from '../../decide/nodes/silent-peer.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
-import { powerOffOutdated } from '../../decide/remedies/running-node.ts';
 import { lowStorages } from '../../decide/target/low-space.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ConditionKey } from '../../model/conditions.ts';
@@ -25,12 +24,14 @@ import { ownMember } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { countDoneSteps } from '../../model/phase.ts';
 import { nextStep } from '../../model/remedy.ts';
+import type { Situation } from '../../model/situation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { addTo } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
 import { DAY_MS, WEEK_MS } from '../../util/units.ts';
 import { withDowntime } from './downtime-alerts.ts';
-import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert } from './node-down.ts';
-import type { Alert } from './notices.ts';
+import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert, withFailedNode } from './node-down.ts';
+import { splitOffStep, type Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
 import { splitAlerts } from './split-alerts.ts';
@@ -70,10 +71,17 @@ export function alertsOf(
 /** Why a guest is not protected, and the operator's next step. */
 type AlertReason = Pick<
   Alert,
-  'text' | 'next' | 'remedies' | 'delayMs' | 'replacesDown' | 'action' | 'parts' | 'isHarmless'
-> & {
-  readonly title?: string;
-};
+  | 'text'
+  | 'next'
+  | 'remedies'
+  | 'delayMs'
+  | 'replacesDown'
+  | 'action'
+  | 'parts'
+  | 'isHarmless'
+  | 'title'
+  | 'about'
+>;
 
 function guestAlerts(
   result: RunResult,
@@ -82,13 +90,18 @@ function guestAlerts(
   now: number,
 ): Alert[] {
   const { state, decisions, findings, outcomes } = result;
-  const ofNode = nodeDownReasons(result, inventory, now);
+  const situation = { inventory, observation: result.observation, state, now };
+  const ofNode = nodeDownReasons(situation, decisions);
   const off = new Set(guestsInErrorState(state, decisions));
   const reasons = new Map<string, AlertReason[]>();
   for (const name of off) addTo(reasons, name, errorStateReason(name, state.containers[name]?.error ?? null));
   for (const decision of decisions)
     if (decision.kind === 'blocked' && !off.has(decision.container))
-      addTo(reasons, decision.container, ofNode.get(decision.container) ?? whyBlocked(decision));
+      addTo(
+        reasons,
+        decision.container,
+        ofNode.get(decision.container) ?? withFailedNode(situation, decision, whyBlocked(decision)),
+      );
     else if (decision.gates.some(({ gate, ok }) => gate === 'busy' && !ok))
       addTo(reasons, decision.container, { ...whyBlocked(decision), delayMs: BUSY_ALERT_DELAY_MS });
   // Delayed, because later runs retry and may succeed.
@@ -108,15 +121,21 @@ function guestAlerts(
         remedies: deferred.remedies,
         parts: [id],
       });
-  for (const { container, text, later, isHarmless, part } of findings)
+  for (const { container, text, next, later, isHarmless, part } of findings)
     if (later !== true)
-      addTo(reasons, container, { text, isHarmless, parts: part === undefined ? [] : [part] });
+      addTo(reasons, container, {
+        text,
+        ...(next === undefined ? {} : { next }),
+        isHarmless,
+        parts: part === undefined ? [] : [part],
+      });
   const urgent = [...reasons].map(([container, all]): Alert => {
     const { next, remedies = [] } = all.find((why) => why.next !== undefined) ?? {};
     return {
       key: `container ${container}`,
       container,
       title: `${container} requires action`,
+      about: state.containers[container]?.down === true ? { kind: 'down' } : {},
       ...all[0],
       // The failure of its node is news, even if the guest already has an alert.
       parts: all.flatMap(({ action, parts = [] }) =>
@@ -127,7 +146,7 @@ function guestAlerts(
         ? { isAboutCopies: true as const }
         : {}),
       isHarmless: state.containers[container]?.down !== true && all.every((why) => why.isHarmless === true),
-      text: all.map(({ text }) => text).join('; '),
+      text: splitOffStep({ text: all.map(({ text }) => text).join('; '), next }).text,
       ...nextStep(next === undefined ? null : { text: next, remedies }),
       delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
     };
@@ -143,7 +162,6 @@ function guestAlerts(
             {
               key: `stopped-by-hand ${container}`,
               container,
-              title: `${container} was stopped manually`,
               text: `ProxWarden takes no action until the guest is started again (${stoppedByHand})`,
               delayMs: DAY_MS,
               reminderMs: DAY_MS,
@@ -155,19 +173,18 @@ function guestAlerts(
 }
 
 /** For each guest of a failed node: the node's alert, or what would still block a manual failover. */
-function nodeDownReasons(
-  { observation, state, decisions }: RunResult,
-  inventory: Inventory,
-  now: number,
-): Map<string, AlertReason> {
-  const situation = { inventory, observation, state, now };
+function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): Map<string, AlertReason> {
   return new Map(
     nodesDown(situation, decisions).flatMap((down) =>
       down.requested.map((decision): [string, AlertReason] => [
         decision.container,
         decision.action === null
-          ? { ...whyBlocked(decision), ...oldBackupButton(down, decision), ...leftBehind(state, down) }
-          : nodeDownAlert(situation, down, decision.action),
+          ? {
+              ...withFailedNode(situation, decision, whyBlocked(decision)),
+              ...oldBackupButton(down, decision),
+              ...leftBehind(situation.state, down),
+            }
+          : nodeDownAlert(situation, down, decision.container, decision.action),
       ]),
     ),
   );
@@ -179,9 +196,7 @@ function flappingAlerts({ containers, needs }: RunResult['state'], now: number):
     const key = `again ${container}` as const;
     const text = repeatedOutagesText(record, Object.hasOwn(needs, key), now);
     const next = `check \`proxwarden history ${container}\` and the logs of the guest's node`;
-    return text === null
-      ? []
-      : [{ key, container, title: `${container} is failing repeatedly`, text, next, reminderMs: DAY_MS }];
+    return text === null ? [] : [{ key, container, text, next, reminderMs: DAY_MS }];
   });
 }
 
@@ -214,12 +229,11 @@ function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
   return Object.values(observation.clusters).flatMap((view) => {
     const order = bootOrder(state, view);
     if (order === null || order.waiting.length === 0) return [];
-    const title = `${powerOffOutdated(view.cluster, order.waiting).text} before you power on other nodes`;
     return [
       {
         key: `boot order ${view.cluster}`,
         container: null,
-        title,
+        about: { name: listed(order.waiting) },
         text: `cluster ${view.cluster} has no quorum`,
         ...nextStep(order),
       },
@@ -246,9 +260,8 @@ function poweredOffAlerts(
             {
               key: `off ${place}`,
               container: null,
-              title: `node ${node} is powered off`,
               text: 'ProxWarden fenced the node after it failed',
-              next: `find the cause of the failure, then ${powerOnAdvice(inventory, { cluster, node })}`,
+              next: `find out why ${node} failed, then ${powerOnAdvice(inventory, { cluster, node })}`,
               reminderMs: DAY_MS,
               joins: 'move',
             },
@@ -264,8 +277,7 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
       .map((node) => ({
         key: `distrusted ${cluster}/${node}`,
         container: null,
-        title: `the fence device of ${node} is distrusted`,
-        text: `the device reported power off while ${node} responded, so a failover from ${node} requires confirmation`,
+        text: `the fence device of ${node} is distrusted: it reported power off while ${node} responded, so a failover from ${node} requires confirmation`,
         next: `check that ${node} is connected to that plug, turn the plug on, then run \`proxwarden rehearse ${cluster}/${node}\``,
         reminderMs: WEEK_MS,
       })),
@@ -280,7 +292,6 @@ function lowSpaceAlerts({ observation, state }: RunResult, inventory: Inventory)
       ({ place, text, fix }) => ({
         key: keyOf(place),
         container: null,
-        title: `${place} is almost full`,
         text,
         next: fix,
         reminderMs: DAY_MS,

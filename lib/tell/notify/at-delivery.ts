@@ -1,5 +1,6 @@
 /** Compares queued alerts with the present, so that a late message is true when it arrives. Pure. */
 
+import { decisionEntry, isQueued, stoppingGate } from '../../decide/gate.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';
 import { EARLIER } from '../progress/group-messages.ts';
@@ -18,7 +19,8 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
       const { lastRunAt, lastSeenOnline } = present.state;
       const past = asPast(notice, (place) => (lastSeenOnline[place] ?? 0) <= notice.at);
       if (isAnswered(notice, present)) return past;
-      return isAlert(notice) && (lastRunAt ?? 0) > notice.at ? (refresh(notice, present) ?? past) : notice;
+      const current = isAlert(notice) && (lastRunAt ?? 0) > notice.at ? refresh(notice, present) : notice;
+      return current === null ? past : withOutlook(current, present);
     });
 }
 
@@ -36,7 +38,12 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
     claims,
     ...rest
   } = notice;
-  const earlier = { ...rest, urgency: 'info', title: `${EARLIER}${notice.title}` } as const;
+  const earlier = {
+    ...rest,
+    urgency: 'info',
+    title: `${EARLIER}${notice.title}`,
+    about: notice.about && { ...notice.about, state: 'past' as const },
+  } as const;
   // The end of an alert proves nothing about the guests that it could not see.
   const past = claims
     ?.filter(({ state }, index) => index === 0 || state !== 'unknown')
@@ -52,6 +59,31 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
     // The guests may still be down. Their failovers report when they are up.
     claims: [...(past ?? []).filter(({ subject }) => subject === null), outage],
   };
+}
+
+/** Adds to the report of an outage what ProxWarden is doing about it. */
+function withOutlook(notice: Notice, { state, running, decisions }: Progress): Notice {
+  const { about, container, text, topic } = notice;
+  if (about === undefined || container === null || (topic !== 'down' && about.kind !== 'failover-started'))
+    return notice;
+  const op = running.find((each) => each.container === container);
+  if (op?.kind === 'failover') {
+    const dueAt = op.data.expected && op.createdAt + op.data.expected.ms;
+    return { ...notice, about: { ...about, recovery: 'failover', dueAt } };
+  }
+  if (op?.kind === 'restart' || op?.kind === 'start')
+    return { ...notice, about: { ...about, recovery: 'restart' } };
+  const decision = decisions?.get(container);
+  if (decision === undefined || topic !== 'down') return notice;
+  // The stored decision may be a later one, of another host.
+  const [key, signature] = decisionEntry(decision);
+  if (decision.kind !== 'wait' || state.told[key] !== signature) return notice;
+  if (isQueued(decision)) return { ...notice, about: { ...about, recovery: 'failover' } };
+  const wait = stoppingGate(decision);
+  // Only a guest that ProxWarden may recover passes the gate `auto`.
+  return wait === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)
+    ? notice
+    : { ...notice, about: { ...about, recovery: 'wait' }, text: `${wait.evidence}; ${text}` };
 }
 
 /** The key in `needs` of an alert or its all-clear. In every release, their own keys are `KEY [over] TIME`. */
@@ -94,15 +126,16 @@ function refresh(notice: Notice, { state }: Progress): Notice | null {
   if (need === undefined || need.since > notice.at) return null;
   // A guest's entry is also dormant after one failed read.
   if (need.dormant === true) return need.container === null ? null : notice;
-  const { title, text, next, remedies, parts } = need;
+  const { title, text, next, remedies, parts, about } = need;
   return {
     ...notice,
     // A reminder's title ends with the duration.
     title: notice.title.startsWith(title) ? notice.title : title,
+    about: about && { ...about, since: notice.about?.since },
     text,
     next,
     remedies,
     action: parts?.includes(notice.action?.place ?? '') === true ? notice.action : undefined,
-    claims: claimsOf({ key, parts }, need.isUnknown === true ? 'unknown' : 'present'),
+    claims: claimsOf({ key, parts, about }, need.isUnknown === true ? 'unknown' : 'present'),
   };
 }

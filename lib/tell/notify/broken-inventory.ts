@@ -26,7 +26,6 @@ export function inventoryAlerts(
   if (standIn === undefined) return [];
   return [
     inventoryAlert(host, {
-      title: 'the inventory is invalid',
       text: [standIn.why, ...protectionSummary({ standIn, guests })].join('. '),
       next: 'run `proxwarden validate` to list all errors',
       fingerprint: standIn.fingerprint,
@@ -55,7 +54,7 @@ export function protectionSummary({ standIn, guests }: Pick<Inventory, 'standIn'
 /** `why`: what happened to the inventory directory. */
 export function withdrawnAlert(host: string, why: string): Alert {
   return inventoryAlert(host, {
-    title: 'the inventory is missing',
+    about: { kind: 'inventory-missing' },
     text: `${why}. No guest is monitored or protected until the inventory is restored`,
     next: 'restore the inventory; if you removed it on purpose, run `proxwarden uninstall` to stop the scheduled runs',
     fingerprint: `${WITHDRAWN}${digestOf(why)}`,
@@ -69,9 +68,8 @@ export function stoppedSyncAlerts({ checkout }: Inventory, host: string, now: nu
     {
       key: `sync ${host}`,
       container: null,
-      title: `the inventory sync has stopped on ${host}`,
       text: `the last sync was ${formatAgo(checkout.record.ranAt, now)}, so merged changes are not applied`,
-      next: 'run `proxwarden install --sync` to restart it, or `proxwarden install --sync=false` to remove it',
+      next: `run \`proxwarden install --sync\` on ${host} to restart the sync, or \`proxwarden install --sync=false\` to remove it`,
       delayMs: SYNC_DELAY_MS,
       reminderMs: DAY_MS,
     },
@@ -81,7 +79,7 @@ export function stoppedSyncAlerts({ checkout }: Inventory, host: string, now: nu
 /** The key is `inventory HOST DIGEST`, because hosts that share the state each have their own inventory files. */
 function inventoryAlert(
   host: string,
-  content: Pick<Alert, 'title' | 'text' | 'next' | 'fingerprint' | 'isHarmless'>,
+  content: Pick<Alert, 'about' | 'text' | 'next' | 'fingerprint' | 'isHarmless'>,
 ): Alert {
   return { key: `inventory ${host} ${digestOf(content.text)}`, container: null, ...content };
 }

@@ -1,6 +1,7 @@
 /** Decides which notices are sent now, so that an operator gets one message per event, not one per guest and step. Pure. */
 
 import { poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import type { Decision } from '../../model/decision.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
@@ -19,6 +20,8 @@ export interface Progress {
   readonly state: State;
   readonly running: readonly Operation[];
   readonly now: number;
+  /** By guest: the last decision of this process. */
+  readonly decisions?: ReadonlyMap<string, Decision>;
 }
 
 /** Whether more notices of the same event are expected soon. */

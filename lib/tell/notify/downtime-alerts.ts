@@ -11,6 +11,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
 import { operationLabel, stepLabel } from '../../model/step-names.ts';
 import { listed } from '../../util/text.ts';
+import type { Kind } from './catalogue.ts';
 import type { Alert } from './notices.ts';
 
 /** The wait after the grace period. With one run per minute, the alert then arrives within five minutes. */
@@ -35,10 +36,10 @@ export function withDowntime(
     if (maintenanceGate({ state, observation, container, current, now }) !== null) return [];
     const { verdict, firstFailureAt } = record;
     const op = running.find((each) => each.container === container && each.kind === 'failover');
-    const alert = (title: string, text: string, next: string): Alert => ({
+    const alert = (kind: Kind, text: string, next: string): Alert => ({
       key: `down ${container}`,
       container,
-      title: `${container} ${title}`,
+      about: { kind },
       text,
       next,
     });
@@ -48,7 +49,7 @@ export function withDowntime(
     if (stopped !== null) {
       const text = `${stopped}, but something else passes its checks`;
       const next = 'free its address from the other machine, then start the guest in Proxmox VE';
-      return [{ ...alert('is stopped', text, next), delayMs: PATIENCE_MS }];
+      return [{ ...alert('stopped', text, next), delayMs: PATIENCE_MS }];
     }
     if (firstFailureAt === null) return [];
     const isOverdue =
@@ -58,9 +59,9 @@ export function withDowntime(
       return isOverdue && op.data.detectedAt === null && !hasAlert
         ? [
             alert(
-              'is still down',
+              'still-down',
               progressText(op, now),
-              `to follow it, run \`proxwarden history ${container}\``,
+              `wait; to follow the progress, run \`proxwarden history ${container}\``,
             ),
           ]
         : [];
@@ -68,14 +69,14 @@ export function withDowntime(
     if (sight !== undefined) unseen.set(container, isOverdue);
     if (isOverdue && sight === undefined && current === null && isVmidMissing(guest, observation)) {
       const next = `correct its vmid (${guest.file}:${guest.line}), or remove the entry`;
-      return hasAlert ? [] : [alert('is not protected', verdict.reason, next)];
+      return hasAlert ? [] : [alert('unprotected', verdict.reason, next)];
     }
     return isOverdue && sight === undefined
       ? [
           alert(
-            'may be down',
+            'maybe-down',
             verdict.reason,
-            'ProxWarden takes no action; run `proxwarden check` for details',
+            'run `proxwarden check` to find the cause; ProxWarden takes no action',
           ),
         ]
       : [];

@@ -29,13 +29,13 @@ export function failedRunAlert(
   return {
     key: failedRunKey(host),
     container: null,
-    title: `ProxWarden is failing on ${host}${offline.length === 0 ? '' : `, with ${listed(offline)} offline`}`,
+    about: offline.length === 0 ? {} : { name: `${host}, with ${listed(offline)} offline` },
     text: [
       cause,
       'Until that is fixed, guests may be neither monitored nor protected',
       ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
     ].join('. '),
-    next: redact(hint ?? `fix that on ${host}; the next run then continues automatically`),
+    next: redact(hint ?? `fix the error below on ${host}; the next run then continues automatically`),
     parts: [fingerprint, ...offline, ...failing],
     delayMs: failedRunDelayMs(error),
     // A wrong setup is the same on all nodes that share it, so one of them alerts.

@@ -4,10 +4,11 @@ import { isDangerousCommand } from '../../decide/remedies/dangerous-command.ts';
 import { conditionOf } from '../../model/conditions.ts';
 import type { Claim, Item, PlainCommand } from '../../model/items.ts';
 import type { Remedy } from '../../model/remedy.ts';
+import type { Need } from '../../model/state/need.ts';
 
 /** The alert's own condition, followed by the outages that it reports while it lasts. */
 export function claimsOf(
-  { key, parts = [] }: { readonly key: string; readonly parts?: readonly string[] | undefined },
+  { key, parts = [], about }: { readonly key: string } & Pick<Need, 'parts' | 'about'>,
   state: Claim['state'],
 ): Claim[] {
   // A later release has stored a key that is unknown here.
@@ -18,7 +19,8 @@ export function claimsOf(
   if (kind === 'run')
     return [own, ...parts.slice(1).map((part) => ({ condition: 'not-responding', subject: part, state }))];
   if (state !== 'present' || (kind !== 'sight' && kind !== 'container')) return [own];
-  const outages = parts.flatMap((part): Claim[] => {
+  const titled = about?.kind === 'node-down' || about?.kind === 'node-shut-down' ? (about.name ?? []) : [];
+  const outages = [...new Set([titled, parts].flat())].flatMap((part): Claim[] => {
     if (/^[\w.-]+\/[\w-]+$/.test(part)) return [{ condition: 'node-down', subject: part, state }];
     return kind === 'sight' ? [{ condition: 'guest-down', subject: part, state: 'unknown' }] : [];
   });

@@ -9,7 +9,7 @@ import {
   ownGuestsDown,
   twoNodesOf,
 } from '../../decide/lone-node.ts';
-import { failOver, ifFailed, unplug } from '../../decide/remedies/failed-node.ts';
+import { failOver, unplug } from '../../decide/remedies/failed-node.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { isOutageExpected, isQuorumLossPlanned } from '../../decide/view-problems.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -19,8 +19,8 @@ import type { Isolation } from '../../model/state/own-node.ts';
 import { lastPollOn } from '../../state/installed-nodes.ts';
 import { counted, listed } from '../../util/text.ts';
 import { DAY_MS, formatMoment, MINUTE_MS } from '../../util/units.ts';
-import { unlistedText } from './node-down.ts';
-import type { Alert } from './notices.ts';
+import { failedNode, unlistedText } from './node-down.ts';
+import { worded, type Alert } from './notices.ts';
 import { ALERT_DELAY_MS, QUORUM_ALERT_DELAY_MS } from './visibility-alerts.ts';
 
 const LATE_MS = 1.5 * MINUTE_MS;
@@ -38,7 +38,6 @@ export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[]
     return {
       key,
       container: null,
-      title: `ProxWarden has stopped on ${name}`,
       text: `${name} has not polled since ${formatMoment(polledAt, observation.at)}, so it would not act if another node failed`,
       next: `on ${name}, find the cause with \`journalctl -u proxwarden\`, then run \`systemctl enable --now proxwarden.timer\`. If ${name} was reinstalled, run \`proxwarden init\` on another node instead`,
       delayMs: STARTUP_MS,
@@ -93,7 +92,7 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
   };
 }
 
-type Description = Pick<Alert, 'title' | 'text' | 'next' | 'remedies' | 'action' | 'parts'>;
+type Description = Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'remedies' | 'action' | 'parts'>;
 
 function withoutLastResort(description: Description): Description {
   const { remedies = [], ...rest } = description;
@@ -112,7 +111,6 @@ function bootHoldAlert({ state }: RunResult): Alert {
   return {
     key: `boot-hold ${node}`,
     container: null,
-    title: `${node} does not start its guests`,
     text: `${node} has had quorum alone, so its boot hold waits until ProxWarden on ${other} has checked for newer copies. That has not happened${waiting.length === 0 ? '' : `. Waiting: ${listed(waiting, LIST_MAX)}`}`,
     next: `run \`proxwarden reconcile --end-hold\` on ${node}, which keeps superseded guests stopped and starts the others`,
     parts: waiting,
@@ -144,14 +142,14 @@ function describeIsolation(
   const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
   if (isolation === 'no-cluster-fs')
     return {
-      title: `/etc/pve is unavailable on ${node}`,
+      about: { kind: 'no-cluster-fs', name: node },
       text,
       next: `run \`systemctl restart pve-cluster\` on ${node}`,
     };
-  const title = `${node} has no quorum`;
+  const { title, about } = worded(null, { kind: 'no-quorum', name: node } as const);
   const nodes = twoNodesOf(state, node);
   if (nodes === null || observation.clusters[nodes.cluster]?.quorate === true)
-    return { title, text, next: `check the network of ${node}, and power on the nodes that are off` };
+    return { about, text, next: `check the network of ${node}, and power on the nodes that are off` };
   const { cluster, other } = nodes;
   const peer = { cluster, node: other };
   const guests = Object.keys(observation.probes).filter((name) => {
@@ -162,21 +160,21 @@ function describeIsolation(
   const refusal = loneRefusal({ inventory, observation, state }, nodes);
   if (refusal !== null)
     return {
-      title,
+      about,
       text: `${lacks}; ${refusal.why}`,
       ...nextStep({ text: refusal.next, remedies: refusal.remedies ?? [] }),
     };
-  const steps = advice`. If it has failed, ${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}`;
+  const steps = advice`${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}`;
+  const failed = failedNode(state, peer, steps);
   const waiting = guestsAwaitingQuorum({ state, observation }, cluster, busy);
   const hasButton = guests.length + waiting.length > 0 && !needsAttestation(state, bootedAt);
   return {
     title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
+    about: { ...failed.about, guests },
     text: hasRebooted(state, bootedAt)
       ? `${lacks}. It has booted, and starts no guest without quorum`
       : lacks,
-    ...nextStep(
-      advice`check the power and network cable of ${other}${ifFailed(steps) ?? ''}${unlistedText({ inventory, state, observation }, peer)}`,
-    ),
+    ...nextStep(advice`${failed.next}${unlistedText({ inventory, state, observation }, peer)}`),
     parts: [nodeKey(peer)],
     ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),
   };

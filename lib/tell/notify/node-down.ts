@@ -1,37 +1,46 @@
-/** The alert for a failed node whose guests wait for an operator: `pve1 is down (3 guests)`. Pure. */
+/** The alert for a failed node whose guests wait for an operator. Pure. */
 
 import { stoppingGate, tooOldBackup } from '../../decide/gate.ts';
+import { knownOffline } from '../../decide/health/verdict.ts';
 import type { NodeDown } from '../../decide/node-down.ts';
+import { isShutDown } from '../../decide/nodes/shutdown.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
 import { failOver, ifFailed } from '../../decide/remedies/failed-node.ts';
 import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
-import { advice, nextStep } from '../../model/remedy.ts';
+import { advice, nextStep, type Advice, type AdvicePart } from '../../model/remedy.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted, listed } from '../../util/text.ts';
 import { MINUTE_MS, formatMoment, formatSpan } from '../../util/units.ts';
-import type { Alert } from './notices.ts';
+import type { KnownAbout } from './catalogue.ts';
+import { worded, type Alert } from './notices.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
 export function nodeDownAlert(
   { inventory, state, observation, now }: Situation,
   { cluster, node, requested }: NodeDown,
+  guest: string,
   { from, backupAt, fence }: FailoverAction,
-): Pick<Alert, 'title' | 'text' | 'next' | 'remedies' | 'replacesDown' | 'action' | 'delayMs'> {
+): Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'remedies' | 'replacesDown' | 'action' | 'delayMs'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
   );
   const effect = inventory.mutual !== undefined && fence.length > 0 ? ', which powers it off' : '';
-  const steps = advice`. If it has failed, ${failOver({ inventory, observation }, { cluster, node }, { isQualified: isAmbiguous })}${effect}`;
+  const steps = advice`${failOver({ inventory, observation }, { cluster, node }, { isQualified: isAmbiguous })}${effect}`;
+  const { about, next } = failedNode(state, { cluster, node }, steps);
+  const news =
+    state.needs[`container ${guest}`]?.about?.obstacle === 'backup' ? 'the backup storage is back, and ' : '';
   const lostMs = Math.max(mayHaveWrittenUntil(state, inventory, from, now) - (backupAt ?? now), 0);
   return {
     title: `${node} is down (${counted(requested.length, 'guest')})`,
-    text: `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
+    about: { ...about, lostMs },
+    text: `${news}a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
     ...nextStep(
-      advice`check the power and network cable of ${node}${ifFailed(steps) ?? ''}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
+      advice`${next}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
     ),
     replacesDown: true,
     // The remaining node of two has sent this while it had no quorum, and the confirmed failover is about to begin.
@@ -39,6 +48,46 @@ export function nodeDownAlert(
       ? { delayMs: 2 * MINUTE_MS }
       : {}),
     action: { kind: 'failover', place: nodeKey({ cluster, node }) },
+  };
+}
+
+/** The title and the advice for a node that is offline. `steps`: the way to continue without it. */
+export function failedNode(
+  state: Situation['state'],
+  target: Target,
+  steps: Advice | null,
+): { readonly about: KnownAbout; readonly next: AdvicePart } {
+  const name = nodeKey(target);
+  const [kind, first] = isShutDown(state, name)
+    ? (['node-shut-down', `power on ${target.node}`] as const)
+    : (['node-down', `check the power and network cable of ${target.node}`] as const);
+  return {
+    about: { kind, name },
+    next: advice`${first}${ifFailed(advice`. If it has failed, ${steps}`) ?? ''}`,
+  };
+}
+
+type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'replacesDown'>;
+
+/** Whatever prevents the failover from an offline node, that node's return brings the guest back without loss. */
+export function withFailedNode<T extends Blocked>(
+  { observation, state }: Situation,
+  decision: Decision,
+  why: T,
+): T {
+  const { current } = decision;
+  if (current === null || why.about != null || !knownOffline(observation, current.cluster, current.node))
+    return why;
+  // A node that was powered off on purpose is not to be powered on in passing.
+  const { fences = [] } = observation.clusters[current.cluster] ?? {};
+  const isOff = fences.some(({ node, power }) => node === current.node && power === 'off');
+  const isAboutNode = why.remedies?.some(({ subject }) => subject === nodeKey(current)) === true;
+  const { about, next } = failedNode(state, current, null);
+  const first = advice`${next}${why.next === undefined ? '' : `. If it stays down, ${why.next}`}`;
+  return {
+    ...why,
+    about: { ...about, ...(isAboutNode ? {} : { obstacle: stoppingGate(decision)?.gate }) },
+    ...(isOff || (isAboutNode && about.kind === 'node-down') || first === null ? {} : { next: first.text }),
   };
 }
 
@@ -63,9 +112,11 @@ export function unlistedText(
 }
 
 /** Like `nodeDownAlert`, for a guest that waits for the other node of a mutual pair. */
-export function silentPeerAlert(decision: Decision): Pick<Alert, 'title' | 'replacesDown' | 'action'> {
+export function silentPeerAlert(
+  decision: Decision,
+): Pick<Alert, 'title' | 'about' | 'replacesDown' | 'action'> {
   return {
-    title: `guests on ${decision.current?.node ?? 'this node'} wait for your confirmation`,
+    ...worded(null, { kind: 'awaits-confirmation', name: decision.current?.node ?? 'this node' } as const),
     replacesDown: true,
     action: { kind: 'failover', place: stoppingGate(decision)?.confirms ?? '' },
   };

@@ -1,18 +1,20 @@
 /** Builds the notifications for state transitions. Pure. */
 
 import * as z from 'zod';
+import { arrivalOf } from '../../act/operation/end.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
-import type { ConditionKey } from '../../model/conditions.ts';
+import { StoredAbout, type About } from '../../model/about.ts';
+import { conditionOf, type ConditionKey } from '../../model/conditions.ts';
 import type { Event } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Topic } from '../../model/inventory/notify.ts';
 import { Claim } from '../../model/items.ts';
-import { type Operation, dataOf } from '../../model/operation.ts';
+import type { Operation } from '../../model/operation.ts';
 import { StoredRemedies } from '../../model/remedy.ts';
 import { endingOf } from '../../model/step-names.ts';
 import { formatDuration, formatMoment } from '../../util/units.ts';
-import { RESOLVED } from '../progress/group-messages.ts';
+import { titleOf, type Kind, type KnownAbout } from './catalogue.ts';
 
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */
@@ -29,7 +31,9 @@ export const Notice = z.object({
    */
   urgency: z.enum(['info', 'warning', 'urgent']),
   container: z.string().nullable(),
-  /** The title in one line. */
+  /** The facts behind the title. */
+  about: StoredAbout,
+  /** One line. A message shows it if the catalogue cannot word `about`. */
   title: z.string(),
   /** Further details; may be empty. */
   text: z.string(),
@@ -68,14 +72,14 @@ export function noticeOf(event: Event, at: number): Notice | null {
       const { container, down, reason, since, lastedMs, failedOver } = event;
       if (down)
         return {
-          ...createNotice(at, 'down', 'urgent', container, `${container} is down`, reason),
+          ...createNotice(at, 'down', 'urgent', container, { kind: 'down' }, reason),
           claims: [{ condition: 'guest-down', subject: container, state: 'present' }],
           joins: 'outage',
         };
       const from = since === null ? '' : ` (from ${formatMoment(since, at)})`;
       const text = lastedMs === null ? '' : `Downtime: ${formatDuration(lastedMs)}${from}.`;
       return {
-        ...createNotice(at, 'up', 'info', container, `${RESOLVED}${container} is up`, text),
+        ...createNotice(at, 'up', 'info', container, { kind: 'up', state: 'resolved' }, text),
         claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
         joins: 'recovery',
         ...(failedOver === true ? { unless: 'failover' } : {}),
@@ -95,7 +99,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
           'failover',
           'info',
           container,
-          `${RESOLVED}${container} is up`,
+          { kind: arrivalKind(event), ...costFacts(event) },
           `${text}${costText(event, at)}`,
         ),
         key: `${operation} answers`,
@@ -105,26 +109,10 @@ export function noticeOf(event: Event, at: number): Notice | null {
     }
     case 'reconciled':
       return reconciledNotice(event, at);
-    case 'brake': {
-      const what = event.container ?? 'ProxWarden';
-      const title = event.text.startsWith(`${what} `) ? event.text : `${what}: ${event.text}`;
-      return createNotice(at, 'brake', 'info', event.container, title, '');
-    }
-    case 'note': {
-      const { title, container, text } = event;
-      if (title === undefined) return null;
-      if (event.urgent !== true)
-        return createNotice(
-          at,
-          'returned',
-          event.level === 'warn' ? 'warning' : 'info',
-          container,
-          title,
-          text,
-        );
-      const urgency = event[INTERNAL]?.isHarmless === true ? 'warning' : 'urgent';
-      return createNotice(at, 'needs-person', urgency, container, title, text);
-    }
+    case 'brake':
+      return brakeNotice(event, at);
+    case 'note':
+      return noteNotice(event, at);
     case 'counted':
     case 'verdict':
     case 'decision':
@@ -137,36 +125,73 @@ export function noticeOf(event: Event, at: number): Notice | null {
   }
 }
 
-export function nodeIsBackTitle(node: string): string {
-  return `${node} is back online`;
+function brakeNotice(
+  { container, text, [INTERNAL]: change }: Extract<Event, { kind: 'brake' }>,
+  at: number,
+): Notice {
+  const { kind, name } = conditionOf(change?.key ?? '') ?? {};
+  const state = change?.isOver === true ? 'ended' : undefined;
+  return kind === undefined
+    ? createNotice(at, 'brake', 'info', container, text, '')
+    : createNotice(
+        at,
+        'brake',
+        'info',
+        container,
+        { kind, name: container === null ? name : undefined, state },
+        text,
+      );
+}
+
+function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice | null {
+  const { title, container, text, level, urgent = false, [INTERNAL]: more } = note;
+  if (title === undefined) return null;
+  const isUrgent = urgent && more?.isHarmless !== true;
+  const urgency = isUrgent ? 'urgent' : urgent || level === 'warn' ? 'warning' : 'info';
+  return {
+    ...createNotice(at, urgent ? 'needs-person' : 'returned', urgency, container, title, text),
+    ...splitOffStep({ text, next: more?.next }),
+  };
+}
+
+/** For a text that contains its step, as the terminal shows it. A message has the step on a line of its own. */
+export function splitOffStep({ text, next }: Pick<Notice, 'text' | 'next'>): { text: string; next?: string } {
+  if (next === undefined) return { text };
+  const start = text.toLowerCase().indexOf(next.toLowerCase());
+  if (start === -1) return { text, next };
+  return {
+    text: `${text.slice(0, start).replace(/[;.,]? (→ )?$/, '')}${text.slice(start + next.length)}`,
+    next,
+  };
 }
 
 export function failbackAdvice(guest: string): string {
-  return `to move back to the home node, run \`proxwarden failback ${guest}\``;
+  return `when a short downtime suits you, run \`proxwarden failback ${guest}\` to move back`;
 }
 
 function reconciledNotice(
   { container, text, oldCopy }: Extract<Event, { kind: 'reconciled' }>,
   at: number,
 ): Notice {
-  const notice = (urgency: Urgency, title: string, details: string): Notice =>
-    createNotice(at, 'returned', urgency, container, title, details);
-  if (oldCopy === undefined)
-    return notice(
-      'info',
-      `${container}: automatic change made`,
-      `Done: ${text}. This change requires no action.`,
-    );
-  const { label, node, wasAway, wasRunning, isAtHome } = oldCopy;
+  const notice = (urgency: Urgency, about: KnownAbout, details: string): Notice =>
+    createNotice(at, 'returned', urgency, container, about, details);
+  if (oldCopy === undefined) return notice('info', { kind: 'corrected' }, `done: ${text}`);
+  const { label, node, epoch, wasAway, wasRunning, isAtHome } = oldCopy;
   const advice = wasAway && isAtHome ? { next: failbackAdvice(container) } : {};
   const old = `the old copy (${label} on ${node})`;
   if (wasRunning)
     return {
-      ...notice('warning', `${container}: old copy stopped`, `${old} was running and has been stopped`),
+      ...notice('warning', { kind: 'old-copy-stopped' }, `${old} was running and has been stopped`),
       ...advice,
     };
-  const title = wasAway ? `${RESOLVED}${nodeIsBackTitle(node)}` : `${container}: old copy kept stopped`;
-  return { ...notice('info', title, `${old} stays stopped`), ...advice, joins: 'return' };
+  const about: KnownAbout = wasAway ? { kind: 'node-back', name: node } : { kind: 'old-copy-kept' };
+  return {
+    ...notice('info', about, `${old} stays stopped`),
+    ...advice,
+    joins: 'return',
+    // Several hosts may find the old copy in the same second.
+    ...(wasAway ? { outage: `${container} ${label} ${epoch} returned` } : {}),
+  };
 }
 
 /** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
@@ -185,7 +210,7 @@ export function noticesOfOperation(op: Operation): Notice[] {
           {
             ...base,
             ...failoverCost(op),
-            failback: dataOf(op, 'failover')?.failback,
+            ...arrivalOf(op),
             backupAt: op.data.backupAt,
             status: op.status,
             [INTERNAL]: endingOf(op),
@@ -207,23 +232,15 @@ function ofOutage(
 }
 
 function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 'text'>, at: number): Notice {
-  const title = `${event.container}: failover started`;
+  const about = { kind: 'failover-started' } as const;
   return {
-    ...createNotice(at, 'failover', 'warning', event.container, title, event.text),
+    ...createNotice(at, 'failover', 'warning', event.container, about, event.text),
     key: `${event.operation} started`,
     claims: [{ condition: 'failover-started', subject: event.container, state: 'event' }],
     ...ofOutage(event, 'started'),
     ...(event.since == null ? {} : { follows: 'down' }),
   };
 }
-
-const ENDS: Readonly<Record<Operation['status'], string>> = {
-  running: 'in progress',
-  done: 'done',
-  cancelled: 'cancelled',
-  failed: 'FAILED',
-  error: 'FAILED, action required',
-};
 
 function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
   if (status === 'failed' || status === 'error') return 'urgent';
@@ -234,21 +251,14 @@ function endedNotice(event: Ended, at: number): Notice | null {
   const { operation, of, container, status, text, next, remedies } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
   const upForMs = event[INTERNAL]?.upForMs ?? 0;
-  const usual = ENDS[status];
-  const word = status === 'cancelled' ? (event[INTERNAL]?.statusLabel ?? usual) : usual;
   const topic = of === 'failover' ? 'failover' : 'restart';
-  const name = {
-    failover: event.failback === true ? 'failback' : 'failover',
-    restart: 'restart in place',
-    start: 'start in place',
-  }[of];
   return {
     ...createNotice(
       at,
       topic,
       urgencyOfEnd(event),
       container,
-      `${container}: ${name} ${word}`,
+      aboutEnd(event),
       `${text}${costText(event, at)}`,
     ),
     key: `${operation} ended`,
@@ -259,6 +269,27 @@ function endedNotice(event: Ended, at: number): Notice | null {
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
     ...(next === undefined ? {} : { next, remedies }),
   };
+}
+
+function aboutEnd(event: Ended): KnownAbout {
+  const { of, status, failback, [INTERNAL]: ending } = event;
+  const name = failback === true ? 'failback' : of;
+  if (status === 'cancelled')
+    return { kind: (ending?.statusLabel ?? status) === status ? 'cancelled' : 'no-help', name };
+  if (status !== 'done') return { kind: 'failed', name };
+  if (of === 'failover') return { kind: arrivalKind(event), ...costFacts(event) };
+  return { kind: of === 'start' && ending?.wasDown === false ? 'started' : 'up-again' };
+}
+
+type Arrival = Pick<Ended, 'failback' | 'node' | 'isStopped' | 'outageMs' | 'lostMs'>;
+
+function arrivalKind({ failback, isStopped }: Arrival): Kind {
+  if (failback === true) return 'failed-back';
+  return isStopped === true ? 'moved' : 'up-again';
+}
+
+function costFacts({ node, outageMs, lostMs }: Arrival): Omit<About, 'kind'> {
+  return { to: node, downMs: outageMs ?? undefined, lostMs: lostMs ?? undefined };
 }
 
 function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
@@ -282,21 +313,43 @@ function costText(
   return `. Downtime: ${formatDuration(outageMs)}.${loss}`;
 }
 
+/** `what`: the facts, or a title that is worded elsewhere. */
 export function createNotice(
   at: number,
   topic: Topic,
   urgency: Urgency,
   container: string | null,
-  title: string,
+  what: KnownAbout | string,
   text: string,
 ): Notice {
-  return { key: `${at} ${topic} ${container ?? ''} ${title}`, at, topic, urgency, container, title, text };
+  const words = typeof what === 'string' ? { title: what } : worded(container, what);
+  return {
+    key: `${at} ${topic} ${container ?? ''} ${words.title}`,
+    at,
+    topic,
+    urgency,
+    container,
+    ...words,
+    text,
+  };
+}
+
+/** The facts, and their title for this guest alone. */
+export function worded<T extends About>(container: string | null, about: T): { title: string; about: T } {
+  const guests = about.guests ?? (container === null ? [] : [container]);
+  return { title: titleOf({ ...about, guests }, Infinity) ?? about.kind, about };
+}
+
+/** An alert's title and facts, as they are stored. */
+export function wordedAlert({ key, container, title, about }: Alert): Pick<Notice, 'title' | 'about'> {
+  if (about === null) return { title: title ?? key };
+  const { kind = key, name } = conditionOf(key) ?? {};
+  const words = worded(container, { kind, ...(name === '' || name === container ? {} : { name }), ...about });
+  return { ...words, title: title ?? words.title };
 }
 
 export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedies'> {
   readonly container: string | null;
-  /** A few words. */
-  readonly title: string;
   readonly text: string;
   /** The operator's next step. */
   readonly next?: string;
@@ -308,6 +361,10 @@ export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedi
 export interface Alert extends AlertContent {
   /** Identifies the alert across runs. */
   readonly key: ConditionKey;
+  /** What differs from the kind and the subject of the key. Null: only `title` words it. */
+  readonly about?: Partial<KnownAbout> | null;
+  /** The heading in `status`, if it is not the title from the catalogue. */
+  readonly title?: string;
   /** For a broken inventory: identifies the error, whatever its wording. */
   readonly fingerprint?: string;
   /** What the alert covers, such as guests. It is sent again as soon as it covers more. */

@@ -8,11 +8,13 @@ import { groupBy } from '../../util/lists.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { waitingFor } from '../../util/waits.ts';
+import { openAlerts } from '../views/action-required.ts';
 import { atDelivery } from './at-delivery.ts';
 import { isEventOpen, type Progress } from './bundling.ts';
 import { CLUSTER_LOG, logTitle } from './cluster-log.ts';
+import { composeMessage } from './compose.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
-import { composeMessage, withHost, type Button, type Message } from './message.ts';
+import { withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
 import type { OutboxEntry, OutboxStore } from './outbox.ts';
 import { isMailQueued, MailQueuedError } from './proxmox.ts';
@@ -43,12 +45,21 @@ export interface NotifierDeps {
   readonly outbox: OutboxStore;
   /** Where the commands in a message are to be run. Default: this host's name. */
   readonly host?: string | undefined;
+  /** Every node has ProxWarden, so a command works on any of them. */
+  readonly runsOnAllNodes?: boolean;
   /** Reads the present. Without it, notices are sent at once, and as they were queued. */
   readonly progress?: () => Progress;
   readonly runtime: DeliverRuntime & Pick<Runtime, 'clock' | 'runner'>;
 }
 
-export function createNotifier({ targets, outbox, host, progress, runtime }: NotifierDeps): Notifier {
+export function createNotifier({
+  targets,
+  outbox,
+  host,
+  runsOnAllNodes,
+  progress,
+  runtime,
+}: NotifierDeps): Notifier {
   const failures: string[] = [];
   const main = mainTargets(targets);
   // Proxmox VE takes seconds for each message, which must not delay the response to a button.
@@ -72,7 +83,14 @@ export function createNotifier({ targets, outbox, host, progress, runtime }: Not
   }
 
   function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
-    const message = withHost(composeMessage(notices, runtime.clock.now()), host ?? ownHost());
+    const present = tolerate(() => progress?.());
+    const busy = new Set(present?.running.map(({ container }) => container));
+    const open = present === undefined ? [] : openAlerts(present.state, busy);
+    const message = withHost(
+      composeMessage(notices, runtime.clock.now(), open),
+      host ?? ownHost(),
+      runsOnAllNodes,
+    );
     const buttons = tolerate(() => buttonsFor(target, notices)) ?? [];
     return buttons.length === 0 ? message : { ...message, buttons };
   }

@@ -25,6 +25,7 @@ const EXPIRY_MS = 3 * DAY_MS;
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
 const MAX_QUEUED = 100;
 const MAX_KEYS = 400;
+const MAX_ENTRIES = 10_000;
 
 const Entry = z.object({
   target: z.string(),
@@ -41,7 +42,8 @@ export type OutboxEntry = z.infer<typeof Entry>;
 
 const Outbox = z.object({
   version: z.literal(1),
-  waiting: z.array(Entry),
+  // Counted first: the errors of 300,000 invalid entries would fill the memory.
+  waiting: z.array(z.unknown()).max(MAX_ENTRIES).pipe(z.array(Entry)),
   /** Keys of the notices that were added, newest last. */
   known: z.array(z.string()),
 });

@@ -34,10 +34,7 @@ export function pauseAlerts(
           {
             key: 'paused' as const,
             container: null,
-            title:
-              own === null
-                ? 'ProxWarden is paused, no guest is protected'
-                : `ProxWarden is paused on ${memberName(inventory, own.cluster)}`,
+            about: own === null ? {} : { name: memberName(inventory, own.cluster) },
             text: pauseText(paused, now),
             next: 'to resume, run `proxwarden unpause`',
             // No delay if ProxWarden paused itself, because no operator knows of that pause.
@@ -47,14 +44,13 @@ export function pauseAlerts(
     ...Object.entries(maintenance).map(([name, brake]): Alert => ({
       key: `maintenance ${name}`,
       container: name.includes('/') ? null : name,
-      title: `${name.includes('/') ? `node ${name}` : name} is in maintenance`,
       text: maintenanceLine(name, brake, now),
+      next: `when the work is done, run \`proxwarden maintenance end ${name.includes('/') ? '--node ' : ''}${name}\``,
       ...patience(brake),
     })),
     ...ofProxmox.map(({ cluster, name }): Alert => ({
       key: `maintenance mode ${cluster}/${name}`,
       container: null,
-      title: `node ${name} is in maintenance mode`,
       text: 'guests on this node are not failed over',
       next: `to end it, run \`ha-manager crm-command node-maintenance disable ${name}\``,
       ...forgotten,

@@ -8,21 +8,28 @@ import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { isMoving } from './bundling.ts';
-import type { Alert } from './notices.ts';
+import { splitOffStep, type Alert } from './notices.ts';
 import { unverifiedAlert } from './unverified.ts';
 
 export function dailyCheckAlerts({ state }: RunResult): Alert[] {
   return (state.ahead?.found ?? []).map(({ key, title, text, guests, isUnknown }) => {
+    const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
     const alert = {
       key: `ahead ${key}` as const,
       container: null,
       title,
-      text,
+      about: { kind: isBlocked ? 'no-failover' : 'ahead', guests } as const,
+      ...splitOffStep({ text, next: stepOfWarning(text) }),
       parts: guests,
       reminderMs: 7 * DAY_MS,
     };
     return isUnknown === true ? unverifiedAlert(alert, 'the last check was incomplete') : alert;
   });
+}
+
+/** All releases store a warning as `REASON → FIX`. A fix that begins with a condition needs its reason before it. */
+function stepOfWarning(text: string): string | undefined {
+  return / → (?!if )(.+)$/i.exec(text)?.[1];
 }
 
 /** Alerts for copies that a backup or replication job misses. */
@@ -41,8 +48,8 @@ export function jobAlerts(
     return {
       key: `jobs ${container}`,
       container,
-      title: `${container}: update the jobs in Proxmox VE`,
       text: coverage.problem,
+      next: 'update the jobs in Proxmox VE, as the details show',
       parts: [String(coverage.vmid)],
       delayMs: isMoving({ state, running, now }) ? MOVE_WAIT_MS : 0,
       reminderMs: DAY_MS,

@@ -7,7 +7,7 @@ import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
 import { DAY_MS, formatDuration, formatMoment, formatSince, HOUR_MS } from '../../util/units.ts';
 import { claimsOf } from './items.ts';
-import { createNotice, type Alert, type AlertContent, type Notice } from './notices.ts';
+import { createNotice, wordedAlert, type Alert, type AlertContent, type Notice } from './notices.ts';
 import { resolutionOf, type Present } from './resolved.ts';
 
 /** The first and the longest interval between reminders. */
@@ -59,19 +59,18 @@ export function reconcileAlerts(
     kindOf(key) === 'ahead' && !Object.hasOwn(known, key) ? parts : [],
   );
   for (const [key, entry] of Object.entries(known)) {
-    const { container, title, parts } = entry;
-    const toldAt = sentOf(entry)?.at;
-    if (toldAt === undefined || Object.hasOwn(ledger, key)) continue;
+    const { container, parts } = entry;
+    if (sentOf(entry) === undefined || Object.hasOwn(ledger, key)) continue;
     // Another obstacle has taken this one's place, and may only hide it.
     if (kindOf(key) === 'ahead' && parts?.every((part) => raised.includes(part)) === true) continue;
     if (container === null ? key === 'sight' && down.length > 0 : unsettled.has(container)) {
       ledger[key] = { ...entry, dormant: true };
       continue;
     }
-    const resolution = resolutionOf({ key, title, toldAt }, present);
+    const resolution = resolutionOf(key, entry, present);
     if (resolution === null) continue;
     const claims = claimsOf({ key }, 'resolved');
-    notices.push(alertNotice(`${key} over ${now}`, now, 'info', { container, ...resolution, claims }));
+    notices.push(alertNotice(`${key} over ${now}`, now, 'info', { ...resolution, claims }));
   }
   return { ledger, notices };
 }
@@ -80,11 +79,19 @@ type LedgerEntry = State['needs'][string];
 
 /** The record of an alert that applies in this run, and its notice if it is new or due for a reminder. */
 function reconcileOpenAlert(
-  { key, delayMs = 0, reminderMs, isHarmless = reminderMs !== undefined, ...alert }: Alert,
+  given: Alert,
   earlier: LedgerEntry | undefined,
   { now, repeatMs, up }: Pick<FoldInput, 'now' | 'repeatMs'> & Pick<Present, 'up'>,
 ): { readonly entry: LedgerEntry; readonly notice: Notice | null } {
-  const { replacesDown, action, follows, joins, ...stored } = alert;
+  const {
+    key,
+    delayMs = 0,
+    reminderMs,
+    isHarmless = reminderMs !== undefined,
+    about: _about,
+    ...alert
+  } = given;
+  const { replacesDown, action, follows, joins, ...stored } = { ...alert, ...wordedAlert(given) };
   const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
   // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
   const isAnother =
@@ -114,8 +121,11 @@ function reconcileOpenAlert(
     ...(action === undefined ? {} : { action }),
     ...(toldAt === null
       ? { follows, joins }
-      : { title: `${content.title} (for ${formatSince(since, now)})` }),
-    claims: claimsOf({ key, parts }, isUnknown === true ? 'unknown' : 'present'),
+      : {
+          title: `${content.title} (for ${formatSince(since, now)})`,
+          about: content.about && { ...content.about, since },
+        }),
+    claims: claimsOf({ ...stored, key }, isUnknown === true ? 'unknown' : 'present'),
   });
   return { entry, notice };
 }
@@ -124,7 +134,7 @@ function alertNotice(
   key: string,
   now: number,
   urgency: Notice['urgency'],
-  { container, title, text, ...more }: AlertContent & Pick<Notice, 'claims'>,
+  { container, title, text, ...more }: AlertContent & Pick<Notice, 'title' | 'about' | 'claims'>,
 ): Notice {
   return { ...createNotice(now, 'needs-person', urgency, container, title, text), ...more, key };
 }
@@ -138,9 +148,9 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
   if (before === undefined || now === undefined) return [];
   const gapMs = now - before;
   if (gapMs < Math.max(DAY_MS, 2 * (measuredIntervalMs(runs) ?? 0))) return [];
-  const title = `ProxWarden is running again after a gap of ${formatDuration(gapMs)}`;
-  const text = `no guest was monitored or protected between ${formatMoment(before, now)} and now`;
-  return [createNotice(now, 'needs-person', 'warning', null, title, text)];
+  const next = 'unless the gap was planned, find its cause with `proxwarden doctor`';
+  const text = `no guest was monitored or protected for ${formatDuration(gapMs)}, between ${formatMoment(before, now)} and now`;
+  return [{ ...createNotice(now, 'needs-person', 'warning', null, { kind: 'gap' }, text), next }];
 }
 
 /** The time until the next reminder: the alert's age at the last reminder (`lastedMs`), clamped to the limits. */

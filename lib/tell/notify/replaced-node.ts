@@ -17,13 +17,13 @@ export function replacedNodeAlerts(
     const succession = successionIn(inventory, view);
     if (succession !== null) {
       const { old, node } = succession;
-      const text = `the inventory still names ${old}, which has left the cluster, so no guest can move to ${node}`;
-      return [{ ...common, title: `${node} has joined in place of ${old}`, text, next }];
+      const text = `${node} has joined in place of ${old}, but the inventory still names ${old}`;
+      return [{ ...common, about: { name: node }, text, next }];
     }
     const isPinned = inventory.clusters[view.cluster]?.tls.kind === 'fingerprint';
     const rejected = isPinned && view.quorate ? rejectedNodes(view) : [];
     if (rejected.length === 0) return [];
     const text = 'the inventory does not trust it. That is expected after a new installation or a renewal';
-    return [{ ...common, title: `the certificate of ${listed(rejected)} has changed`, text, next }];
+    return [{ ...common, about: { kind: 'certificate', name: listed(rejected) }, text, next }];
   });
 }

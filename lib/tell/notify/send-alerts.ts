@@ -155,7 +155,7 @@ export function hostOf({ runner }: Deps['runtime']): string {
 function withoutSecrets(need: Alert): Alert {
   return {
     ...need,
-    title: redact(need.title),
+    ...(need.title === undefined ? {} : { title: redact(need.title) }),
     text: redact(need.text),
     ...(need.next === undefined ? {} : { next: redact(need.next) }),
   };

@@ -13,7 +13,6 @@ export function splitAlerts(poll: Poll): Alert[] {
     return {
       key: `split ${view.cluster}`,
       container: null,
-      title: `cluster ${view.cluster} is split`,
       text: 'its nodes are running, but corosync does not connect them. With two_node or lowered votes, both sides accept changes, and those of one side are lost when they rejoin',
       next: 'repair the network between the nodes, and change nothing in Proxmox VE until then',
       delayMs: QUORUM_ALERT_DELAY_MS,

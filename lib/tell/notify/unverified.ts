@@ -7,6 +7,7 @@ import { conditionOf, type Condition } from '../../model/conditions.ts';
 import type { Need } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { DAY_MS } from '../../util/units.ts';
+import { isKnown } from './catalogue.ts';
 import type { Alert } from './notices.ts';
 
 interface Poll {
@@ -34,10 +35,12 @@ export function unverifiedAlert(
     key,
     container,
     title,
+    about,
     parts,
     isAboutCopies,
     reminderMs = DAY_MS,
-  }: Pick<Alert, 'key' | 'container' | 'title' | 'parts' | 'isAboutCopies' | 'reminderMs'>,
+  }: Pick<Alert, 'key' | 'reminderMs'> &
+    Pick<Need, 'container' | 'title' | 'about' | 'parts' | 'isAboutCopies'>,
   why: string,
 ): Alert {
   const text = `this is the last known state; it is not verified, because ${why}`;
@@ -45,6 +48,7 @@ export function unverifiedAlert(
     key,
     container,
     title,
+    about: about !== undefined && isKnown(about) ? { ...about, state: 'unknown' } : null,
     text,
     parts,
     isAboutCopies,

@@ -6,7 +6,8 @@ import { hasConnectivity } from '../../decide/health/connectivity.ts';
 import { isQuorumLossPlanned } from '../../decide/view-problems.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { ownMember, peerOf } from '../../model/inventory/mutual.ts';
-import { sightTitle } from '../views/sight-title.ts';
+import { listed } from '../../util/text.ts';
+import type { KnownAbout } from './catalogue.ts';
 import type { Alert } from './notices.ts';
 
 /** Brief network problems resolve on their own, so they are reported only after this time. */
@@ -52,14 +53,14 @@ export function visibilityAlerts(
     });
   const delayMs = problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
-  const title = blind ? sightTitle(state, observation) : 'ProxWarden requires action';
+  const about: KnownAbout = blind ? aboutSight(state, observation) : { kind: 'impaired' };
   return texts.length === 0
     ? []
     : [
         {
           key: 'sight',
           container: null,
-          title,
+          about,
           text: texts.join('; '),
           ...(next === undefined ? {} : { next }),
           ...(remedies.length === 0 ? {} : { remedies }),
@@ -70,6 +71,28 @@ export function visibilityAlerts(
             : {}),
         },
       ];
+}
+
+/**
+ * A failed stand-alone node stays unreachable after its guests have left, and the last of two nodes has no quorum until
+ * the failover. Every guest is still monitored then, so the title names only what is missing.
+ */
+function aboutSight(
+  { containers, inconclusive }: RunResult['state'],
+  { clusters }: RunResult['observation'],
+): KnownAbout {
+  const views = Object.values(clusters);
+  const unreachable = views.filter(({ via }) => via === null).map(({ cluster }) => cluster);
+  const hidesGuest = Object.values(containers).some(
+    ({ current, verdict }) =>
+      current !== null && unreachable.includes(current.cluster) && verdict?.kind !== 'unhealthy',
+  );
+  if (inconclusive !== null || hidesGuest || unreachable.length === views.length) return { kind: 'sight' };
+  if (unreachable.length > 0) return { kind: 'unreachable', name: listed(unreachable) };
+  return {
+    kind: 'no-quorum',
+    name: listed(views.filter(({ quorate }) => !quorate).map(({ cluster }) => cluster)),
+  };
 }
 
 /** Whether the failure of a stand-alone node has been reported with its guests. */

@@ -67,7 +67,6 @@ function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null 
   return {
     key,
     container: null,
-    title: `the watchdogs of ${cluster} are disarmed`,
     text: canArm
       ? 'the cluster has a spare vote, but no watchdog would fence a failed node'
       : 'Proxmox HA is frozen, and the cluster has no spare vote',
@@ -100,8 +99,7 @@ function spareVoteAlert(
   return {
     key,
     container: null,
-    title: `${cluster} has no spare vote`,
-    text: noSpareVoteWarning(state.neededVoters?.[cluster] ?? []),
+    text: `${cluster} has no spare vote: ${noSpareVoteWarning(state.neededVoters?.[cluster] ?? [])}`,
     ...(isEarly || !view.quorate
       ? { delayMs: Infinity }
       : { delayMs, ...nextStep(advice`bring the missing node or QDevice back, or ${disarm}`) }),
@@ -114,7 +112,6 @@ function slowPollsAlert({ state, view: { cluster } }: Input): Alert | null {
   return {
     key: `slow-polls ${cluster}`,
     container: null,
-    title: `the watchdogs of ${cluster} need faster polls`,
     text: `${POLLS_TOO_SLOW}, so a failover that relies on it needs your confirmation`,
     next: FASTER_POLLS,
     delayMs: UNARMED_MS,
@@ -131,7 +128,6 @@ function nodeAlert(input: Input, { name: node, online, isIsolated }: NodeView): 
     return {
       ...common,
       key: `unarmed ${place}`,
-      title: `the watchdog would not fence ${node}`,
       text: detail,
       next: armingAdvice(view, node),
       delayMs: UNARMED_MS,
@@ -148,16 +144,15 @@ function nodeAlert(input: Input, { name: node, online, isIsolated }: NodeView): 
   if (view.nodes.length === 2 && off !== null)
     return {
       ...reset,
-      title: off.text,
+      about: { kind: 'reset-with-qdevice' },
       text: QDEVICE_RISK,
       ...nextStep(advice`${off}. After the repair, power it on only while the other node is online`),
     };
   return isIsolated === true || isOpen
     ? {
         ...reset,
-        title: `${node} was reset, and has no quorum`,
         text: 'the node has booted, but its corosync link is down',
-        next: `repair that link. Do not lower the expected votes on ${node}, because it would start its old guests`,
+        next: `repair the corosync link of ${node}. Do not lower the expected votes on ${node}, because it would start its old guests`,
       }
     : null;
 }

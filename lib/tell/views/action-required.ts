@@ -69,7 +69,10 @@ export function requiredActions(
     return key === 'sight' && moved.length > 0;
   };
   const others = Object.entries(needs).flatMap(
-    ([key, { since, container, title, text, next, remedies, dormant, isUnknown, parts }]): RequiredAction[] =>
+    ([
+      key,
+      { since, container, title, text, next, remedies, dormant, isUnknown, parts, about },
+    ]): RequiredAction[] =>
       conditionOf(key)?.inStatus === 'top' &&
       dormant !== true &&
       !hasEnded(key, container) &&
@@ -83,7 +86,7 @@ export function requiredActions(
               text,
               ...(next === undefined ? {} : { next }),
               ...(remedies === undefined ? {} : { remedies }),
-              [INTERNAL]: claimsOf({ key, parts }, isUnknown === true ? 'unknown' : 'present'),
+              [INTERNAL]: claimsOf({ key, parts, about }, isUnknown === true ? 'unknown' : 'present'),
             },
           ]
         : [],
@@ -91,6 +94,26 @@ export function requiredActions(
   return [...failedRunActions({ failedRuns, runners }), ...errors, ...others].filter(
     ({ container }) => container === null || (!busy.has(container) && (only?.has(container) ?? true)),
   );
+}
+
+/** The titles of the sent alerts that still require action. */
+export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
+  const sent = Object.entries(state.needs).filter(
+    ([, { toldAt, dormant }]) => toldAt !== null && dormant !== true,
+  );
+  const elsewhere = sent.flatMap(([key, { title, next }]) =>
+    conditionOf(key)?.inStatus === 'own-line' && next !== undefined && !hasBeenLifted(state, key)
+      ? [title]
+      : [],
+  );
+  const atTop = groupMessages(requiredActions({ ...state, needs: Object.fromEntries(sent) }, busy));
+  return [...atTop.map(groupHeadline), ...elsewhere];
+}
+
+/** The alert of a pause or a maintenance stays until the next run. */
+function hasBeenLifted({ paused, maintenance }: State, key: string): boolean {
+  const { kind, name = '' } = conditionOf(key) ?? {};
+  return kind === 'paused' ? paused === null : kind === 'maintenance' && !Object.hasOwn(maintenance, name);
 }
 
 /** The hosts whose runs cannot finish, unless ProxWarden has been removed from them since. */

@@ -2,6 +2,7 @@
 
 import { isVmidOfGuest } from '../../decide/copies/clusters-and-vmids.ts';
 import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
+import { isShutDown } from '../../decide/nodes/shutdown.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { showsSignOfLife } from '../../decide/nodes/unreachable-since.ts';
 import { maintenanceGate, nodeInMaintenance } from '../../decide/suspensions.ts';
@@ -198,7 +199,7 @@ function detailOf(
     ...(row.state === 'unknown'
       ? [row.lastAnswerAt === null && observation === null ? 'not polled yet' : 'its cluster cannot be read']
       : []),
-    ...(row.state === 'offline' && switchedOffAt === null && isShutDown(state, row)
+    ...(row.state === 'offline' && switchedOffAt === null && isShutDown(state, nodeKey(row))
       ? ['shut down manually']
       : []),
     ...(row.state === 'online'
@@ -211,11 +212,6 @@ function detailOf(
         ? []
         : [`was running ${names}`]),
   ].join('; ');
-}
-
-function isShutDown({ nodeStops }: State, { cluster, node }: Pick<NodeRow, 'cluster' | 'node'>): boolean {
-  const stop = nodeStops[nodeKey({ cluster, node })];
-  return stop !== undefined && stop.downAt !== null && stop.backAt === null;
 }
 
 /** Predicts which guests fail over automatically, wait for an operator, or stay down if the node fails. */

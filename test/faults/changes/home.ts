@@ -129,7 +129,7 @@ export class Home {
     return this.stage.mails
       .splice(0)
       .map(({ subject, text }) => `${subject}\n${text}`)
-      .filter((mail) => !/^\S+ ProxWarden is running again after a gap of [\w ]+\n/.test(mail));
+      .filter((mail) => !/^\S+ ProxWarden is running again after a gap\n/.test(mail));
   }
 
   outage(node: string): Promise<void> {

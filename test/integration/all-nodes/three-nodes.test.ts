@@ -11,7 +11,7 @@ import { clusterOf, PHONE } from './cluster.ts';
 test('each event of an outage is notified once', async (t) => {
   const play = await clusterOf(t, 3);
   await play('as pve1', 'expect audit web by-hand', 'kill pve1', 6, 'expect subjects pve1 is down');
-  await play('run failover --node pve1 --confirm-off pve1', 3, 'expect subjects failover done');
+  await play('run failover --node pve1 --confirm-off pve1', 3, 'expect subjects up again');
   await play('revive pve1', 6, 'expect subjects pve1 is back');
 });
 

@@ -30,7 +30,7 @@ test('one alert and one answer recover the guests, also after a day, and they re
 test('a poll between the lowering of the votes and the failover does not repeat the alert', async (t) => {
   const play = await clusterOf(t, 2);
   await play('kill pve1', 5, 'after /SHELL lower-votes/: runners on pve2 sleep 70s', `${WITHOUT_PVE1} &`, 4);
-  await play(...ON_PVE2, 'expect subjects pve1 is down | failover done');
+  await play(...ON_PVE2, 'expect subjects pve1 is down | up again');
 });
 
 test('an alert gets its all-clear although the shared state was lost', async (t) => {

@@ -81,7 +81,7 @@ test('the message about a recovered node names failback', async (t) => {
     'revive pve1',
     'wait 40s',
     'cron',
-    String.raw`expect mail /\] Resolved: pve1 is back online\n/`,
+    String.raw`expect mail /\] pve1 is back online\n/`,
     'expect mail /`proxwarden failback web`/',
   ]);
 });

@@ -126,8 +126,5 @@ test('no form of a credential in the URL is shown, and a readable one is reporte
   }
   chmodSync(join(clone, '.git/config'), 0o600);
   await sync(5);
-  assert.deepEqual(titles(), [
-    'a git credential is exposed',
-    'Resolved: the git credential is no longer exposed',
-  ]);
+  assert.deepEqual(titles(), ['a git credential is exposed', 'Resolved: no git credential is exposed']);
 });

@@ -173,7 +173,7 @@ test('an unreachable remote alerts after an hour, and then daily', async (t) => 
   }
   renameSync(join(folder, 'away'), join(folder, 'forge'));
   await sync();
-  assert.equal(titles()?.at(-1), "Resolved: the inventory's repository is reachable");
+  assert.equal(titles()?.at(-1), 'Resolved: the repository is reachable');
 });
 
 test("git's stored credentials are used, and nobody is asked for them", async (t) => {

@@ -17,11 +17,12 @@ export const defaultAlert = new Sequence(
 
     const command = await step('one alert names the node, the data loss and a command', async () => {
       await cluster.crash(home);
-      const find = () => proxwarden.notifications.find(({ title }) => title === `${home} is down (2 guests)`);
+      const find = () =>
+        proxwarden.notifications.find(({ title }) => title.startsWith(`${home} is down, with `));
       await proxwarden.pollUntil('the alert is sent', find);
       assert.deepEqual(find()?.containers.toSorted(), ['db', 'web']);
       const [, advised = ''] =
-        /a failover would lose \d.* of data[^`]*`proxwarden ([^`]+)`\nRun proxwarden on \S+\.$/s.exec(
+        /^[^`]*`proxwarden ([^`]+)`.*a failover would lose \d.* of data.*\nRun proxwarden on \S+\.$/s.exec(
           find()?.text ?? '',
         ) ?? [];
       assert.equal(advised, `failover --node ${home}`);
@@ -51,7 +52,7 @@ export const misreportingPlug = new Sequence(
     await step('a plug that reports off while its node responds is distrusted', async () => {
       cluster.bypassPlug(home, true);
       await proxwarden.pollUntil('the alert is sent', () =>
-        proxwarden.notifications.some(({ title }) => title === `the fence device of ${home} is distrusted`),
+        proxwarden.notifications.some(({ title }) => title === `no automatic failover from ${home}`),
       );
     });
 

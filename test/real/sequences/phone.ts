@@ -58,7 +58,7 @@ export const phone = new Sequence(
     await step('the alert has the Review button', async () => {
       await cluster.crash(home);
       await t.until('the alert arrives', () => ntfy.button(/Review failover/));
-      assert.equal(ntfy.received.at(-1)?.title, `${home} is down (1 guest)`);
+      assert.equal(ntfy.received.at(-1)?.title, `${home} is down, with web`);
     });
 
     await step('the first request gets the question', async () => {
@@ -83,7 +83,7 @@ export const phone = new Sequence(
       if (!t.isReal) assert.ok(more <= GOAL_SECONDS);
       assert.notEqual((await web.expect({ marker: 'web' })).node, home);
       await t.until('the result arrives', () =>
-        ntfy.received.some(({ title }) => title.includes('failover done')),
+        ntfy.received.some(({ title }) => title.includes('up again')),
       );
       const steps = History.parse(JSON.parse((await host.run('history web --json')).stdout)).flatMap((one) =>
         one.kind === 'failover' ? one.steps : [],

@@ -30,7 +30,7 @@ export const reboot = new Sequence('watchdog-reboot', OPTIONS, async (t) => {
     await untilDown(t, web);
     await web.expect({ node: home, vmid: web.vmid }, PATIENT);
     await untilArmed(t);
-    assert.doesNotMatch(received(), /failover started|was reset/);
+    assert.doesNotMatch(received(), /being failed over|failing \w+ over now|was reset/);
   });
 });
 
@@ -116,7 +116,7 @@ export const restartedSentinel = new Sequence('watchdog-sentinel', OPTIONS, asyn
     const received = inbox(t);
     await t.sleep(270);
     assert.match(received(), /needs your confirmation.* disarmed unseen/);
-    assert.doesNotMatch(received(), /failover started/);
+    assert.doesNotMatch(received(), /being failed over|failing \w+ over now/);
     await t.cluster.connect(home);
     await t.cluster.untilOnline();
     await paste(t, home, 'systemctl start pve-ha-crm proxwarden.timer');
@@ -184,7 +184,7 @@ async function compareWithHa(
     };
     const [own, ha] = await Promise.all([downtime(web), downtime(managed)]);
     t.note(`downtime ${own} s, Proxmox HA ${ha} s: ${(own / ha).toFixed(2)} × (goal: ${GOAL} ×)`);
-    await t.until('the owner is notified', () => received().includes('failover done'), PATIENT);
+    await t.until('the owner is notified', () => received().includes('up again'), PATIENT);
     t.note(
       `the restore started ${await secondsAfterProof(t, web)} s after the proof had expired (goal: 10 s)`,
     );

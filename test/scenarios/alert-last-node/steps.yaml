@@ -9,7 +9,7 @@
 - cron 2
 - wait 10m
 - cron
-- expect subjects pve1 is down | failover done
+- expect subjects pve1 is down | up again
 - wait 12h
 - cron
 - wait 12h
@@ -17,7 +17,7 @@
 - expect 1 mails of /`proxwarden backup web db`/
 - run backup web db
 - expect exit 0
-- expect subjects unreachable | would not be failed over
+- expect subjects unreachable | would not survive
 - revive pve1
 - cron on pve1 pve2, 2 times
 - join

@@ -10,7 +10,7 @@
 - cron 3
 - expect running web on pve1
 - expect onboot 1000101 off
-- expect mail /Only CT 1000101 on pve2 has the data.*proxwarden adopt web 101/
+- expect mail /proxwarden adopt web 101.*Only CT 1000101 on pve2 has the data/
 - expect 1 mails of /proxwarden adopt/
 - run failback web
 - expect exit 4

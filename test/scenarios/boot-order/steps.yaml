@@ -9,7 +9,7 @@
 - plug pve1 on
 - wait 30s
 - cron
-- expect mail /power off pve1 before .*Then power on pve2 and pve3/
+- expect mail /old copies .* on pve1.*Power off pve1 first. Then power on pve2 and pve3/
 - cron 2
 # A node that has just booted is slow.
 - 2 times /GET .cluster.status/ waits 1s

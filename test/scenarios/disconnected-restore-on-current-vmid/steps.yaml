@@ -10,7 +10,7 @@
 - cron 2
 - expect running web on pve1
 - expect running test on pve2
-- expect mail /is disconnected.*`pct shutdown 1000101` on pve2.*proxwarden adopt web 101/
+- expect mail /`pct shutdown 1000101` on pve2.*proxwarden adopt web 101.*is disconnected/
 - stop 1000101 by hand
 - wait 30s
 - run adopt web 101

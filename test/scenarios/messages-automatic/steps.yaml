@@ -5,4 +5,4 @@
 - join
 - plug pve1 on
 - cron 3
-- expect subjects are down | powered off | pve1 is back
+- expect subjects are down | up again | pve1 is back

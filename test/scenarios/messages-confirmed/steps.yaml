@@ -13,4 +13,4 @@
 - cron 6
 - join
 - cron 2
-- expect subjects pve1 is down | (?=.*web)(?=.*db)(?=.*dns) | pve1 is back | (?=.*web)(?=.*db)(?=.*dns).*failback done
+- expect subjects pve1 is down | (?=.*web)(?=.*db)(?=.*dns) | pve1 is back | (?=.*web)(?=.*db)(?=.*dns).*back on pve1

@@ -20,4 +20,4 @@
 - run failback --node pve1 --yes
 - cron on pve1 pve2, 3 times
 - join
-- expect subjects pve1 is down | failover done | pve1 is back | failback done
+- expect subjects pve1 is down | up again | pve1 is back | back on pve1

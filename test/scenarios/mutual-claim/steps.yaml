@@ -14,7 +14,7 @@
 - expect said /ProxWarden on pve1 is moving web/
 - cron 13
 - expect nothing runs of web
-- expect 1 mails of /run `proxwarden check-and-failover` on pve1/
+- expect 1 mails of /[Rr]un `proxwarden check-and-failover` on pve1/
 - as pve1
 - cron
 - expect running web on pve2

@@ -2,7 +2,7 @@
 - api PUT /nodes/pve1/lxc/101/config net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0F:0F:0F,ip=10.0.0.101/24
 - wait 10m
 - cron 2
-- expect mail /does not have the MAC address of web.*proxwarden adopt web 101/
+- expect mail /proxwarden adopt web 101.*does not have the MAC address of web/
 - expect 1 mails of /proxwarden adopt/
 - run backup web
 - expect exit 4

@@ -6,7 +6,7 @@
 - api POST /nodes/pve1/qemu vmid=101 storage=local archive=BACKUP(201,1)
 - cron 6
 - expect not said /adopt web 101/
-- expect mail /restore a backup under another vmid/
+- expect mail /Restore a backup under another vmid/
 - api POST /nodes/pve2/lxc vmid=120 restore=1 storage=local ostemplate=BACKUP(101,1)
 - cron
 - expect said /proxwarden adopt web 120/

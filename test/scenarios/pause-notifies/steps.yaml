@@ -8,7 +8,7 @@
 - run maintenance web db --for 1h
 - expect mail /web and db are in maintenance/
 - run maintenance end web db
-- expect mail /web and db. maintenance ended by anna/
+- expect mail /web and db are out of maintenance.*ended by anna/
 - run maintenance --node pve1 --for 1h
 - expect mail /node home.pve1 is in maintenance/
 - run maintenance end --node pve1

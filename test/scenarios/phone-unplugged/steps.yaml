@@ -3,12 +3,12 @@
 - cron 3
 - expect 0 polls of ntfy
 - expect buttons Review failover
-- expect mail /`proxwarden failover --node pve1`\nRun proxwarden on runner\./
+- expect mail /`proxwarden failover --node pve1`.*\nRun proxwarden on runner\./
 - press /Review/
 - cron
 - join
 - expect buttons pve1's power cord is pulled
-- expect phone /pve2 and pve3 report it offline.*MAY STILL BE RUNNING.*wait, or ask somebody.*web moves to pve2 in about \d+ s, and loses 4 h.*This takes about/
+- expect phone /To fail over, unplug pve1.*MAY STILL BE RUNNING.*wait, or ask somebody.*web moves to pve2 in about \d+ s, and loses 4 h.*This takes about.*pve2 and pve3 report it offline/
 - forge replies to /cord/
 - press /Review/
 - cron --for 55s --every 5s

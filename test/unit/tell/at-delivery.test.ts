@@ -34,7 +34,7 @@ const deliver = (notices: readonly Notice[], state: Partial<State>): Notice[] =>
   atDelivery(notices, { state: { ...emptyState(), lastRunAt: LATER, ...state }, running: [], now: LATER });
 
 const stored = (change: Partial<Need> = {}): Partial<State> => ({
-  needs: { [ALERT.key]: { ...CONTENT, since: NOW, toldAt: NOW, ...change } },
+  needs: { [ALERT.key]: { ...CONTENT, about: { kind: 'container' }, since: NOW, toldAt: NOW, ...change } },
 });
 
 const RAISED = { alert: {} };

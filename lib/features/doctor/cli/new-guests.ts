@@ -3,9 +3,10 @@
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import type { Session } from '../../../cli/session.ts';
 import { addGuestsCommand, rememberGuests, unlistedGuests } from '../../../decide/unlisted-guests.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import { ownMember } from '../../../model/inventory/mutual.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
-import { listed } from '../../../util/text.ts';
+import { counted, listed } from '../../../util/text.ts';
 
 /** Throws StateError and LockedError. */
 export async function announceNewGuests(
@@ -24,12 +25,15 @@ export async function announceNewGuests(
     );
     if (guests.length === 0) continue;
     const [verb, them] = guests.length === 1 ? ['is', 'it'] : ['are', 'them'];
+    const names = listed(guests.map(labelWithName));
+    const next = `To protect ${them}, run \`${addGuestsCommand(inventory, cluster, guests)}\``;
     reporter.report({
       kind: 'note',
       level: 'info',
       container: null,
-      title: `${listed(guests.map(labelWithName))} ${verb} not protected`,
-      text: `The inventory does not list ${them}. To protect ${them}, run \`${addGuestsCommand(inventory, cluster, guests)}\`. This message is not repeated.`,
+      title: `${guests.length === 1 ? names : counted(guests.length, 'new guest')} ${verb} not protected`,
+      text: `The inventory does not list ${names}. ${next}. This message is not repeated.`,
+      [INTERNAL]: { next },
     });
     await state.update((s) => rememberGuests(s, cluster, 'announced', guests));
   }

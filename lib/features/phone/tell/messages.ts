@@ -2,6 +2,7 @@
 
 import { blockingGate } from '../../../decide/gate.ts';
 import { mayHaveWrittenUntil } from '../../../decide/nodes/unreachable-since.ts';
+import { unplug } from '../../../decide/remedies/failed-node.ts';
 import { nodeInMaintenance } from '../../../decide/suspensions.ts';
 import type { DurationEstimator } from '../../../decide/times/estimates.ts';
 import { forecast, timeText, totalText, type Forecast } from '../../../decide/times/forecast.ts';
@@ -11,7 +12,7 @@ import type { Decision } from '../../../model/decision.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
 import type { Situation } from '../../../model/situation.ts';
 import type { Message } from '../../../tell/notify/message.ts';
-import type { Notice } from '../../../tell/notify/notices.ts';
+import { worded, type Notice } from '../../../tell/notify/notices.ts';
 import { redact } from '../../../util/redact.ts';
 import { counted, listed, plainText } from '../../../util/text.ts';
 import { formatMoment, formatSpan } from '../../../util/units.ts';
@@ -41,7 +42,7 @@ export function labelOf(choice: Choice, node: string): string {
   return choice.acceptsOld === true ? `${label}, accept old backup` : label;
 }
 
-/** The answer to Review: the evidence, the cost of a failover, and what each button means. */
+/** The answer to Review: the choice, its risk and its cost, and the evidence last. */
 export function questionOf(
   situation: Situation,
   at: Target,
@@ -62,7 +63,7 @@ export function questionOf(
   const maintenance = nodeInMaintenance(situation, at);
   const more = guests.length - MAX_GUEST_LINES;
   const lines = [
-    evidenceText(situation, at, decisions),
+    `→ ${choiceText(situation, at, choices)}.`,
     ...(maintenance === null ? [] : [`No guest is moved because ${maintenance.why}; ${maintenance.flip}.`]),
     ...adviceOf(choices, at.node),
     ...(starts.length === 0
@@ -76,6 +77,7 @@ export function questionOf(
     ...(choices.length === 0
       ? []
       : [`The old disks are kept. Valid until ${formatMoment(now + DECISION_VALID_MS, now)}.`]),
+    `Details: ${evidenceText(situation, at, decisions)}`,
   ];
   return {
     title:
@@ -88,6 +90,16 @@ export function questionOf(
     containers: decisions.map(({ container }) => container),
     at: now,
   };
+}
+
+/** A button that confirms something is named only after the step that makes it true. */
+function choiceText(situation: Situation, at: Target, choices: readonly Choice[]): string {
+  const choice = choices.find((each) => each.kind === 'failover');
+  if (choice === undefined) return `Check the power and network cable of ${at.node}`;
+  const goal = choice.moves.length === 0 ? 'start the guests' : 'fail over';
+  const press = `press "${labelOf(choice, at.node)}"`;
+  const first = choice.basis === 'unplugged' ? unplug(situation, at) : null;
+  return `To ${goal}, ${first === null ? '' : `${first.text}, then `}${press}`;
 }
 
 function evidenceText(
@@ -155,9 +167,10 @@ export function announcement(
 ): Notice {
   const { asksAgain, title, ...rest } = content;
   return {
+    ...(asksAgain ? { next: 'to decide, press "Review failover" in ntfy' } : {}),
     ...rest,
     key: `phone ${place} ${offeredAt} ${title}`,
-    title: `${parseNodeKey(place).node}: ${title}`,
+    ...worded(null, { kind: 'request', name: `${parseNodeKey(place).node}: ${title}` }),
     topic: 'needs-person',
     urgency: 'warning',
     container: null,

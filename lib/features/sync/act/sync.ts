@@ -162,8 +162,8 @@ async function watchDefaultBranch(context: SyncContext, upstream: Upstream): Pro
     event: `${ref} ${upstream.remoteRef}`,
     isWarning: true,
     title: isSwitched
-      ? "the inventory's clone has left the default branch"
-      : "the default branch of the inventory's repository has changed",
+      ? 'the inventory has left the default branch'
+      : "the inventory's default branch has changed",
     text: `Merges into ${branchName(ref)} are not applied, because this host follows ${upstream.name}.`,
     next: isSwitched
       ? `unless that is intended, run ${git.advice(`switch ${shellWord(branchName(ref))}`)}`

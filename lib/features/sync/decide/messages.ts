@@ -18,13 +18,13 @@ const PROBLEMS = {
   // The forge may be a guest that is just being recovered.
   outage: {
     delayMs: HOUR_MS,
-    title: "the inventory's repository cannot be fetched",
-    over: "the inventory's repository is reachable",
+    title: 'the inventory cannot be fetched',
+    over: 'the repository is reachable',
   },
   exposure: {
     delayMs: 0,
     title: 'a git credential is exposed',
-    over: 'the git credential is no longer exposed',
+    over: 'no git credential is exposed',
   },
 };
 

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { RunResult } from '../../../../lib/act/check-and-failover.ts';
 import { fail, stopAt } from '../../../../lib/decide/gate.ts';
 import { alertsOf } from '../../../../lib/tell/notify/alerts.ts';
+import { wordedAlert } from '../../../../lib/tell/notify/notices.ts';
 import { probeOf } from '../../../unit/decide/parts.ts';
 import { world, type World } from '../../../unit/decide/world.ts';
 import { NOW } from './about.ts';
@@ -37,8 +38,8 @@ test('the lost quorum of the last of two nodes is reported once, with the blocke
   const blocked = stopAt(w.decides(), 'blocked', gate);
   const titles = (decisions: RunResult['decisions']): string[] =>
     alertsOf({ observation, state, problems, decisions, outcomes: [], findings: [] }, inventory, NOW).map(
-      ({ title }) => title,
+      (alert) => wordedAlert(alert).title,
     );
   assert.deepEqual(titles([blocked]), ['dns requires action']);
-  assert.deepEqual(titles([]), ['no quorum in home']);
+  assert.deepEqual(titles([]), ['home has no quorum']);
 });

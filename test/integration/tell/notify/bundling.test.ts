@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
 import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
 import { bundle, isEventOpen } from '../../../../lib/tell/notify/bundling.ts';
-import { composeMessage } from '../../../../lib/tell/notify/message.ts';
+import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
 import { about, NOW } from './about.ts';
 
 const url = { kind: 'url', url: 'http://notify.invalid/' } as const;
@@ -39,6 +39,7 @@ test('guests that count as down in different polls share a message, unless that 
     streak: { kind: 'silent', since: NOW },
   };
   const first = about('pve1 is down (1 guest)', {
+    about: { kind: 'node-down', name: 'home/pve1' },
     topic: 'needs-person',
     joins: 'outage',
     replacesDown: true,
@@ -49,5 +50,5 @@ test('guests that count as down in different polls share a message, unless that 
     [true, false],
   );
   const second = { ...first, container: 'db', at: NOW + 10_000, title: 'pve1 is down (2 guests)' };
-  assert.equal(composeMessage([first, second], NOW).title, second.title);
+  assert.equal(composeMessage([first, second], NOW).title, 'pve1 is down, with web and db');
 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Event } from '../../../../lib/model/events.ts';
 import { INTERNAL } from '../../../../lib/model/internal.ts';
-import { composeMessage } from '../../../../lib/tell/notify/message.ts';
+import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
 import { noticeOf, type Alert, type Notice } from '../../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
 import { DAY_MS, formatMoment, MINUTE_MS } from '../../../../lib/util/units.ts';
@@ -56,24 +56,29 @@ for (const [urgency, kinds] of Object.entries(KINDS))
     test(`${kind} has the priority ${urgency}, and is dated only if it is late`, () => {
       assert.equal(notice.urgency, urgency);
       assert.doesNotMatch(composeMessage([notice], NOW + MINUTE_MS).text, /As of/);
-      assert.match(composeMessage([notice], NOW + 2 * MINUTE_MS).text, /^As of \d\d:\d\d, 2 min before/);
+      assert.match(composeMessage([notice], NOW + 2 * MINUTE_MS).text, /^As of \d\d:\d\d, 2 min before/m);
     });
 
 test('the end of a failover is dated by its last check, not by the backup that followed', () => {
   const upForMs = 2 * MINUTE_MS;
   const notice = ofEvent({ ...ENDED, status: 'done', [INTERNAL]: { statusLabel: 'done', upForMs } });
   const { text, at } = composeMessage([notice], NOW);
-  assert.equal(text, `As of ${formatMoment(NOW - upForMs, NOW)}, 2 min before this message.\n${WEB.text}`);
+  assert.equal(text.split('\n')[1], `As of ${formatMoment(NOW - upForMs, NOW)}, 2 min before this message.`);
   assert.equal(at, NOW);
 });
 
-test('good news is listed before a failure that came after its last check', () => {
-  const done = about('web: failover done', { topic: 'failover', seenAt: NOW - 2 * MINUTE_MS });
-  const down = about('web is down', { at: NOW - MINUTE_MS });
-  assert.equal(composeMessage([down, done], NOW).title, 'web: failover done, is down');
+test('good news does not end a failure that came after its last check', () => {
+  const done = about('web is up again', {
+    about: { kind: 'up-again' },
+    topic: 'failover',
+    urgency: 'info',
+    seenAt: NOW - 2 * MINUTE_MS,
+  });
+  const down = about('web is down', { at: NOW - MINUTE_MS, urgency: 'urgent' });
+  assert.equal(composeMessage([down, done], NOW).title, 'web is down (+1)');
 });
 
 test('events of another day have their date', () => {
   const { text } = composeMessage([about('web is down'), about('web: failover started')], NOW + DAY_MS);
-  assert.match(text, /^2026-11-2\d \d\d:\d\d web is down\n2026/);
+  assert.match(text, /^As of 2026-11-2\d \d\d:\d\d.*\nAlso: 2026/m);
 });

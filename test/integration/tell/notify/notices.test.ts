@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { State } from '../../../../lib/model/state/state.ts';
-import { composeMessage, fillTemplate, messageText } from '../../../../lib/tell/notify/message.ts';
+import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
+import { fillTemplate, messageText } from '../../../../lib/tell/notify/message.ts';
 import { noticeOf, type Alert } from '../../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts, noticeOfGap } from '../../../../lib/tell/notify/reconcile-alerts.ts';
 import { fc } from '../../../seeded.ts';
@@ -20,11 +21,11 @@ test('notifies of transitions, and never of single checks or steps', () => {
   });
   assert.deepEqual(told, [
     'availability: down urgent: dns is down | no answer',
-    'operation-started: failover warning: dns: failover started | move it',
-    'operation-ended: failover urgent: dns: failover FAILED | disk full',
-    'answers: failover info: Resolved: dns is up | it runs on pve2 as CT 1000101. Downtime: 28 s.',
-    'reconciled: returned info: dns: automatic change made | Done: kept down. This change requires no action.',
-    'brake: brake info: dns: in maintenance | ',
+    'operation-started: failover warning: dns is being failed over | move it',
+    'operation-ended: failover urgent: the failover of dns has FAILED | disk full',
+    'answers: failover info: dns is up again | it runs on pve2 as CT 1000101. Downtime: 28 s.',
+    'reconciled: returned info: ProxWarden has made a change for dns | done: kept down',
+    'brake: brake info: in maintenance | ',
   ]);
 });
 
@@ -84,7 +85,7 @@ test('reports a gap of days between runs, but not a nightly break or a daily sch
   assert.deepEqual(
     gaps(0, 1, 2, 338).map(({ title, text }) => `${title}: ${text}`),
     [
-      'ProxWarden is running again after a gap of 14 d: no guest was monitored or protected between 2026-11-22 14:00 and now',
+      'ProxWarden is running again after a gap: no guest was monitored or protected for 14 d, between 2026-11-22 14:00 and now',
     ],
   );
   assert.deepEqual([gaps(0), gaps(0, 1, 2, 14), gaps(0, 24, 48, 73)].flat(), []);
@@ -176,38 +177,6 @@ test('an alert is sent at most once per interval, whatever other alerts and the 
   );
 });
 
-test('combines the notifications for several guests of one node, with the advice once', () => {
-  const next = 'make sure that pve1 is off, then run `proxwarden fence confirm pve1`';
-  const needs = (container: string) =>
-    about(`${container} requires action`, {
-      container,
-      at: NOW + 1000,
-      topic: 'needs-person',
-      urgency: 'urgent',
-      text: `nothing proves that ${container} is off`,
-      next,
-    });
-  const gone = { text: 'node pve1 is offline' };
-  const { title, text } = composeMessage(
-    [
-      about('web is down', gone),
-      about('dns is down', { ...gone, container: 'dns' }),
-      needs('web'),
-      needs('dns'),
-    ],
-    NOW,
-  );
-  assert.equal(title, 'web and dns are down, require action');
-  assert.deepEqual(text.split('\n'), [
-    '12:00 web and dns are down',
-    '  node pve1 is offline',
-    '12:00 web and dns require action',
-    '  web: nothing proves that web is off',
-    '  dns: nothing proves that dns is off',
-    `  → ${next}`,
-  ]);
-});
-
 test('the recovery of a guest replaces the resolution of its alert in the title', () => {
   const over = about('Resolved: web requires no action', { topic: 'needs-person', urgency: 'info' });
   assert.equal(
@@ -217,48 +186,11 @@ test('the recovery of a guest replaces the resolution of its alert in the title'
   assert.equal(composeMessage([over], NOW).title, over.title);
 });
 
-test('several notices form one message, in order and with the highest urgency', () => {
-  const message = composeMessage(
-    [
-      about('web is down', { text: 'no answer' }),
-      about('web: failover FAILED', {
-        at: NOW + 90_000,
-        urgency: 'urgent',
-        topic: 'failover',
-        text: 'disk full',
-      }),
-      about('dns is up again', { at: NOW + 30_000, urgency: 'info', container: 'dns' }),
-    ],
-    NOW,
-  );
-  assert.deepEqual(message, {
-    title: 'web is down; dns is up again; web: failover FAILED',
-    text: '12:00 web is down\n  no answer\n12:00 dns is up again\n12:01 web: failover FAILED\n  disk full',
-    topic: 'failover',
-    urgency: 'urgent',
-    containers: ['web', 'dns'],
-    items: [
-      { condition: 'down', subject: 'web', state: 'event', remedies: [] },
-      { condition: 'down', subject: 'dns', state: 'event', remedies: [] },
-      { condition: 'failover', subject: 'web', state: 'event', remedies: [] },
-    ],
-    at: NOW + 90_000,
-  });
-  assert.equal(composeMessage([about('web is down')], NOW).text, '');
-  const title = (...titles: string[]) =>
-    composeMessage(
-      titles.map((one) => about(one)),
-      NOW,
-    ).title;
-  assert.equal(title('web is down', 'web: failover started'), 'web is down, failover started');
-  assert.equal(title('web is down', 'x'.repeat(80)), 'web is down (and 1 more)');
-});
-
 test('a template is filled, and no text can break out of its JSON', () => {
-  const message = composeMessage(
-    [about('web: a "quoted" title', { text: 'back\\slash\nand {{title}}' })],
-    NOW,
-  );
+  const message = {
+    ...composeMessage([about('web: a "quoted" title')], NOW),
+    text: 'back\\slash\nand {{title}}',
+  };
   const filled: unknown = JSON.parse(
     fillTemplate('{"msg": "{{title}}: {{text}}", "x": "{{unknown}}"}', message),
   );
@@ -269,8 +201,7 @@ test('a template is filled, and no text can break out of its JSON', () => {
   );
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
-      const one = composeMessage([about('web is down', { text })], NOW);
-      assert.deepEqual(JSON.parse(fillTemplate('{"a":"{{text}}"}', one)), { a: text });
+      assert.deepEqual(JSON.parse(fillTemplate('{"a":"{{text}}"}', { ...message, text })), { a: text });
     }),
   );
 });

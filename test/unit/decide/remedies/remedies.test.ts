@@ -66,6 +66,19 @@ for (const [name, [advise, kinds]] of Object.entries(REMEDIES))
     for (const { subject } of remedies) assert.ok(text.includes(subject.replace('home/', '')), subject);
   });
 
+test('the only node that runs is not to be powered off, even if its API is stalled', () => {
+  const stalled = (w: World): World =>
+    w.but(({ view }) => {
+      w.node('pve1').apiAnswers = false;
+      for (const endpoint of view.endpoints) endpoint.quorate = false;
+    });
+  for (const name of ['ensureOff', 'unplug', 'switchOff', 'failOver', 'confirmOff', 'hungNodeAdvice']) {
+    const [advise] = REMEDIES[name] ?? assert.fail(name);
+    assert.notEqual(advise(stalled(world())), null, name);
+    assert.equal(advise(stalled(world().dies('pve2').dies('pve3'))), null, name);
+  }
+});
+
 test('an autostart block is not removed manually while it keeps its guest stopped', () => {
   const entries = [
     { state: 'stopped', comment: guardComment('op-1') },

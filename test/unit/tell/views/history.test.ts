@@ -142,5 +142,5 @@ test('a restart after which the checks still fail did not help, and is cancelled
   assert.match(historyTable(rows, 80), /restart {2}did not help$/m);
   assert.doesNotMatch(JSON.stringify(rows), /did not help/);
   const titles = [op, { ...op, steps: [] }].flatMap(noticesOfOperation).map(({ title }) => title);
-  assert.deepEqual(titles, ['web: restart in place did not help', 'web: restart in place cancelled']);
+  assert.deepEqual(titles, ['web is still down after a restart', 'the restart of web was cancelled']);
 });

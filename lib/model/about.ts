@@ -1,0 +1,30 @@
+/** The facts from which tell/notify/catalogue.ts words a notification. */
+
+import * as z from 'zod';
+
+const About = z.object({
+  /** Not the union of names: another release may have stored other kinds. */
+  kind: z.string(),
+  /** A cluster, a host, a node or a storage. A `cluster/` before it is not shown. */
+  name: z.string().optional(),
+  /** Default: the guest of the notice. */
+  guests: z.array(z.string()).optional(),
+  /** The node on which the guests now are. */
+  to: z.string().optional(),
+  downMs: z.number().optional(),
+  /** The data that a failover has lost, or would lose. */
+  lostMs: z.number().optional(),
+  /** The gate that prevents a failover. */
+  obstacle: z.string().optional(),
+  /** What ProxWarden does about an outage without an operator, and when it expects to be done. */
+  recovery: z.enum(['failover', 'restart', 'wait']).optional(),
+  dueAt: z.number().optional(),
+  /** For a reminder: when the condition began. */
+  since: z.number().optional(),
+  /** Absent: the condition is present, or this is an event. `ended`: like `resolved`, but other trouble remains. */
+  state: z.enum(['unknown', 'past', 'resolved', 'ended']).optional(),
+});
+export type About = z.infer<typeof About>;
+
+/** Facts that only a later release can read are ignored, and the stored title is shown. */
+export const StoredAbout = About.optional().catch(undefined);

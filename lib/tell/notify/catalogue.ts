@@ -1,0 +1,281 @@
+/** Words each kind of notification from its facts. A title says what the owner has lost or regained. Pure. */
+
+import type { About } from '../../model/about.ts';
+import type { ConditionKind } from '../../model/conditions.ts';
+import { getOwn } from '../../util/lists.ts';
+import { counted, listed, plainText } from '../../util/text.ts';
+import { formatDuration, formatMoment, formatSpan } from '../../util/units.ts';
+import { EARLIER, RESOLVED } from '../progress/group-messages.ts';
+
+/** A lock screen shows this much of a title. */
+export const TITLE_MAX = 50;
+
+interface Facts extends Omit<About, 'guests' | 'name'> {
+  /** `hass and web`, or `5 guests` where the names do not fit. */
+  readonly guests: string;
+  readonly name: string;
+  /** Chooses the singular or the plural, by the number of guests. */
+  readonly n: (one: string, several: string) => string;
+}
+
+interface Wording {
+  readonly title: (facts: Facts) => string;
+  /** The step for a notice that has none of its own. Without one, a warning or an alarm points to `status`. */
+  readonly todo?: (facts: Facts) => string | null;
+  /** What it costs, or what happens next: whole sentences. */
+  readonly effect?: (facts: Facts, now: number) => string;
+  /** The stored title is more exact, so the details begin with it. */
+  readonly quotesTitle?: true;
+}
+
+/** `over`: the title of the all-clear. Leave room for `RESOLVED`. */
+type Alarm = Wording & { readonly over: (facts: Facts) => string };
+
+export const SEE_STATUS = 'run `proxwarden status` for the next step';
+const OF_DAILY_CHECK = {
+  todo: () => 'run `proxwarden doctor`, which shows the fix',
+  quotesTitle: true,
+} as const;
+const NOTHING = (): null => null;
+
+const are = ({ guests, n }: Facts): string => `${guests} ${n('is', 'are')}`;
+const needNoAction = ({ guests, n }: Facts): string => `${guests} ${n('requires', 'require')} no action`;
+const nodeNeedsNoAction = ({ name }: Facts): string => `node ${name} requires no action`;
+const inMaintenance = (facts: Facts): string => (facts.guests === '' ? `node ${facts.name} is` : are(facts));
+const withGuests = ({ guests }: Facts): string => (guests === '' ? '' : `, with ${guests}`);
+const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
+
+/** One for each kind of condition. */
+const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
+  container: { title: ({ guests, n }) => `${guests} ${n('requires', 'require')} action`, over: needNoAction },
+  down: {
+    title: (facts) => `${are(facts)} down`,
+    todo: ({ recovery }) => (recovery === undefined ? SEE_STATUS : null),
+    effect: outlook,
+    over: needNoAction,
+  },
+  again: { title: (facts) => `${are(facts)} failing repeatedly`, over: (facts) => `${are(facts)} stable` },
+  'stopped-by-hand': {
+    title: ({ guests, n }) => `${guests} ${n('was', 'were')} stopped manually`,
+    todo: ({ guests }) => `unless that is intended, start ${guests} in Proxmox VE`,
+    over: needNoAction,
+  },
+  jobs: {
+    title: ({ guests }) => `a job in Proxmox VE misses ${guests}`,
+    over: ({ guests, n }) => `${guests} ${n('needs', 'need')} no job update`,
+  },
+  sight: {
+    title: () => 'ProxWarden cannot monitor your guests',
+    todo: () => 'run `proxwarden doctor` to find the cause',
+    over: ({ state }) => `ProxWarden is ${state === 'resolved' ? 'working normally' : 'monitoring again'}`,
+  },
+  split: {
+    title: ({ name }) => `cluster ${name} is split`,
+    over: ({ name }) => `cluster ${name} is no longer split`,
+  },
+  'boot order': {
+    title: ({ name }) => `old copies of guests may start on ${name}`,
+    over: ({ name }) => `the boot order of ${name} is safe`,
+  },
+  'boot-hold': {
+    title: ({ name }) => `${name} does not start its guests`,
+    over: ({ name }) => `the boot hold of ${name} has ended`,
+  },
+  replaced: {
+    title: ({ name }) => `no guest can move to ${name}`,
+    over: () => 'the inventory matches the nodes',
+  },
+  space: {
+    title: ({ name }) => `${name} is almost full`,
+    over: ({ name }) => `${name} has free space again`,
+  },
+  ahead: {
+    ...OF_DAILY_CHECK,
+    title: ({ guests }) => `the protection of ${guests || 'your guests'} is at risk`,
+    over: ({ state }) => `the daily check ${state === 'resolved' ? 'passes' : 'finds fewer problems'}`,
+  },
+  off: { title: ({ name }) => `${name} is powered off`, over: nodeNeedsNoAction },
+  distrusted: {
+    title: ({ name }) => `no automatic failover from ${name}`,
+    over: ({ name }) => `${name}'s fence is no longer distrusted`,
+  },
+  reset: { title: ({ name }) => `${name} was reset, and has no quorum`, over: nodeNeedsNoAction },
+  unarmed: {
+    title: ({ name }) => `the watchdog would not fence ${name}`,
+    over: ({ name }) => `the watchdog of ${name} requires no action`,
+  },
+  disarmed: {
+    title: ({ name }) => `the watchdogs of ${name} are disarmed`,
+    over: () => 'the watchdogs are no longer disarmed',
+  },
+  'no-spare-vote': {
+    title: ({ name }) => `a reboot would reset all nodes of ${name}`,
+    over: () => 'a reboot no longer resets other nodes',
+  },
+  'slow-polls': {
+    title: ({ name }) => `the watchdogs of ${name} need faster polls`,
+    over: () => 'the poll interval requires no action',
+  },
+  paused: {
+    title: ({ name }) => `ProxWarden is paused${name === '' ? ', no guest is protected' : ` on ${name}`}`,
+    over: () => 'ProxWarden is no longer paused',
+  },
+  maintenance: {
+    title: (facts) => `${inMaintenance(facts)} in maintenance`,
+    over: (facts) => `${inMaintenance(facts)} out of maintenance`,
+  },
+  'maintenance mode': {
+    title: ({ name }) => `node ${name} is in maintenance mode`,
+    over: ({ name }) => `node ${name} is out of maintenance mode`,
+  },
+  service: {
+    title: ({ name }) => `ProxWarden has stopped on ${name}`,
+    over: ({ name }) => `ProxWarden on ${name} requires no action`,
+  },
+  run: {
+    title: ({ name }) => `ProxWarden is failing on ${name}`,
+    over: ({ name }) => `ProxWarden is working again on ${name}`,
+  },
+  sync: {
+    title: ({ name }) => `the inventory sync has stopped on ${name}`,
+    over: ({ name }) => `the sync on ${name} requires no action`,
+  },
+  inventory: { title: () => 'the inventory is invalid', over: () => 'the inventory is valid' },
+};
+
+/** More exact wordings of a condition. The all-clear is that of the condition. */
+const CAUSES = {
+  'node-down': { title: (facts) => `${facts.name} is down${withGuests(facts)}`, effect: failoverCost },
+  'node-shut-down': {
+    title: (facts) => `${facts.name} was shut down${withGuests(facts)}`,
+    effect: (facts) =>
+      `${failoverCost(facts)} Before a reboot or shutdown, run \`proxwarden maintenance --node ${facts.name} --for 9h\` to avoid this alert.`,
+  },
+  'awaits-confirmation': { title: ({ name }) => `guests on ${name} wait for your confirmation` },
+  'still-down': { title: (facts) => `${are(facts)} still down` },
+  'maybe-down': { title: ({ guests }) => `${guests} may be down` },
+  stopped: { title: (facts) => `${are(facts)} stopped` },
+  unprotected: { title: (facts) => `${are(facts)} not protected` },
+  'no-failover': { ...OF_DAILY_CHECK, title: ({ guests }) => `${guests} would not survive a node failure` },
+  'no-quorum': { title: ({ name }) => `${name} has no quorum` },
+  'no-cluster-fs': { title: ({ name }) => `/etc/pve is unavailable on ${name}` },
+  unreachable: {
+    title: ({ name }) => `${name} ${name.includes(' ') ? 'are' : 'is'} unreachable`,
+    todo: ({ name }) => `check the power and network cable of ${name}`,
+  },
+  impaired: { title: () => 'ProxWarden may not be able to fail over' },
+  'reset-with-qdevice': { title: ({ name }) => `${name} could start old copies of its guests` },
+  certificate: { title: ({ name }) => `the certificate of ${name} has changed` },
+  'inventory-missing': { title: () => 'the inventory is missing' },
+} as const satisfies Record<string, Wording>;
+
+const EVENTS = {
+  up: { title: (facts) => `${are(facts)} up` },
+  'node-back': {
+    title: ({ name }) => `${name} is back online`,
+    effect: ({ guests, name }) =>
+      guests === '' ? '' : `Do not start the old ${guests} on ${name} yourself.`,
+  },
+  'failover-started': { title: (facts) => `${are(facts)} being failed over`, todo: NOTHING, effect: outlook },
+  'up-again': {
+    title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
+    todo: readWarning,
+    effect: outageCost,
+  },
+  'failed-back': { title: (facts) => `${are(facts)} back${onNode(facts) || ' home'}`, todo: readWarning },
+  moved: {
+    title: ({ guests, n, to }) => `${guests} ${n('has', 'have')} moved${to === undefined ? '' : ` to ${to}`}`,
+    todo: readWarning,
+    effect: outageCost,
+  },
+  started: { title: ({ guests, n }) => `${guests} ${n('has', 'have')} been started`, todo: readWarning },
+  failed: { title: ({ guests, name }) => `the ${name} of ${guests} has FAILED` },
+  cancelled: { title: ({ guests, name }) => `the ${name} of ${guests} was cancelled` },
+  'no-help': { title: (facts) => `${are(facts)} still down after a ${facts.name}` },
+  'old-copy-stopped': { title: ({ guests }) => `the old ${guests} ran, and was stopped`, todo: NOTHING },
+  'old-copy-kept': { title: ({ guests, n }) => `the old ${guests} ${n('stays', 'stay')} stopped` },
+  corrected: { title: ({ guests }) => `ProxWarden has made a change for ${guests}` },
+  request: { title: ({ name }) => name, todo: NOTHING },
+  gap: { title: () => 'ProxWarden is running again after a gap' },
+} as const satisfies Record<string, Wording>;
+
+export type Kind = ConditionKind | keyof typeof CAUSES | keyof typeof EVENTS;
+/** The facts of a new notification. */
+export type KnownAbout = About & { readonly kind: Kind };
+
+const WORDINGS: Readonly<Record<string, Wording & Partial<Alarm>>> = { ...ALARMS, ...CAUSES, ...EVENTS };
+
+export const KINDS: readonly string[] = Object.keys(WORDINGS);
+
+export function isKnown(about: About): about is KnownAbout {
+  return Object.hasOwn(WORDINGS, about.kind);
+}
+
+function readWarning(): string {
+  return 'read the warning in the details, or in `proxwarden history`';
+}
+
+function failoverCost({ lostMs, obstacle, n }: Facts): string {
+  if (lostMs !== undefined)
+    return `A failover loses the changes of the last ${formatSpan(lostMs)}${n('', ' at most')}.`;
+  return obstacle === undefined ? '' : 'No failover is possible now.';
+}
+
+function outageCost({ downMs, lostMs, n }: Facts): string {
+  const upTo = n('', 'up to ');
+  return [
+    ...(downMs === undefined ? [] : [`Down for ${upTo}${formatDuration(downMs)}.`]),
+    ...(lostMs === undefined ? [] : [`The changes of ${upTo}the last ${formatSpan(lostMs)} are missing.`]),
+  ].join(' ');
+}
+
+function outlook({ recovery, dueAt, n }: Facts, now: number): string {
+  if (recovery === undefined) return '';
+  const them = n('it', 'them');
+  const doing = {
+    failover: `ProxWarden is failing ${them} over now`,
+    restart: `ProxWarden is restarting ${them} now`,
+    wait: `ProxWarden recovers ${them} automatically after the wait that the details name`,
+  }[recovery];
+  return dueAt === undefined || dueAt < now
+    ? `${doing}, and reports the result.`
+    : `${doing}. Expect ${them} back at about ${formatMoment(dueAt, now)}.`;
+}
+
+/** `most`: how many guests are named. */
+function factsOf({ guests = [], name = '', ...about }: About, most?: number): Facts {
+  return {
+    ...about,
+    guests: most === 1 && guests.length > 1 ? counted(guests.length, 'guest') : listed(guests, most),
+    // Only `cluster/node` and `cluster/storage on node` contain a slash.
+    name: name.slice(name.indexOf('/') + 1),
+    n: (one, several) => (guests.length > 1 ? several : one),
+  };
+}
+
+/** Names as many guests as fit into `room`. Undefined: only a later release knows the kind. */
+export function titleOf(about: About, room = TITLE_MAX): string | undefined {
+  const wording = getOwn(WORDINGS, about.kind);
+  if (wording === undefined) return undefined;
+  const { state } = about;
+  const word = state === 'resolved' || state === 'ended' ? (wording.over ?? wording.title) : wording.title;
+  const prefix = state === 'resolved' ? RESOLVED : state === 'past' ? EARLIER : '';
+  const titles = [6, 4, 3, 2, 1].map((most) => `${prefix}${word(factsOf(about, most))}`);
+  return titles.find(({ length }) => length <= room) ?? plainText(titles.at(-1) ?? '', room);
+}
+
+/** The step for a warning or an alarm that names none; null: ProxWarden handles it. */
+export function defaultStep(about: About | undefined): string | null {
+  const todo = about?.state === undefined ? getOwn(WORDINGS, about?.kind ?? '')?.todo : undefined;
+  return about === undefined || todo === undefined ? SEE_STATUS : todo(factsOf(about));
+}
+
+/** Empty unless the condition is known to be present. */
+export function effectOf(about: About, now: number): string {
+  const effect = about.state === undefined ? getOwn(WORDINGS, about.kind)?.effect : undefined;
+  return effect?.(factsOf(about), now).trim() ?? '';
+}
+
+export function quotesTitle({ kind, state }: About): boolean {
+  return getOwn(WORDINGS, kind)?.quotesTitle === true && state !== 'resolved' && state !== 'ended';
+}

@@ -1,0 +1,227 @@
+/**
+ * Composes a message from notices, in one shape: the title, what to do, what it costs, and the details. Further events
+ * follow under "Also". Pure.
+ */
+
+import type { About } from '../../model/about.ts';
+import type { Item } from '../../model/items.ts';
+import { groupBy } from '../../util/lists.ts';
+import { capitalize, plainText } from '../../util/text.ts';
+import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
+import { nextSteps, reasonsOf } from '../progress/group-messages.ts';
+import { defaultStep, effectOf, isKnown, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf } from './catalogue.ts';
+import { commandsIn, itemsOf } from './items.ts';
+import type { Message } from './message.ts';
+import type { Notice } from './notices.ts';
+
+/** Notices wait for the rest of their event, or for a target that is down. After this time they may be outdated. */
+const LATE_MS = 90_000;
+const RANK = { info: 0, warning: 1, urgent: 2 } as const;
+
+/** The notices about one event, such as the failure of a node with several guests. */
+interface Section {
+  readonly notices: readonly Notice[];
+  /** The most urgent one. */
+  readonly first: Notice;
+  /** The facts of all; undefined: only the stored title words them. */
+  readonly about: About | undefined;
+  readonly steps: readonly string[];
+  readonly hasEnded: boolean;
+}
+
+/**
+ * Combines notices, so that one node failure does not cause twenty mails. Requires at least one notice. `now`: when it
+ * is sent. `open`: the titles of the earlier alerts that still require action.
+ */
+export function composeMessage(
+  notices: readonly Notice[],
+  now: number,
+  open: readonly string[] = [],
+): Message {
+  const all = notices.toSorted((a, b) => timeOf(a) - timeOf(b));
+  const shown = withoutRepeats(all);
+  const sections = [
+    ...groupBy(shown, (notice) => `${hasEnded(notice, all)} ${sectionKey(notice)}`).values(),
+  ].flatMap((same) => sectionOf(same, all));
+  const ranked = sections.toSorted((a, b) => urgencyOf(b) - urgencyOf(a));
+  const [top] = ranked;
+  if (top === undefined) throw new Error('bug: a message without notices');
+  // That the guests are up again matters more than what is left to tidy up.
+  const lead = (top.first.urgency === 'urgent' ? undefined : ranked.find(isRecovery)) ?? top;
+  const others = sections.filter((section) => section !== lead);
+  const asking = [lead, ...ranked].find(({ steps }) => steps.length > 0);
+  const more = others.length === 0 ? '' : ` (+${others.length})`;
+  const isAlarm = lead.first.urgency === 'urgent';
+  return {
+    title: `${headline(lead, TITLE_MAX - more.length)}${more}`,
+    text: [
+      ...(asking === undefined
+        ? [noStepLine(isAlarm ? [] : open)]
+        : stepLines(asking, asking === lead ? undefined : headline(asking))),
+      ...effectLines(lead, now),
+      ...delayLines(lead.notices, now),
+      ...detailsOf(lead, TITLE_MAX - more.length).map((line, index) =>
+        index === 0 ? `Details: ${line}` : line,
+      ),
+      ...others.flatMap((section) => [
+        `Also: ${formatMoment(timeOf(section.first), now)} ${headline(section)}`,
+        ...[
+          ...(section === asking ? [] : stepLines(section)),
+          ...effectLines(section, now),
+          ...detailsOf(section),
+        ].map((line) => `  ${line}`),
+      ]),
+    ].join('\n'),
+    topic: top.first.topic,
+    urgency: top.first.urgency,
+    containers: [...new Set(shown.flatMap(({ container }) => container ?? []))],
+    items: all.flatMap((notice) =>
+      noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
+    ),
+    at: Math.max(...shown.map((notice) => notice.at)),
+  };
+}
+
+function timeOf({ at, seenAt = at }: Notice): number {
+  return seenAt;
+}
+
+/** `step`: that of its section, which may come from the catalogue. */
+function noticeItems(notice: Notice, step: string | undefined): Item[] {
+  const { claims, topic, container, next = step } = notice;
+  return itemsOf(claims ?? [{ condition: topic, subject: container, state: 'event' }], { ...notice, next });
+}
+
+/** Drops the notices that another one reports too. */
+function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
+  const guestsOf = (matches: (notice: Notice) => boolean): Set<string | null> =>
+    new Set(notices.filter(matches).map(({ container }) => container));
+  const up = guestsOf(({ topic }) => topic === 'up');
+  const moved = guestsOf(({ topic }) => topic === 'failover');
+  const reported = guestsOf(({ replacesDown }) => replacesDown === true);
+  const recovering = guestsOf(({ about }) => about?.kind === 'down' && about.recovery === 'failover');
+  const returned = new Set(notices.filter(({ topic }) => topic === 'returned').map(sectionKey));
+  const repeated = new Set(notices.map(({ repeats }) => repeats));
+  return notices.filter((notice) => {
+    const { key, topic, urgency, container, about, follows } = notice;
+    if (repeated.has(key)) return false;
+    if (topic === 'down') return !reported.has(container);
+    if (about?.kind === 'failover-started') return !recovering.has(container);
+    if (topic !== 'needs-person' || urgency !== 'info') return true;
+    if (follows === 'failover' && moved.has(container)) return false;
+    return container === null ? !returned.has(sectionKey(notice)) : !up.has(container);
+  });
+}
+
+/** Equal for notices whose titles differ only in their guests, or in where these have moved. */
+function sectionKey({ about, title }: Notice): string {
+  if (about === undefined || quotesTitle(about)) return title;
+  return titleOf({ ...about, guests: [], to: undefined }, Infinity) ?? title;
+}
+
+/** Whether the notice is past, or a later one reports how its outage or its operation has ended. */
+function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
+  const { claims, about, topic, container } = notice;
+  if (claims?.[0]?.state === 'past') return true;
+  const later = all.slice(all.indexOf(notice) + 1).filter((other) => other.container === container);
+  if (about?.kind === 'failover-started') return later.some((other) => other.topic === 'failover');
+  return (
+    (topic === 'down' || about?.kind === 'no-help' || about?.kind === 'cancelled') &&
+    later.some((other) => other.about?.kind === 'up' || other.about?.kind === 'up-again')
+  );
+}
+
+function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[] {
+  const [first] = notices.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
+  if (first === undefined) return [];
+  const about = mergedAbout(notices);
+  const common = { notices, first, about, hasEnded: hasEnded(first, all) };
+  if (common.hasEnded) return [{ ...common, about: about && { ...about, state: 'past' }, steps: [] }];
+  const steps = nextSteps(notices);
+  const fallback = steps.length > 0 || first.urgency === 'info' ? null : defaultStep(about);
+  if (fallback !== SEE_STATUS) return [{ ...common, steps: fallback === null ? steps : [fallback] }];
+  // `status` would only repeat what this message advises.
+  if (commandsIn(first.text).length > 0) return [{ ...common, steps: ['follow the advice in the details'] }];
+  return [{ ...common, steps: all.some(({ next }) => next !== undefined) ? [] : [fallback] }];
+}
+
+function mergedAbout(notices: readonly Notice[]): About | undefined {
+  const all = notices.flatMap(({ about }) => about ?? []);
+  const [first] = all;
+  if (first === undefined || !isKnown(first)) return undefined;
+  const most = (field: 'downMs' | 'lostMs' | 'dueAt'): number | undefined => {
+    const values = all.flatMap((about) => about[field] ?? []);
+    return values.length === 0 ? undefined : Math.max(...values);
+  };
+  const common = <K extends keyof About>(field: K): About[K] | undefined =>
+    all.every((about) => about[field] === first[field]) ? first[field] : undefined;
+  return {
+    ...first,
+    guests: [...new Set(notices.flatMap(({ about, container }) => about?.guests ?? container ?? []))],
+    to: common('to'),
+    recovery: all.every(({ recovery }) => recovery !== undefined) ? first.recovery : undefined,
+    downMs: most('downMs'),
+    lostMs: most('lostMs'),
+    dueAt: all.every(({ dueAt }) => dueAt !== undefined) ? most('dueAt') : undefined,
+  };
+}
+
+function urgencyOf({ first, hasEnded: isOver }: Section): number {
+  return isOver ? -1 : RANK[first.urgency];
+}
+
+function isRecovery({ about }: Section): boolean {
+  return ['up', 'up-again', 'failed-back', 'node-back'].includes(about?.kind ?? '');
+}
+
+function headline({ about, first }: Section, room = TITLE_MAX): string {
+  return (about && titleOf(about, room)) ?? plainText(first.title, room);
+}
+
+/** `subject`: the title that the steps belong to, unless they follow it. */
+function stepLines({ steps, about }: Section, subject?: string): string[] {
+  return steps.map((step) => {
+    // Names keep their case.
+    const [word = ''] = step.split(/[ ,;]/);
+    const isName = !/^[a-z]+$/.test(word) || about?.guests?.includes(word) === true;
+    const text = subject === undefined ? (isName ? step : capitalize(step)) : `${subject}: ${step}`;
+    return `→ ${text}${text.endsWith('.') ? '' : '.'}`;
+  });
+}
+
+function noStepLine([title, ...more]: readonly string[]): string {
+  if (title === undefined) return 'Nothing to do.';
+  return `This needs no action. Still open: ${title}${more.length === 0 ? '' : ` (+${more.length})`}.`;
+}
+
+function effectLines({ about }: Section, now: number): string[] {
+  if (about === undefined) return [];
+  const reminder = about.since === undefined ? '' : `Open for ${formatSince(about.since, now)}.`;
+  const line = `${effectOf(about, now)} ${reminder}`.trim();
+  return line === '' ? [] : [line];
+}
+
+/** Dates a late message. */
+function delayLines(notices: readonly Notice[], now: number): string[] {
+  const from = Math.min(...notices.map(timeOf));
+  if (now - from < LATE_MS) return [];
+  const to = Math.max(...notices.map(timeOf));
+  const [start, end] = [formatMoment(from, now), formatMoment(to, now)];
+  const when = start === end ? `${start},` : `${start} to ${end}, up to`;
+  return [`As of ${when} ${formatDuration(now - from)} before this message.`];
+}
+
+/** One line for the guests that have the same reasons. A title that was not shown in full comes first. */
+function detailsOf(section: Section, room = TITLE_MAX): string[] {
+  const { notices, first, about } = section;
+  const all = [...groupBy(notices, ({ container }) => container)].map(([container, own]) => ({
+    container,
+    title: '',
+    text: [...new Set(own.map(({ text }) => text).filter((text) => text !== ''))].join('; '),
+  }));
+  const title = headline(section, room);
+  const areNamed = all.every(({ container }) => title.includes(container ?? ''));
+  const reasons = reasonsOf({ all, subject: areNamed ? title : null });
+  const isQuoted = about === undefined ? title !== first.title : quotesTitle(about);
+  return isQuoted ? [[first.title, ...reasons.slice(0, 1)].join(': '), ...reasons.slice(1)] : reasons;
+}

@@ -1,0 +1,136 @@
+/** The titles of the catalogue, and the shape of a message. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CONDITION_KINDS } from '../../../lib/model/conditions.ts';
+import type { Event } from '../../../lib/model/events.ts';
+import { INTERNAL } from '../../../lib/model/internal.ts';
+import { KINDS, titleOf } from '../../../lib/tell/notify/catalogue.ts';
+import { composeMessage } from '../../../lib/tell/notify/compose.ts';
+import { withHost } from '../../../lib/tell/notify/message.ts';
+import { Notice, noticeOf, type Alert } from '../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
+
+const NOW = Date.UTC(2026, 10, 22, 12);
+const FOLD = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
+
+const ofEvent = (event: Event, at = NOW): Notice => noticeOf(event, at) ?? assert.fail('no notice');
+const ofAlert = (alert: Alert): Notice =>
+  reconcileAlerts({}, [alert], FOLD).notices[0] ?? assert.fail('no notice');
+const down = (container: string): Notice =>
+  ofEvent({ kind: 'availability', container, down: true, reason: 'refused', since: null, lastedMs: null });
+const moved = (container: string, more: Partial<Extract<Event, { kind: 'operation-ended' }>> = {}): Notice =>
+  ofEvent(
+    {
+      kind: 'operation-ended',
+      operation: container,
+      of: 'failover',
+      container,
+      status: 'done',
+      text: `${container} is running`,
+      node: 'pve2',
+      outageMs: 197_000,
+      lostMs: 900_000,
+      [INTERNAL]: { statusLabel: 'done', hasWarning: false },
+      ...more,
+    },
+    NOW + 1000,
+  );
+function linesOf(notices: readonly Notice[], open: readonly string[] = []): string[] {
+  const { title, text } = composeMessage(notices, NOW, open);
+  return [title, ...text.split('\n')];
+}
+
+test('every title fits a lock screen without being cut, however many guests it is about', () => {
+  const many = Array.from({ length: 12 }, (_, n) => `homeassistant${n}`);
+  for (const guests of [['web'], many]) {
+    for (const kind of KINDS)
+      assert.match(titleOf({ kind, guests, name: 'home/pve1', to: 'pve2' }) ?? '', /^[^…]{1,50}$/);
+    for (const kind of CONDITION_KINDS)
+      assert.match(
+        titleOf({ kind, guests, name: 'home/pve1', state: 'resolved' }) ?? '',
+        /^Resolved: [^…]{1,40}$/,
+      );
+  }
+});
+
+test('an outage and its obstacle form one event, which begins with what to do', () => {
+  const blocked = (container: string): Notice =>
+    ofAlert({
+      key: `container ${container}`,
+      container,
+      about: { kind: 'down' },
+      text: 'automatic failover is off',
+      next: `run \`proxwarden failover ${container}\``,
+    });
+  assert.deepEqual(linesOf([down('web'), down('db'), blocked('web'), blocked('db')]), [
+    'web and db are down',
+    '→ Run `proxwarden failover web db`.',
+    'Details: refused; automatic failover is off',
+  ]);
+});
+
+test('a failover reports the highest cost among its guests', () => {
+  assert.deepEqual(linesOf([moved('db', { lostMs: 7_200_000 }), moved('web')]).slice(0, 3), [
+    'db and web are up again, on pve2',
+    'Nothing to do.',
+    'Down for up to 3 min 17 s. The changes of up to the last 2 h are missing.',
+  ]);
+  assert.equal(linesOf([moved('db', { node: 'pve3' }), moved('web')])[0], 'db and web are up again');
+});
+
+test('a copy that is not running is not called up', () => {
+  assert.equal(linesOf([moved('web', { isStopped: true })])[0], 'web has moved to pve2');
+});
+
+test('an outage that has ended neither leads a message nor sets its urgency', () => {
+  const { title, urgency, items = [] } = composeMessage([down('web'), moved('web')], NOW);
+  assert.deepEqual([title, urgency], ['web is up again, on pve2 (+1)', 'info']);
+  assert.deepEqual(
+    items.map(({ condition }) => condition),
+    ['guest-down', 'failover-done'],
+  );
+  assert.equal(linesOf([down('db'), down('web'), moved('web')])[0], 'db is down (+2)');
+});
+
+test('good news does not say that there is nothing to do while another alert needs an action', () => {
+  const off = ofAlert({
+    key: 'off home/pve1',
+    container: null,
+    text: '',
+    next: 'repair it',
+    isHarmless: true,
+  });
+  assert.deepEqual(linesOf([moved('web'), off]).slice(0, 2), [
+    'web is up again, on pve2 (+1)',
+    '→ pve1 is powered off: repair it.',
+  ]);
+  assert.equal(linesOf([moved('web')], ['db is down'])[1], 'This needs no action. Still open: db is down.');
+});
+
+test('an alarm without advice still begins with a step, which its items list', () => {
+  const { text, items } = composeMessage([down('web')], NOW);
+  assert.match(text, /^→ Run `proxwarden status`/);
+  assert.deepEqual(items?.[0]?.remedies, [{ kind: 'run', command: 'proxwarden status' }]);
+});
+
+test('a notice of another release is shown with its stored title', () => {
+  const title = 'web has a title that is too long for the lock screen of a phone';
+  for (const about of [undefined, { kind: 'of-a-later-release' }, { kind: 'down', state: 'new' }]) {
+    const [shown, , details] = linesOf([Notice.parse({ ...down('web'), title, about })]);
+    assert.deepEqual([shown, details], [`${title.slice(0, 49)}…`, `Details: ${title}: refused`]);
+  }
+});
+
+test('on all nodes, a command is not sent to the node that is to be powered off', () => {
+  const command = 'proxwarden failover --node pve1';
+  const alert = { key: 'container web', container: 'web', text: '', next: `run \`${command}\`` } as const;
+  const lastLine = (more: Partial<Alert>, runsOnAllNodes: boolean): string | undefined =>
+    withHost(composeMessage([ofAlert({ ...alert, ...more })], NOW), 'pve1', runsOnAllNodes).text.split(
+      '\n',
+    )[1];
+  const remedies = [{ kind: 'fail-over', subject: 'home/pve1', command } as const];
+  assert.equal(lastLine({ remedies }, true), 'Run proxwarden on a node other than pve1.');
+  assert.equal(lastLine({ next: 'run `proxwarden ack web`' }, true), undefined);
+  assert.equal(lastLine({ next: 'run `proxwarden ack web`' }, false), 'Run proxwarden on pve1.');
+});

@@ -1,0 +1,88 @@
+/** What the owner is sent about the guests of a failed node. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decisionEntry, stopAt, waitGate } from '../../../lib/decide/gate.ts';
+import { Operation } from '../../../lib/model/operation.ts';
+import { alertsOf } from '../../../lib/tell/notify/alerts.ts';
+import { atDelivery } from '../../../lib/tell/notify/at-delivery.ts';
+import type { Progress } from '../../../lib/tell/notify/bundling.ts';
+import { composeMessage } from '../../../lib/tell/notify/compose.ts';
+import type { Message } from '../../../lib/tell/notify/message.ts';
+import { noticeOf } from '../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
+import { draftOperation, elsewhere } from '../../integration/state/fixtures.ts';
+import { dueWorld, world, type World } from '../decide/world.ts';
+
+/** The message of one run, whose alerts are stored. */
+function sent(w: World): Message {
+  const { observation, state, inventory, now } = w;
+  const result = { observation, state, decisions: w.decisions(), problems: [], outcomes: [], findings: [] };
+  const fold = { now, repeatMs: null, unsettled: new Set<string>() };
+  const { ledger, notices } = reconcileAlerts(state.needs, alertsOf(result, inventory, now), fold);
+  state.needs = ledger;
+  return composeMessage(notices, now);
+}
+
+const outage = (auto = false): World =>
+  world()
+    .entry('dns', { failover: { auto } })
+    .but(({ fences }) => void (fences['pve1'] = [{ driver: 'manual', validMs: 600_000 }]))
+    .dies('pve1')
+    .failed();
+
+for (const auto of [false, true])
+  test(`without a backup, the alert still begins with the node (auto: ${auto})`, () => {
+    const { title, text, items = [] } = sent(outage(auto).but((w) => void w.observation.backups.splice(0)));
+    assert.equal(title, 'pve1 is down, with dns');
+    assert.match(text, /^→ Check the (power and )?network cable of pve1/);
+    assert.ok(items.some(({ condition, subject }) => condition === 'node-down' && subject === 'home/pve1'));
+  });
+
+test('the return of the backups is reported, with the failover that it allows', () => {
+  const w = outage();
+  const backups = w.observation.backups.splice(0);
+  assert.match(sent(w).text, /^No failover is possible now\.$/m);
+  w.observation.backups.push(...backups);
+  const { text, items } = sent(w);
+  assert.match(text, /the backup storage is back/);
+  assert.equal(items?.[0]?.remedies[0]?.kind, 'fail-over');
+});
+
+test('a clean shutdown is called that, unless a fence has caused it', () => {
+  const shutDown = (): World =>
+    outage().but(({ state, now }) => {
+      const at = now - 3_600_000;
+      state.nodeStops['home/pve1'] = { startedAt: at, endedAt: at, seenAt: at, downAt: at, backAt: null };
+    });
+  const { title, text } = sent(shutDown());
+  assert.equal(title, 'pve1 was shut down, with dns');
+  assert.match(text, /^→ Power on pve1\.[^]*`proxwarden maintenance --node pve1 /);
+  const fenced = shutDown().but(({ state, now }) => {
+    state.fenced['home/pve1'] = { at: now - 3_600_000, othersOnline: [] };
+  });
+  assert.equal(sent(fenced).title, 'pve1 is down, with dns');
+});
+
+test('with automatic failover, the alarm says what happens next, and when', () => {
+  const w = dueWorld();
+  const { state, now } = w;
+  const event = { kind: 'availability', container: 'dns', down: true, reason: 'silent' } as const;
+  const down = noticeOf({ ...event, since: null, lastedMs: null }, now) ?? assert.fail('no notice');
+  const textWith = (more: Partial<Progress>): string =>
+    composeMessage(atDelivery([down], { state, now, running: [], ...more }), now).text;
+
+  const op = Operation.parse({
+    ...draftOperation('op-1', 'dns', now),
+    lease: { ...elsewhere, heartbeatAt: now },
+  });
+  op.data.expected = { ms: 180_000, answers: true };
+  assert.match(textWith({ running: [op] }), /^Nothing to do\.\n.*failing it over now.*back at about \d\d:03/);
+
+  const waiting = stopAt(w.decides(), 'wait', waitGate('proof', 'its watchdog expires in 40 s', 'wait'));
+  const decisions = new Map([['dns', waiting]]);
+  assert.match(textWith({ decisions }), /^→ Run `proxwarden status`/);
+  const [key, signature] = decisionEntry(waiting);
+  state.told[key] = signature;
+  assert.match(textWith({ decisions }), /^Nothing to do\.\n.*automatically[^]*expires in 40 s/);
+});
