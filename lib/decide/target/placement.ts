@@ -213,7 +213,17 @@ function nodeBlocker(
   if (view === undefined || view.via === null || !quorate)
     return blocker(`no node with quorum responds in cluster ${target.cluster}`);
   const node = view.nodes.find((n) => n.name === target.node);
-  if (node === undefined) return blocker(`there is no node ${target.node} in cluster ${target.cluster}`);
+  if (node === undefined) {
+    const mayHaveSuccessor = view.nodes.some(
+      ({ name }) => !guest.nodes.some((each) => each.node === name) && name !== current.node,
+    );
+    return {
+      what: `there is no node ${target.node} in cluster ${target.cluster}`,
+      fix: mayHaveSuccessor
+        ? `if ${target.node} was renamed or replaced, run \`proxwarden init\`; otherwise correct nodes in the inventory`
+        : null,
+    };
+  }
   if (!node.online) return blocker('the node is offline', 'offline');
   if (node.apiAnswers !== true)
     return {

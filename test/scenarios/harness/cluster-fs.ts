@@ -19,7 +19,7 @@ export const FILE_MAX_BYTES = 1_048_576;
 
 /** The parts of the lab that show the cluster's state. */
 export type Membership = Pick<Lab, 'clusterWrite' | 'clusterView' | 'nodeStatus'> &
-  Partial<Pick<Lab, 'databases'>>;
+  Partial<Pick<Lab, 'databases'>> & { readonly addresses?: ReadonlyMap<string, string> };
 
 /** The line of a mount in /proc/self/mountinfo; `fs`: `nfs4 rw,nocto`. */
 export function mountLine(point: string, fs: string): string {
@@ -191,10 +191,16 @@ export class ClusterFs {
   #members(node: string): string {
     const { online, quorate } = this.#view(node);
     const names = this.#lab.nodeStatus().map(({ name }) => name);
+    // A node keeps its address when another one leaves.
+    const addresses = new Map([...(this.#lab.addresses ?? [])].map(([ip, name]) => [name, ip]));
     const nodelist = Object.fromEntries(
       names.map((name, index) => [
         name,
-        { id: index + 1, online: Number(online.has(name)), ip: `10.0.0.${11 + index}` },
+        {
+          id: index + 1,
+          online: Number(online.has(name)),
+          ip: addresses.get(name) ?? `10.0.0.${11 + index}`,
+        },
       ]),
     );
     const path = join(this.#folder, node, 'members');

@@ -6,7 +6,7 @@ import type { State } from '../../../model/state/state.ts';
 import type { DoctorFinding, FindingId } from './facts.ts';
 
 /** Why a failover would not happen: a lost dependency, else the first failed gate, else the verdict. */
-export type Cause = 'dependency' | GateName | Verdict['kind'];
+export type Cause = 'dependency' | 'succession' | GateName | Verdict['kind'];
 
 /** The failures that never alert here, each with its reason. */
 const EXCLUDED: Partial<Record<FindingId, string>> = {

@@ -28,7 +28,7 @@ import { checkNetworkGuests } from './cluster/network-guests.ts';
 import { checkPairs } from './cluster/pair.ts';
 import { checkPrivileges } from './cluster/privileges.ts';
 import { checkShells } from './cluster/shells.ts';
-import { checkUnlistedNodes } from './cluster/unlisted-nodes.ts';
+import { checkUnlistedNodes, withSuccessions } from './cluster/unlisted-nodes.ts';
 import { checkVotes } from './cluster/votes.ts';
 import { buildDoctorContext, type ClusterContext, type DoctorContext } from './context.ts';
 import { checkDependencies, unverifiedDependencies } from './dependencies/dependency-findings.ts';
@@ -69,7 +69,7 @@ const RANK = { fail: 3, warn: 2, note: 1, ok: 0 } as const;
 
 export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: ReadonlySet<string>): Diagnosis {
   const context = buildDoctorContext(inventory, facts, only);
-  const findings = [
+  const checked = [
     // Quorum comes first, since without it nothing else matters.
     ...checkVotes(context),
     ...checkHost(context),
@@ -103,6 +103,10 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
   ]
     .map((finding) => ({ ...withResponsibleNode(context, finding), ...guestTypeOf(context, finding) }))
     .toSorted((a, b) => RANK[b.level] - RANK[a.level]);
+  const { findings, consequences } = withSuccessions(context, {
+    findings: checked,
+    consequences: predictConsequences(inventory, facts, only),
+  });
   return {
     lines: subjectLines(context, findings).map((subject) => {
       const own = findings.filter((f) => isSameSubject(f, subject));
@@ -114,7 +118,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
       };
     }),
     findings,
-    consequences: predictConsequences(inventory, facts, only),
+    consequences,
     notVerified: [
       ...doubtfulPredictions(context, findings),
       ...unverifiedSettings(context),

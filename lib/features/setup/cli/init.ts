@@ -9,11 +9,13 @@ import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { rememberGuests } from '../../../decide/unlisted-guests.ts';
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { openState } from '../../../state/store.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { counted, shellWord } from '../../../util/text.ts';
 import { keepOutOfGit } from '../install/git.ts';
 import { serviceLacksRoot, shareWithService } from './init/access/service-access.ts';
+import { resumeHints } from './init/add-guests.ts';
 import {
   checkAllNodesFlag,
   extendToAllNodes,
@@ -21,15 +23,17 @@ import {
   offerAllNodes,
   sharedContext,
 } from './init/all-nodes.ts';
+import { isRootIn } from './init/connect/local-root.ts';
 import { initDirectories } from './init/directories.ts';
 import { readinessLines } from './init/guided/readiness.ts';
 import { diagnoseSetup } from './init/guided/setup.ts';
 import { protectAddedGuests, runGuidedSetup } from './init/guided/steps.ts';
 import { init } from './init/init.ts';
-import { writeSchemaFile } from './init/inventory-file.ts';
+import { existingInventory, writeSchemaFile } from './init/inventory-file.ts';
+import { followChanges } from './init/later/later.ts';
 import { settleNewGuests } from './init/obstacles/settle.ts';
 import { offerPairSetup } from './init/pair/pair.ts';
-import { offerReplacement } from './init/replacement/replacement.ts';
+import { unreadError } from './init/plan.ts';
 import { asksForStep, tellDone, runSingleStep, tellPeer } from './init/single-steps.ts';
 import { initJson, initSummary } from './init/summary.ts';
 import type { InitArgs, InitContext, InitResult } from './init/types.ts';
@@ -67,19 +71,49 @@ function runAside(
 async function runSteps(args: InitArgs, context: InitContext, commands: Commands): Promise<ExitCode> {
   checkAllNodesFlag(args, context);
   const isBare = args.endpoint.length === 0 && (args.peer ?? args.add) === undefined && !args.json;
-  if (isBare && !asksForStep(args)) {
-    const text = await offerReplacement(args, context, (words) => runAside(words, context, commands));
-    if (text !== null) tellDone(context.invocation.io, text);
-    if (text !== null && args.allNodes !== true) return EXIT.ok;
-  }
+  const existing = isBare && !asksForStep(args) ? existingInventory(context) : null;
+  if (existing !== null && (args.cluster === undefined || Object.hasOwn(existing.clusters, args.cluster)))
+    return runLater(args, existing, context, commands);
   // With the flag, a single step follows on the shared inventory.
   const early = args.allNodes === true ? await extendInstallation(args, context, commands) : null;
-  return (
-    early ??
-    (await runSingleStep(args, context)) ??
-    (isBare ? await extendInstallation(args, context, commands) : null) ??
-    runWholeSetup(args, context, commands)
-  );
+  return early ?? (await runSingleStep(args, context)) ?? runWholeSetup(args, context, commands);
+}
+
+async function runLater(
+  args: InitArgs,
+  inventory: Inventory,
+  context: InitContext,
+  commands: Commands,
+): Promise<ExitCode> {
+  // That flag concerns no other cluster.
+  const own = args.allNodes === true ? Object.values(inventory.clusters).find(isRootIn) : undefined;
+  const scope = { ...context, flags: { ...context.flags, cluster: args.cluster ?? own?.name } };
+  const outcome = await followChanges(args, inventory, scope, (words) => runAside(words, context, commands));
+  if (typeof outcome === 'string')
+    return runWholeSetup(args, { ...context, flags: { ...context.flags, endpoint: [outcome] } }, commands);
+  const { status, results, unread, advice } = outcome;
+  let code: ExitCode = EXIT.ok;
+  for (const result of results) {
+    await recordInventory(result, context);
+    const next = isGuided(args, result, context)
+      ? await continueGuided(args, result, context, commands)
+      : await endUnguided(args, result, context);
+    if (next !== EXIT.ok) code = next;
+  }
+  if (status === 'changed') await tellPeer(args, context);
+  // The installation on all nodes reports each node that it cannot reach.
+  if (unread.length > 0 && args.allNodes !== true) throw unreadError(unread);
+  const extended =
+    status === 'same' || args.allNodes === true ? await extendInstallation(args, context, commands) : null;
+  if (extended !== null) return extended;
+  const closing = {
+    same: ['the inventory matches the cluster, so nothing was changed', ...resumeHints(context)],
+    kept: ['nothing was changed'],
+    changed: ['The changes are made. To check the setup, run `proxwarden doctor`.', ...advice],
+  };
+  // The standard output of a dry run has only the new files.
+  if (results.length === 0 || !args.dryRun) tellDone(context.invocation.io, closing[status].join('\n'));
+  return code;
 }
 
 /** null: there is no inventory to extend to all nodes, or the operator has declined. */
@@ -99,7 +133,8 @@ async function extendInstallation(
 }
 
 async function runWholeSetup(args: InitArgs, first: InitContext, commands: Commands): Promise<ExitCode> {
-  const written = await writeInventory(first);
+  const written = await init(first);
+  await recordInventory(written, first);
   const guided = isGuided(args, written, first);
   const moved = await offerAllNodes(written, guided ? first : { ...first, asker: null });
   const context = moved === null ? first : sharedContext(first);
@@ -112,10 +147,9 @@ async function runWholeSetup(args: InitArgs, first: InitContext, commands: Comma
     : runAside(INSTALL_ON_ALL_NODES, context, commands);
 }
 
-async function writeInventory(context: InitContext): Promise<InitResult> {
+async function recordInventory(result: InitResult, context: InitContext): Promise<void> {
   const { flags, invocation, stateDir } = context;
-  const result = await init(context);
-  if (flags.dryRun) return result;
+  if (flags.dryRun) return;
   writeSchemaFile(context);
   // The owner may remove entries before the first poll.
   if (existsSync(stateDir))
@@ -127,7 +161,6 @@ async function writeInventory(context: InitContext): Promise<InitResult> {
   // `init` has not written this file.
   if (flags.token?.startsWith('file:') === true)
     keepOutOfGit(resolve(invocation.cwd, flags.token.slice('file:'.length)));
-  return result;
 }
 
 function isGuided(args: InitArgs, result: InitResult, { asker }: InitContext): boolean {

@@ -49,9 +49,13 @@ export interface Consequence {
   readonly stuck: Gate | null;
   /** `acceptedLoss`: the failed backup gate that one of the commands overrides. */
   readonly [INTERNAL]?: { readonly acceptedLoss: Gate | undefined };
-  /** The cause of `stuck`, or one that no gate covers: a lost dependency, a failed drill, or missing nodes. */
+  /** The cause of `stuck`, or one that no gate covers: a lost dependency, a failed drill, or missing or renamed nodes. */
   readonly cause?:
-    | { readonly kind: 'dependency' | 'drill' | 'quorum'; readonly text: string; readonly fix: string }
+    | {
+        readonly kind: 'dependency' | 'drill' | 'quorum' | 'succession';
+        readonly text: string;
+        readonly fix: string;
+      }
     | undefined;
   /** In a mutual pair: the node whose instance would act, and on which `commands` are to be run. */
   readonly runOn?: string;

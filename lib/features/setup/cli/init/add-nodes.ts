@@ -1,76 +1,71 @@
 /** Adds the nodes that have joined a cluster to its inventory. */
 
-import { editInventory, possibleEdits, type FileEdit } from '../../../../cli/edit-inventory.ts';
-import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { possibleEdits, type FileEdit } from '../../../../cli/edit-inventory.ts';
 import { isUnlistedNode } from '../../../../decide/nodes/replaced.ts';
 import { valueIn } from '../../../../inventory/edit.ts';
-import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
-import type { State } from '../../../../model/state/state.ts';
-import type { PveApi } from '../../../../pve/api.ts';
 import type { ClusterNames } from '../../../../pve/resources/survey.ts';
 import { readRegularText } from '../../../../util/read-file.ts';
 import { listed } from '../../../../util/text.ts';
 import { isValidName } from '../../inventory/draft/names.ts';
 import { endpointAt } from './connect/endpoints.ts';
-import type { InitContext } from './types.ts';
+import type { KnownCluster } from './later/known-cluster.ts';
+import type { Change } from './plan.ts';
 
-interface KnownCluster {
-  readonly cluster: Cluster;
-  readonly inventory: Inventory;
-  readonly api: PveApi;
-  readonly names: ClusterNames;
-  readonly state: State | null;
-}
+/** `hasEndpoint`: the inventory reaches the node already. */
+export type UnlistedNode = ClusterNames['nodes'][number] & { readonly hasEndpoint: boolean };
 
-/** Returns whether the inventory has changed. */
-export async function offerJoinedNodes(known: KnownCluster, context: InitContext): Promise<boolean> {
-  const { cluster, inventory, names } = known;
-  const { asker, flags, log } = context;
-  const joined = names.nodes.filter(
+/** The members that have neither settings nor a guest that may move to them. */
+export async function unlistedNodes(known: KnownCluster): Promise<UnlistedNode[]> {
+  const { cluster, inventory, names, api, context } = known;
+  const { signal } = context.invocation;
+  const nodes = names.nodes.filter(
     ({ name }) => isValidName('node', name) && isUnlistedNode(inventory, cluster.name, name),
   );
-  if (names.cluster === null || joined.length === 0) return false;
-  const nodes = joined.map(({ name }) => name);
-  log(`The inventory of ${cluster.name} lacks ${listed(nodes)}.`);
-  if (flags.dryRun) return false;
-  if (
-    !flags.yes &&
-    (asker === null || !(await askYesNo(asker, `Use ${listed(nodes)} for failovers?`, true)))
-  ) {
-    log('To change that, run `proxwarden init` at a terminal, or with --yes.');
-    return false;
-  }
-  const fences = nodes.map((node) => ({
-    file: cluster.file,
-    path: ['nodes', node],
-    set: { fence: ['manual'] },
-  }));
-  const access = await accessEdits(known, joined, context);
-  const files = applyEdits([...access, ...fences, ...targetEdits(known, names.nodes)], context);
-  if (files.length > 0)
-    log(
-      `Added ${listed(nodes)} to ${listed(files)}, with manual fencing. Run \`proxwarden doctor\` to see what is left.`,
-    );
-  return files.length > 0;
+  if (names.cluster === null || nodes.length === 0) return [];
+  const views = await Promise.all(cluster.endpoints.map((url) => api.endpointView(url, { signal })));
+  return nodes.map((node) => ({ ...node, hasEndpoint: views.some((view) => view.node === node.name) }));
 }
 
-/** Returns the files that it has written. */
-export function applyEdits(edits: readonly FileEdit[], { log }: InitContext): string[] {
-  const { possible, refusals } = possibleEdits(edits);
-  for (const refusal of refusals) log(`Action required: ${refusal}.`);
-  return editInventory(possible);
+/** A node with an endpoint is not new, but was left out by the owner, unless it has the address of a removed one. */
+export async function sortUnlistedNodes(
+  known: KnownCluster,
+  successor: string | undefined,
+): Promise<{ joined: UnlistedNode[]; leftOut: string[] }> {
+  const { cluster, names, context } = known;
+  const nodes = (await unlistedNodes(known)).filter(({ name }) => name !== successor);
+  const hasLost = Object.keys(cluster.nodes).some((node) => !names.nodes.some(({ name }) => name === node));
+  const leftOut = nodes.flatMap(({ name, hasEndpoint }) => (hasEndpoint && !hasLost ? [name] : []));
+  if (leftOut.length > 0)
+    context.log(
+      `Skipping ${listed(leftOut)}, which the inventory leaves out. To undo that, run \`proxwarden init --endpoint ${cluster.endpoints[0] ?? ''}\`.`,
+    );
+  return { joined: nodes.filter(({ name }) => !leftOut.includes(name)), leftOut };
+}
+
+export async function joinedNodeChanges(
+  known: KnownCluster,
+  joined: readonly UnlistedNode[],
+): Promise<Change[]> {
+  if (joined.length === 0) return [];
+  const nodes = joined.map(({ name }) => name);
+  const { file } = known.cluster;
+  const { possible, refusals } = possibleEdits([
+    ...(await accessEdits(known, joined)),
+    ...nodes.map((node) => ({ file, path: ['nodes', node], set: { fence: ['manual'] } })),
+    ...targetEdits(known, nodes),
+  ]);
+  for (const refusal of refusals) known.context.log(`Action required: ${refusal}.`);
+  return [{ text: `use ${listed(nodes)} for failovers, with manual fencing`, edits: possible }];
 }
 
 /** The trusted nodes vouch for the certificate of a new one. */
 async function accessEdits(
-  { cluster: { file, endpoints, tls }, api }: KnownCluster,
-  joined: ClusterNames['nodes'],
-  { invocation: { signal }, log }: InitContext,
+  { cluster: { file, tls }, api, context: { invocation, log } }: KnownCluster,
+  joined: readonly UnlistedNode[],
 ): Promise<FileEdit[]> {
-  const views = await Promise.all(endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
-  const certificates = await api.survey.certificates({ signal });
-  return joined.flatMap(({ name, ip }): FileEdit[] => {
-    if (views.some(({ node }) => node === name)) return [];
+  const certificates = await api.survey.certificates({ signal: invocation.signal });
+  return joined.flatMap(({ name, ip, hasEndpoint }): FileEdit[] => {
+    if (hasEndpoint) return [];
     const [url, pin] = [endpointAt(ip), certificates.get(name)];
     const isPinned = tls.kind === 'fingerprint';
     // A publicly trusted certificate needs a name, and the cluster knows only the address.
@@ -85,16 +80,14 @@ async function accessEdits(
   });
 }
 
-/** Makes the new ones among `members` target nodes. A guest that is limited to some of the nodes keeps its list. */
-export function targetEdits(
-  { cluster: { name: cluster }, inventory, state }: Pick<KnownCluster, 'cluster' | 'inventory' | 'state'>,
-  members: readonly { readonly name: string }[],
+/** Makes the nodes targets. A guest that is limited to some of the listed nodes keeps its list. */
+function targetEdits(
+  { cluster: { name: cluster }, inventory, state, names }: KnownCluster,
+  joined: readonly string[],
 ): FileEdit[] {
-  const all = members.map(({ name }) => name).filter((name) => isValidName('node', name));
-  const joined = all.filter((node) => isUnlistedNode(inventory, cluster, node));
-  if (joined.length === 0) return [];
+  const all = names.nodes.map(({ name }) => name).filter((node) => !isUnlistedNode(inventory, cluster, node));
   return Object.values(inventory.guests).flatMap(({ name, file, nodes, cluster: home }) => {
-    const used = [...joined, ...nodes.map(({ node }) => node), state?.containers[name]?.current?.node];
+    const used = [...nodes.map(({ node }) => node), state?.containers[name]?.current?.node];
     if (home !== cluster || nodes.length === 0 || !all.every((node) => used.includes(node))) return [];
     const path = ['guests', name, 'nodes'];
     // An entry's list replaces that of the defaults.

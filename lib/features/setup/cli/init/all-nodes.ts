@@ -2,7 +2,6 @@
 
 import { basename, join } from 'node:path';
 import { editInventory } from '../../../../cli/edit-inventory.ts';
-import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
 import { printWarnings } from '../../../../cli/terminal/print.ts';
 import { hasSharedInventory, isSharedInventory } from '../../../../inventory/read/shared-inventory.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
@@ -12,7 +11,6 @@ import { openState } from '../../../../state/store.ts';
 import { installedDirs } from '../../../../system/service-paths.ts';
 import { ALL_NODES_DIRS, SHARED_CONFIG } from '../../../../system/shared-files.ts';
 import { InputError, type ExitCode } from '../../../../util/errors.ts';
-import { readRegularText } from '../../../../util/read-file.ts';
 import { listed, shellWord } from '../../../../util/text.ts';
 import { MINUTE_MS } from '../../../../util/units.ts';
 import { remoteOf } from '../../install/git.ts';
@@ -25,7 +23,6 @@ import { serviceEnvironment, whileStopped } from '../../install/service-runs.ts'
 import { SERVICE_USER } from '../../install/users.ts';
 import { isRealRoot } from '../real-root.ts';
 import { ROOT_SHELL_WARNING } from '../root-shell-warning.ts';
-import { applyEdits, targetEdits } from './add-nodes.ts';
 import { askOrDecline } from './ask.ts';
 import { copyClusterCa } from './connect/trust.ts';
 import { existingInventory, writeSchemaFile } from './inventory-file.ts';
@@ -101,7 +98,7 @@ export async function extendToAllNodes(
 ): Promise<ExitCode | null> {
   const offer = findOffer(context);
   if (offer === null || !(await isAccepted(offer, context))) return null;
-  const { inventory, cluster, local } = offer;
+  const { inventory, cluster } = offer;
   if (!isSharedInventory(inventory.dir)) {
     await moveToCluster(offer, context);
     const code = await run(INSTALL_ON_ALL_NODES);
@@ -111,14 +108,6 @@ export async function extendToAllNodes(
     // This edit may fail, which must not leave the service stopped.
     useShell(offer);
     return code;
-  }
-  const text = readRegularText(cluster.file);
-  const edited = withMembers(text, cluster, local);
-  if (edited !== text) {
-    writeOutputFile(cluster.file, edited, 'check that this node has quorum');
-    const state = openState(context.stateDir, context.invocation.runtime).read();
-    const files = applyEdits(targetEdits({ cluster, inventory, state }, local.members), context);
-    context.log(`Updated the nodes in ${listed([...new Set([cluster.file, ...files])])}.`);
   }
   const code = await run(INSTALL_ON_ALL_NODES);
   // That has upgraded the other nodes, so they accept the key.

@@ -1,6 +1,7 @@
 /** The plan that a first and a later `init` show before they change anything. */
 
 import { editInventory, type FileEdit } from '../../../../cli/edit-inventory.ts';
+import { FailedError } from '../../../../util/errors.ts';
 import { listed } from '../../../../util/text.ts';
 import type { InitContext } from './types.ts';
 
@@ -15,6 +16,16 @@ export interface Change {
   /** The edits of all changes are written together, before the first `apply`. */
   readonly edits?: readonly FileEdit[];
   readonly apply?: () => Promise<void> | void;
+}
+
+/** A failed read is not "nothing to change". */
+export function unreadError(reasons: readonly string[]): FailedError {
+  return new FailedError(
+    `cannot compare the inventory with the cluster: ${[...new Set(reasons)].join('; ')}`,
+    {
+      hint: 'run `proxwarden init` again when the nodes respond; `proxwarden doctor` shows what does not',
+    },
+  );
 }
 
 export function planLines(changes: readonly Change[]): string[] {

@@ -25,7 +25,7 @@ import {
 } from '../../../decide/obstacles.ts';
 import { readPlacedGuests } from '../../../observe/placed-guests.ts';
 import { updateClusterPrivileges } from '../access/update-privileges.ts';
-import { readExistingState } from '../add-guests.ts';
+import { readExistingState } from '../existing-state.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { askAbout, unknownMountsError, labelOf } from './questions.ts';
 import { askForRootShell, setUpRootShell } from './root-shell.ts';

@@ -1,17 +1,20 @@
 /** The certificate, address and host key of a replaced node. They come from /etc/pve, through a node that is trusted. */
 
+import { isIP } from 'node:net';
 import { runShellCommand } from '../../../../../act/operation/shell.ts';
-import { isUnlistedNode, rejectedNodes } from '../../../../../decide/nodes/replaced.ts';
+import { isUnlistedNode, rejectedNodes, removedNodes } from '../../../../../decide/nodes/replaced.ts';
 import { parseFingerprint } from '../../../../../inventory/addresses.ts';
 import { valueIn } from '../../../../../inventory/edit.ts';
 import { isEndpointOfNode } from '../../../../../model/cluster/node-key.ts';
 import type { NodeView } from '../../../../../model/cluster/observation.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../../../util/errors.ts';
 import { readRegularText } from '../../../../../util/read-file.ts';
-import { apiUrlAt } from '../../../../../util/url.ts';
+import { listed } from '../../../../../util/text.ts';
+import { apiUrlAt, hostIn } from '../../../../../util/url.ts';
 import { rewriteFile } from '../../../../../util/write-file.ts';
 import { withHostKeys } from '../../../install/ssh-key.ts';
-import type { Change, Survey } from './change.ts';
+import { unreadError, type Change } from '../plan.ts';
+import type { Survey } from './survey.ts';
 
 /** The online members, apart from a node that only enlarges the cluster (add-nodes.ts). */
 export function expectedNodes({ session, view, succession }: Survey): NodeView[] {
@@ -30,17 +33,18 @@ export async function certificateChanges(survey: Survey): Promise<Change[]> {
     const pin = certificates.get(name);
     return pin === undefined || tls.sha256.includes(pin) ? [] : [{ name, pin }];
   });
+  // A pin may belong to such a node. Adding one now would leave the old one trusted for good.
+  const unread = view.nodes.filter(({ name }) => !certificates.has(name));
+  if (unread.some(({ online }) => online || unpinned.length > 0))
+    throw unreadError([`the certificate of ${listed(unread.map(({ name }) => name))} is not listed`]);
   if (unpinned.length === 0) return [];
   const accepted = await acceptedCertificates(survey);
   const inUse = new Set([...certificates.values(), ...accepted]);
   const path = ['api', 'tls', 'fingerprint'];
-  // A pin may belong to a node whose certificate was not read.
-  const stale = view.nodes.every(({ name }) => certificates.has(name))
-    ? [valueIn(readRegularText(file), path)]
-        .flat()
-        .filter((pin) => typeof pin === 'string')
-        .filter((pin) => !inUse.has(parseFingerprint(pin) ?? ''))
-    : [];
+  const stale = [valueIn(readRegularText(file), path)]
+    .flat()
+    .filter((pin) => typeof pin === 'string')
+    .filter((pin) => !inUse.has(parseFingerprint(pin) ?? ''));
   const added = unpinned.flatMap(({ name, pin }): Change[] => {
     if (accepted.includes(pin)) return [];
     // Otherwise the owner has left that node out.
@@ -67,30 +71,29 @@ async function acceptedCertificates({ session: { runtime, signal }, view }: Surv
   return (await Promise.all(reads)).map(({ sha256 }) => sha256);
 }
 
-/** Gives a new node the place of the one endpoint that leads nowhere. */
-export function endpointChanges({ cluster, view }: Survey, newNodes: ReadonlySet<string>): Change[] {
-  const { nodes, endpoints } = view;
+/** Gives a node that no endpoint reaches the place of the one endpoint that leads nowhere. */
+export function endpointChanges(survey: Survey, newNodes: ReadonlySet<string>): Change[] {
+  const { nodes, endpoints } = survey.view;
+  const { file, tls, endpoints: listedEndpoints } = survey.cluster;
   const [dead, another] = endpoints.filter(
     ({ endpoint, failure }) =>
       failure === 'network' && !nodes.some((node) => isEndpointOfNode(node, endpoint)),
   );
-  const { name, ip } =
-    nodes.find(
-      (node) =>
-        newNodes.has(node.name) &&
-        !endpoints.some((each) => each.node === node.name || isEndpointOfNode(node, each.endpoint)),
-    ) ?? {};
   // A publicly trusted certificate needs a name, and the cluster knows only the address.
-  if (
-    dead === undefined ||
-    another !== undefined ||
-    name === undefined ||
-    ip == null ||
-    cluster.tls.kind === 'system'
-  )
-    return [];
-  const path = ['api', 'endpoints', cluster.endpoints.indexOf(dead.endpoint)];
-  const edits = [{ file: cluster.file, path, set: apiUrlAt(ip), comment: name }];
+  if (dead === undefined || another !== undefined || tls.kind === 'system') return [];
+  const unreached = expectedNodes(survey).filter(
+    (node) => !endpoints.some((each) => each.node === node.name || isEndpointOfNode(node, each.endpoint)),
+  );
+  // A name follows its node, and an offline node may own the address.
+  const hasMoved =
+    isIP(hostIn(dead.endpoint)) !== 0 &&
+    unreached.length === 1 &&
+    nodes.every(({ online }) => online) &&
+    removedNodes(survey.session.inventory, survey.view).length === 0;
+  const { name, ip } = unreached.find((node) => hasMoved || newNodes.has(node.name)) ?? {};
+  if (name === undefined || ip == null) return [];
+  const path = ['api', 'endpoints', listedEndpoints.indexOf(dead.endpoint)];
+  const edits = [{ file, path, set: apiUrlAt(ip), comment: name }];
   return [{ text: `replace the endpoint ${dead.endpoint} with ${apiUrlAt(ip)}`, edits }];
 }
 

@@ -10,14 +10,15 @@ import { listed } from '../../../../../util/text.ts';
 import { selectCluster } from '../access/update-privileges.ts';
 import { INSTALL_ON_ALL_NODES } from '../all-nodes.ts';
 import { installBootHold } from '../boot-hold.ts';
+import type { Change } from '../plan.ts';
 import { renewWatchdog } from '../watchdog.ts';
-import type { Change, Survey } from './change.ts';
+import type { Survey } from './survey.ts';
 
 export type RunCommand = (words: readonly string[]) => Promise<ExitCode>;
 
 /** `bare`: the nodes that lack the boot hold or the service of the others. */
 export function installationChanges(
-  { context, cluster }: Survey,
+  { context, cluster }: Pick<Survey, 'context' | 'cluster'>,
   bare: readonly string[],
   run: RunCommand,
 ): Change[] {
@@ -31,6 +32,20 @@ export function installationChanges(
       });
   };
   return [{ text: what, apply }];
+}
+
+/** For nodes that have joined. `--all-nodes` installs them anyway, and `--yes` alone must not. */
+export function serviceChanges(
+  known: Pick<Survey, 'context' | 'cluster'>,
+  joined: readonly { readonly name: string }[],
+  run: RunCommand,
+): Change[] {
+  const { dir, flags, log } = known.context;
+  const names = joined.map(({ name }) => name);
+  if (names.length === 0 || !isSharedInventory(dir) || flags.allNodes !== undefined) return [];
+  if (!flags.yes) return installationChanges(known, names, run);
+  log(`To run ProxWarden on ${listed(names)} too, run \`proxwarden init --all-nodes\`.`);
+  return [];
 }
 
 /** The owner has accepted the resets for this cluster before. They need every vote. */

@@ -8,7 +8,8 @@ import { replacements, valueIn } from '../../../../../inventory/edit.ts';
 import { unregisterNode } from '../../../../../state/installed-nodes.ts';
 import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
-import type { Change, Survey } from './change.ts';
+import type { Change } from '../plan.ts';
+import type { Survey } from './survey.ts';
 
 export function newNameChanges(survey: Survey): Change[] {
   const { session, cluster, observation, guests, succession } = survey;

@@ -11,20 +11,27 @@ import {
 } from '../../../../../decide/leftovers/lost-disks.ts';
 import { guestLabel } from '../../../../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../../../../model/cluster/guest-lookup.ts';
+import { storageOf } from '../../../../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { readMissingDisks } from '../../../../../observe/cluster/missing-disks.ts';
 import { readOfflineConfig } from '../../../../../observe/cluster/offline-configs.ts';
 import { BlockedError } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
-import type { Change, Survey } from './change.ts';
+import type { Change } from '../plan.ts';
+import type { Survey } from './survey.ts';
 
-/** `mayLackDisks`: the members whose disks are compared with their configs. */
-export async function oldConfigChanges(survey: Survey, mayLackDisks: readonly string[]): Promise<Change[]> {
+interface DiskOwners {
+  /** The members whose disks are compared with their configs. */
+  readonly mayLackDisks: readonly string[];
+  readonly newNodes: ReadonlySet<string>;
+}
+
+export async function oldConfigChanges(survey: Survey, owners: DiskOwners): Promise<Change[]> {
   const { context, cluster } = survey;
   const changes: Change[] = [];
   const freed: number[] = [];
   for (const { guest, place } of unusedCopies(survey)) {
-    const why = await whyLost(survey, place, mayLackDisks);
+    const why = await whyLost(survey, place, owners);
     if (why === null) continue;
     const what = `${guestLabel(place)}, an old copy of ${guest.name}, because ${why}`;
     if (cluster.shell === null) {
@@ -60,9 +67,9 @@ function unusedCopies({ session, view, guests }: Survey): { guest: ProtectedGues
 }
 
 async function whyLost(
-  { session, api, cluster, view }: Survey,
+  { session, api, cluster, view, unread }: Survey,
   place: ConfigPlace,
-  mayLackDisks: readonly string[],
+  { mayLackDisks, newNodes }: DiskOwners,
 ): Promise<string | null> {
   const { node, vmid } = place;
   if (!view.nodes.some(({ name }) => name === node)) return `${node} has left the cluster`;
@@ -70,9 +77,19 @@ async function whyLost(
   // For a minute after the join, the other nodes reject the new certificate and forward no API request.
   const file = await readOfflineConfig(view, place, { ...session, api, cluster });
   const missing = file && (await readMissingDisks(session, view, { node, vmid, config: file.config }));
-  return missing === null || missing.length === 0
-    ? null
-    : `${node} does not list ${listed(missing, Infinity)}`;
+  if (missing !== null)
+    return missing.length === 0 ? null : `${node} does not list ${listed(missing, Infinity)}`;
+  // A storage that the new node does not have cannot be listed either.
+  const storages = new Set(
+    file?.config.mounts.flatMap(({ kind, source }) => (kind === 'volume' ? storageOf(source) : [])),
+  );
+  const there = view.storages.filter((each) => each.node === node && (each.active || each.shared));
+  const isKnown = [...storages].every((id) => view.storages.some(({ storage }) => storage === id));
+  const isAbsent = there.some(({ active }) => active) && !there.some(({ storage }) => storages.has(storage));
+  if (newNodes.has(node) && storages.size > 0 && isKnown && isAbsent)
+    return `${node} lacks ${listed([...storages])}`;
+  unread.push(`the disks of ${guestLabel(place)} on ${node} could not be listed`);
+  return null;
 }
 
 /** While a config exists, its block may be all that keeps the guest from starting. */

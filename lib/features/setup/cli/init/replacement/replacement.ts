@@ -4,68 +4,50 @@
  */
 
 import { observeGuestsFresh } from '../../../../../act/operation/observe-fresh.ts';
-import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import { withSession, type Session } from '../../../../../cli/session.ts';
 import { displacedGuests } from '../../../../../decide/copies/home.ts';
 import { assess } from '../../../../../decide/decide.ts';
-import { successionIn } from '../../../../../decide/nodes/replaced.ts';
+import { successionIn, type Succession } from '../../../../../decide/nodes/replaced.ts';
 import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
 import { lastPollOn } from '../../../../../state/installed-nodes.ts';
-import { BlockedError, InputError } from '../../../../../util/errors.ts';
+import { BlockedError } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
 import { MINUTE_MS } from '../../../../../util/units.ts';
 import { checkRootShells } from '../../../../doctor/observe/shells.ts';
-import { readExistingState } from '../add-guests.ts';
-import { askOrDecline } from '../ask.ts';
-import { existingInventory } from '../inventory-file.ts';
+import { readExistingState } from '../existing-state.ts';
+import { unreadError, type Change } from '../plan.ts';
 import type { InitArgs, InitContext } from '../types.ts';
 import { certificateChanges, endpointChanges, expectedNodes, hostKeyChanges } from './access.ts';
-import type { Change, Survey } from './change.ts';
 import { installationChanges, watchdogChanges, type RunCommand } from './equipment.ts';
 import { newNameChanges } from './new-name.ts';
 import { oldConfigChanges } from './old-configs.ts';
+import type { Survey } from './survey.ts';
 
-/** Returns the closing message; null: there is nothing to change, or the operator has declined. */
-export async function offerReplacement(
+export interface Replacement {
+  readonly cluster: string;
+  readonly changes: readonly Change[];
+  readonly newNodes: readonly string[];
+  readonly succession: Succession | null;
+  readonly unread: readonly string[];
+  /** For after the changes. */
+  readonly advice: readonly string[];
+}
+
+/** `work` may plan repeatedly, and apply the changes. Planning throws FailedError unless each cluster has quorum. */
+export function withReplacements<T>(
   args: InitArgs,
   context: InitContext,
   run: RunCommand,
-): Promise<string | null> {
-  const { dir, stateDir, invocation, flags, log } = context;
-  if (existingInventory(context) === null || readExistingState(context)?.lastRunAt == null) return null;
+  work: (plan: () => Promise<Replacement[]>) => Promise<T>,
+): Promise<T> {
+  const { dir, stateDir, invocation } = context;
+  if (readExistingState(context)?.lastRunAt == null) return work(() => Promise.resolve([]));
   const dirs = { ...args, inventory: dir, state: stateDir };
-  return withSession(dirs, invocation, { quiet: true, lenient: true }, async (session) => {
-    const shown = textsOf(await plan(await surveyClusters(session, context), run));
-    if (shown === '') return null;
-    log('The cluster has changed since the setup. ProxWarden will:');
-    for (const line of shown.split('\n')) log(line);
-    if (flags.dryRun) return 'nothing was changed';
-    if (!flags.yes && !(await askOrDecline(context, 'Make these changes?', true))) {
-      const hint = 'run `proxwarden init` at a terminal, or with --yes';
-      if (context.asker === null && flags.allNodes !== true)
-        throw new InputError('nothing was changed', { hint });
-      log(`To make them later, ${hint}.`);
-      return null;
-    }
-    // The question may have been open for hours.
-    const surveys = await surveyClusters(session, context);
-    const changes = await plan(surveys, run);
-    if (textsOf(changes) !== shown)
-      throw new BlockedError('the cluster has changed in the meantime, so nothing was done', {
-        hint: 'run `proxwarden init` again',
-      });
-    const files = editInventory(changes.flatMap(({ edits = [] }) => edits));
-    if (files.length > 0) log(`Updated ${listed(files)}.`);
-    for (const { apply } of changes) await apply?.();
-    return [
-      'The changes are made. To check the setup, run `proxwarden doctor`.',
-      ...surveys.flatMap(failbackAdvice),
-    ].join('\n');
-  });
-}
-
-function textsOf(changes: readonly Change[]): string {
-  return changes.map(({ text }) => `  - ${text}`).join('\n');
+  return withSession(dirs, invocation, { quiet: true, lenient: true }, (session) =>
+    work(async () =>
+      Promise.all((await surveyClusters(session, context)).map((survey) => planCluster(survey, run))),
+    ),
+  );
 }
 
 async function surveyClusters(session: Session, context: InitContext): Promise<Survey[]> {
@@ -76,10 +58,12 @@ async function surveyClusters(session: Session, context: InitContext): Promise<S
   return Object.values(inventory.clusters).flatMap((cluster) => {
     const [api, view] = [apis.get(cluster.name), observation.clusters[cluster.name]];
     const isChosen = (context.flags.cluster ?? cluster.name) === cluster.name;
-    if (api === undefined || view?.quorate !== true || view.standalone || !isChosen) return [];
+    if (api === undefined || view === undefined || !isChosen) return [];
+    if (!view.quorate) throw unreadError([`no node of ${cluster.name} responds with quorum`]);
+    if (view.standalone) return [];
     const succession = successionIn(inventory, view);
     if (succession !== null) assertEvacuated(guests, cluster.name, succession.old);
-    return [{ context, session, cluster, api, observation, view, guests, succession }];
+    return [{ context, session, cluster, api, observation, view, guests, succession, unread: [] }];
   });
 }
 
@@ -97,11 +81,7 @@ function assertEvacuated(guests: Survey['guests'], cluster: string, node: string
     );
 }
 
-async function plan(surveys: readonly Survey[], run: RunCommand): Promise<Change[]> {
-  return (await Promise.all(surveys.map((survey) => planCluster(survey, run)))).flat();
-}
-
-async function planCluster(survey: Survey, run: RunCommand): Promise<Change[]> {
+async function planCluster(survey: Survey, run: RunCommand): Promise<Replacement> {
   const { context, session, cluster } = survey;
   const nodes = expectedNodes(survey).flatMap(({ name, ip }) => (ip == null ? [] : [{ name, host: ip }]));
   const shells = (await checkRootShells({ ...session, cluster, nodes })) ?? [];
@@ -113,25 +93,35 @@ async function planCluster(survey: Survey, run: RunCommand): Promise<Change[]> {
   ];
   const changed = identity.flatMap(({ newNode }) => newNode ?? []);
   const usesHold = shells.some(({ hasHold }) => hasHold === true);
+  const state = session.state.read();
   const bare = shells
     .filter(({ node, hasHold }) =>
-      // The installation on all nodes includes the hold, so its absence shows a new node even with `tls.ca`.
+      // The installation on all nodes includes the hold, so its absence shows a new node even with `tls.ca`. A node
+      // that never had the service, or from which the owner has removed it, needs a consent of its own.
       isSharedInventory(context.dir)
-        ? hasHold === false || (changed.includes(node) && !hasJustPolled(session, node))
+        ? changed.includes(node)
+          ? hasHold === false || !hasJustPolled(session, node)
+          : hasHold === false && lastPollOn(state, node) !== undefined
         : usesHold && hasHold !== true && changed.includes(node),
     )
     .map(({ node }) => node);
+  for (const { node, why } of shells)
+    if (why !== null && !changed.includes(node))
+      survey.unread.push(`the root shell on ${node} fails (${why})`);
   const newNodes = new Set([...changed, ...bare]);
   // Elsewhere a storage may only be unmounted, which an operator has to judge.
-  const mayLackDisks = context.flags.yes ? [...newNodes] : nodes.map(({ name }) => name);
-  return [
+  const mayLackDisks = trusted.filter((node) => !context.flags.yes || newNodes.has(node));
+  const changes = [
     ...identity,
     ...endpointChanges(survey, newNodes),
-    ...(await oldConfigChanges(survey, mayLackDisks)),
+    ...(await oldConfigChanges(survey, { mayLackDisks, newNodes })),
     ...installationChanges(survey, bare, run),
     // A node that lacks nothing has only renewed its certificate.
     ...watchdogChanges(survey, (usesHold ? bare : changed).length > 0),
   ];
+  const { succession, unread } = survey;
+  const advice = failbackAdvice(survey);
+  return { cluster: cluster.name, changes, newNodes: [...newNodes], succession, unread, advice };
 }
 
 function hasJustPolled({ state, runtime }: Session, node: string): boolean {

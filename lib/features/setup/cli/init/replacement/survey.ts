@@ -1,6 +1,5 @@
 /** What the parts of a node's replacement share. */
 
-import type { FileEdit } from '../../../../../cli/edit-inventory.ts';
 import type { Session } from '../../../../../cli/session.ts';
 import type { Assessment } from '../../../../../decide/decision-input.ts';
 import type { Succession } from '../../../../../decide/nodes/replaced.ts';
@@ -19,14 +18,6 @@ export interface Survey {
   readonly view: ClusterView;
   readonly guests: readonly Assessment[];
   readonly succession: Succession | null;
-}
-
-export interface Change {
-  /** As the operator sees it before the question. */
-  readonly text: string;
-  /** The node that this change shows to be a new installation. */
-  readonly newNode?: string;
-  /** The edits of all changes are written together, before the first `apply`. */
-  readonly edits?: readonly FileEdit[];
-  readonly apply?: () => Promise<void> | void;
+  /** Collects what could not be read. */
+  readonly unread: string[];
 }
