@@ -19,6 +19,8 @@ const About = z.object({
   /** What ProxWarden does about an outage without an operator, and when it expects to be done. */
   recovery: z.enum(['failover', 'restart', 'wait']).optional(),
   dueAt: z.number().optional(),
+  /** Beside guests that have arrived: those that are still on their way. `dueAt` is then about the last of these. */
+  pending: z.array(z.string()).optional(),
   /** For a reminder: when the condition began. */
   since: z.number().optional(),
   /** Absent: the condition is present, or this is an event. `ended`: like `resolved`, but other trouble remains. */

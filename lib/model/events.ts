@@ -3,6 +3,7 @@
  * (progress/format.ts).
  */
 
+import type { About } from './about.ts';
 import type { ConditionKey } from './conditions.ts';
 import type { Decision, Verdict } from './decision.ts';
 import type { INTERNAL } from './internal.ts';
@@ -27,6 +28,8 @@ export type Event =
         readonly isHarmless?: true;
         /** With a title: the step that the notification begins with. It may be part of `text`. */
         readonly next?: string | undefined;
+        /** In place of a title: the facts of a notification about several failovers. */
+        readonly about?: About & { readonly kind: 'failover-started' | 'not-moved' | 'not-moved-back' };
       };
     }
   | {

@@ -221,11 +221,17 @@ export const Operation = z.object({
     failed: RollbackCause.nullable().default(null),
     /** The duration expected from earlier operations, and whether the service responds by then; absent: unknown. */
     expected: z.object({ ms: z.number(), answers: z.boolean() }).optional(),
-    /** For a move from an online node: the downtime of which the operator was told. */
-    plannedDownMs: z.number().optional(),
-    /** The guests of the same run or command that had no journal yet: their targets, and the sizes of their backups. */
-    behind: z
-      .array(z.object({ container: z.string(), node: z.string(), bytes: z.number().optional() }))
+    /**
+     * The forecast at a failover's start (decide/times/forecast.ts), measured or not. `behind`: the guests of the same run
+     * or command that had no journal yet.
+     */
+    outlook: z
+      .object({
+        upInMs: z.number(),
+        downMs: z.number(),
+        isLong: z.boolean(),
+        behind: z.array(z.object({ container: z.string(), upInMs: z.number() })),
+      })
       .optional(),
     /** How much longer than `failover.verify` the last copy that failed its checks was watched. */
     extendedMs: z.number().optional(),

@@ -41,6 +41,8 @@ const OPERATION_ID = /^op-\d{8}T\d{6}-[0-9a-f]{6}$/;
 export type OperationDraft = Omit<Operation, 'lease'>;
 
 export interface OperationStore {
+  /** On a node without quorum this is still the shared directory, unlike that of the state. */
+  readonly stateDir: string;
   /**
    * Creates a journal with a lease for this process. Throws LockedError when another process is executing an operation
    * on that guest, BlockedError when one must be resumed first or a journal can't be read, StateError on disk errors,
@@ -227,6 +229,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   }
 
   return {
+    stateDir,
     list,
     recent,
     unfinished,

@@ -5,7 +5,7 @@ import { openOperations } from '../../lib/state/operations.ts';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
-import { ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
+import { ms, ratio, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
 import { cutPower } from './outage.ts';
 
 /** The default limits allow one restore on each of the two remaining nodes. */
@@ -79,22 +79,6 @@ function recover(setup: NodeSetup, flags = SERVICE_FLAGS): Promise<Recovery> {
 /** A median would leave out the full garbage collections, which only some of the short runs have. */
 function meanCpuMs(runs: readonly Recovery[]): number {
   return runs.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / runs.length;
-}
-
-function ratio(
-  what: string,
-  oursMs: number,
-  [reference, referenceMs]: [string, number],
-  goal: number,
-): Measure {
-  return {
-    what,
-    ours: ms(oursMs),
-    against: `${reference}: ${ms(referenceMs)}`,
-    value: oursMs / referenceMs,
-    goal,
-    unit: '×',
-  };
 }
 
 function figure(what: string, value: number, goal: number | null = null): Measure {

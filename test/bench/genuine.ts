@@ -37,6 +37,8 @@ export interface Setup {
   readonly guests?: number;
   /** The number of containers on the other nodes. Default: 0. */
   readonly others?: number;
+  /** The data of each container. They all move to pve2, as in a cluster of two. */
+  readonly usedMiB?: readonly number[];
 }
 
 function guestsOf({
@@ -53,7 +55,7 @@ function guestsOf({
 
 /** A stage with `web` (CT 101 on pve1), `web-2` and so on, and their backups. The caller closes it. */
 export function genuineStage(setup: Setup): Stage {
-  const { sizeMiB, isFrequent = false } = setup;
+  const { sizeMiB, usedMiB, isFrequent = false } = setup;
   const guests = guestsOf(setup);
   const storage = { sizeMiB: 10 * guests.length * sizeMiB };
   const world = WorldFile.parse({
@@ -68,10 +70,11 @@ export function genuineStage(setup: Setup): Stage {
         sizeMiB: 100 * storage.sizeMiB,
       },
     ],
-    containers: guests.map(({ host, ...guest }) => ({
+    containers: guests.map(({ host, ...guest }, n) => ({
       ...guest,
       diskMiB: sizeMiB,
       ...(isFrequent ? { usedMiB: sizeMiB, diskMiB: 2 * sizeMiB } : {}),
+      ...(usedMiB === undefined ? {} : { usedMiB: usedMiB[n] }),
       serves: [`http ${host}:80`],
     })),
     backups: guests.map(({ vmid }) => ({ vmid, age: isFrequent ? '5m' : '4h' })),
@@ -129,7 +132,7 @@ ${NODES.map((node) => `  ${node}: { fence: [${isManual ? 'manual' : plugOf(node)
 defaults:
   interval: 10s
   backup: { storage: nas }
-  failover: { auto: ${String(!isManual)}, restoreStorage: local, placement: spread }
+  failover: { auto: ${String(!isManual)}, restoreStorage: local, placement: ${setup.usedMiB === undefined ? 'spread' : 'order'} }
 containers:
 ${entries.join('\n')}
 `;

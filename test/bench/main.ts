@@ -9,11 +9,13 @@ import { frequent } from './frequent.ts';
 import { isMet, ms, type Bench, type Measure } from './measure.ts';
 import { outages } from './outage.ts';
 import { daily, standbys } from './resources.ts';
+import { sized } from './sized.ts';
 
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   'One guest': { outage: outages, failover },
   'A whole node, 1 GiB per container': { batch, large },
+  'Six containers with 120 GB': { sized },
   'Five-minute job, 1 GiB of data': { frequent },
   'The ProxWarden host': { daily, standbys },
 };

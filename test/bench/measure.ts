@@ -42,3 +42,19 @@ export function ms(value: number): string {
   if (value >= 10_000) return `${(value / 1000).toFixed(1)} s`;
   return value >= 1000 ? `${(value / 1000).toFixed(2)} s` : `${value.toFixed(value < 10 ? 1 : 0)} ms`;
 }
+
+export function ratio(
+  what: string,
+  oursMs: number,
+  [reference, referenceMs]: [string, number],
+  goal: number,
+): Measure {
+  return {
+    what,
+    ours: ms(oursMs),
+    against: `${reference}: ${ms(referenceMs)}`,
+    value: oursMs / referenceMs,
+    goal,
+    unit: '×',
+  };
+}

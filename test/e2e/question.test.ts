@@ -5,7 +5,7 @@ import { before, describe, test } from 'node:test';
 import { haveTerminal, talk } from './pty.ts';
 import { assertUntouched, openStage, told, type Stage } from './stage.ts';
 
-const QUESTION = /db will be down during this move:\s+stop and back up CT 103[^]*Continue\? \[yes\/no\]/;
+const QUESTION = /db will be down for about [^:]+:\s+stop and back up CT 103[^]*Continue\? \[yes\/no\]/;
 
 describe(
   'confirmation before a running guest is stopped',

@@ -38,7 +38,7 @@ import { releaseClaim, whyOvertaken } from '../operation/claim.ts';
 import type { ActContext } from '../operation/context.ts';
 import { createOperation } from '../operation/create.ts';
 import { finishOperation } from '../operation/end.ts';
-import { expectationsOf } from '../operation/forecast.ts';
+import { announceIfLong, expectationsOf, forecastOf, reportLeftBehind } from '../operation/forecast.ts';
 import { clearHandOver } from '../operation/hand-over.ts';
 import { withHeartbeat, waitForOwnerHeartbeat } from '../operation/heartbeat.ts';
 import { guestFromJournal } from '../operation/journal-guest.ts';
@@ -79,6 +79,7 @@ export async function beginOperation(
   if (action?.sourceAlive === true && action.mode !== 'automatic' && hasJobEnded(runtime.env))
     throw new BlockedError(`${guest.name} was not moved, because the job that requested it has ended`);
   const requestedBy = decision[INTERNAL]?.requestedBy ?? context.requestedBy;
+  const times = action === null ? null : forecastOf(context, [decision, ...behind]);
   const autostart = decision[INTERNAL]?.autostart;
   const vmidObstacle = decision.gates.find(({ gate }) => gate === 'vmid')?.[INTERNAL]?.vmidObstacle;
   const data = {
@@ -88,7 +89,7 @@ export async function beginOperation(
     ...(record.downSince === null ? {} : { downSince: record.downSince }),
     inPlace: kind === 'failover' ? null : decision.current,
     turn: action === null || !acquiresSlotLater(action),
-    ...(action === null ? {} : expectationsOf(context, action, behind)),
+    ...(action === null || times === null ? {} : expectationsOf(times, action, behind)),
     ...(isFailback(decision) ? ({ failback: true } as const) : {}),
   };
   const op = createOperation(
@@ -100,6 +101,7 @@ export async function beginOperation(
       if (why !== null) throw new QueuedError(`${guest.name} is queued: ${why}`);
     },
   );
+  if (times !== null) announceIfLong(context, op, times);
   context.reporter.report({
     kind: 'operation-started',
     operation: op.id,
@@ -133,6 +135,7 @@ export async function takeOverOperation(context: ActContext, op: Operation): Pro
       `${op.id} (${op.container}) is being run by ${describeOwner(op.lease)}, or has just finished`,
       { hint: `run \`proxwarden history ${op.container}\` to see its progress` },
     );
+  reportLeftBehind(context, op);
   context.reporter.report({
     kind: 'operation-resumed',
     operation: op.id,

@@ -21,19 +21,24 @@ export function standbyJournals(context: JournalContext): OperationStore {
 }
 
 /** Estimates durations from all journals of failovers, drills and standbys. Throws StateError. */
-export function estimatorFromJournals(context: JournalContext): DurationEstimator {
+export function estimatorFromJournals({
+  operations,
+  runtime,
+}: Pick<ActContext, 'operations' | 'runtime'>): DurationEstimator {
   const stores =
-    storesForEstimates.get(context.state) ??
-    (['operations', 'drills', 'standbys'] as const).map((folder) => openJournals(context, folder));
-  storesForEstimates.set(context.state, stores);
+    storesForEstimates.get(operations) ??
+    (['operations', 'drills', 'standbys'] as const).map((folder) =>
+      openJournals({ state: { dir: operations.stateDir }, runtime }, folder),
+    );
+  storesForEstimates.set(operations, stores);
   return createEstimator(stores.flatMap((store) => store.list().operations));
 }
 
-/** By a session's state. A store reads each ended journal only once. */
-const storesForEstimates = new WeakMap<JournalContext['state'], readonly OperationStore[]>();
+/** By a session's store. A store reads each ended journal only once. */
+const storesForEstimates = new WeakMap<OperationStore, readonly OperationStore[]>();
 
 function openJournals(
-  { state, runtime }: JournalContext,
+  { state, runtime }: Pick<JournalContext, 'runtime'> & { readonly state: { readonly dir: string } },
   folder: 'operations' | 'drills' | 'standbys' | 'rehearsals',
 ): OperationStore {
   return openOperations(state.dir, { clock: runtime.clock, ...runtime.runner, folder });

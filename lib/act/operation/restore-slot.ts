@@ -169,7 +169,7 @@ export function holdsQueuePosition({ lease }: Operation, now: number): boolean {
 
 /** Sorts operations by start time. Of those that one run has begun at once, the first has the most guests behind it. */
 export function byQueueOrder(a: Operation, b: Operation): number {
-  const behind = ({ data }: Operation): number => data.behind?.length ?? 0;
+  const behind = ({ data }: Operation): number => data.outlook?.behind.length ?? 0;
   return (
     a.createdAt - b.createdAt ||
     priorityOf(a) - priorityOf(b) ||

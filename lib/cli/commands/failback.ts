@@ -2,6 +2,7 @@
 
 import { forecastOf } from '../../act/operation/forecast.ts';
 import { refuseBusyMove } from '../../act/operation/own-backup.ts';
+import { inRecoveryOrder } from '../../act/run/batch.ts';
 import { decideFailback, decideFailbacks, type ConsentOf } from '../../act/run/request.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { LOST_DISKS } from '../../decide/leftovers/lost-disks.ts';
@@ -136,8 +137,8 @@ async function confirm(
   const moving = decisions.filter(isActionable);
   if (asker === null || moving.length === 0) return;
   const times = forecastOf(session, moving);
-  const plans = moving.map(
-    ({ container, why, action }) =>
+  const plans = inRecoveryOrder(session, moving).map(
+    ({ decision: { container, why, action } }) =>
       `${container}${action?.stopped === undefined ? ` will be down for ${timeText(times, container, 'downMs')}` : ''}:\n  ${[why, action?.ownVmid?.about ?? []].flat().join('\n  ')}`,
   );
   const question = wrapLines([...plans, totalText(times)].join('\n'), session.invocation.io.columns);

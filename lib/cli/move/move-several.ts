@@ -3,10 +3,12 @@
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { executeOperation, takeOverOperation } from '../../act/failover/execute.ts';
 import { DISTURBANCE_RETRY_MS } from '../../act/failover/preflight.ts';
+import { forecastOf } from '../../act/operation/forecast.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { executeDecisions } from '../../act/run/batch.ts';
 import { addRecoveries, recoveredNode } from '../../act/run/recoveries.ts';
 import { refusalOf } from '../../decide/refusal.ts';
+import { timeText, totalText } from '../../decide/times/forecast.ts';
 import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import type { Decision, FailoverRequest, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -73,8 +75,7 @@ export async function moveSeveral(
   }
   if (moving.length === 0) throw new BlockedError(...notMovedMessage(left, dryRun));
   if (dryRun) return left.length === 0 ? EXIT.unhealthy : EXIT.blocked;
-  const question = `${counted(moving.length, 'guest')} will be moved:\n${lines.map((line) => `  ${line}`).join('\n')}`;
-  if (!(await confirmAtTerminal(question, args, invocation)))
+  if (!(await confirmAtTerminal(questionOf(session, decisions), args, invocation)))
     for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
   if (requests.length > 0 && moving.some((decision) => recoveredNode(decision) !== null))
     await session.state.update((s) => addRecoveries(session, s, moving, requests));
@@ -97,6 +98,20 @@ export async function moveSeveral(
   if (all.length === 0) return EXIT.ok;
   const failed = unfinished.some(({ status }) => status !== 'cancelled') || started.some(isRollbackOfFailure);
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
+}
+
+function questionOf(session: Session, decisions: readonly Decision[]): string {
+  const times = forecastOf(session, decisions);
+  const lines = decisions.map((decision) => {
+    const { container, action } = decision;
+    const time =
+      action?.sourceAlive === true
+        ? `down for ${timeText(times, container, 'downMs')}`
+        : `up in ${timeText(times, container, 'upInMs')}`;
+    return `  ${decisionLine(decision)}${action === null ? '' : `; ${time}`}`;
+  });
+  const count = counted(decisions.filter(isActionable).length, 'guest');
+  return [`${count} will be moved:`, ...lines, totalText(times)].join('\n');
 }
 
 /** Rejects with errors that end the whole command. */

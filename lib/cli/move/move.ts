@@ -2,12 +2,14 @@
 
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { assertDone, beginOperation, executeOperation } from '../../act/failover/execute.ts';
+import { forecastOf } from '../../act/operation/forecast.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
 import { addSingleRecovery } from '../../act/run/recoveries.ts';
 import { isFailback } from '../../decide/gate.ts';
 import { refusalOf } from '../../decide/refusal.ts';
 import { confirmByFlag } from '../../decide/remedies/replies.ts';
+import { timeText } from '../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -30,13 +32,11 @@ export interface MoveArgs {
 }
 
 /** Prompts on a terminal before a running guest is stopped, in case of a wrong name. Scripts are not prompted. */
-async function confirmIfRunning(
-  { container, action, why }: Decision,
-  args: MoveArgs,
-  invocation: Invocation,
-): Promise<void> {
-  if (action?.sourceAlive === true)
-    await confirmAtTerminal(`${container} will be down during this move:\n  ${why}`, args, invocation);
+async function confirmIfRunning(session: Session, decision: Decision, args: MoveArgs): Promise<void> {
+  const { container, action, why } = decision;
+  if (action?.sourceAlive !== true) return;
+  const downtime = timeText(forecastOf(session, [decision]), container, 'downMs');
+  await confirmAtTerminal(`${container} will be down for ${downtime}:\n  ${why}`, args, session.invocation);
 }
 
 /** Whether the operator was prompted and agreed. Throws InputError if they decline. */
@@ -89,7 +89,7 @@ export async function moveGuest(
     );
   }
   if (dryRun) return EXIT.unhealthy;
-  await confirmIfRunning(decision, args, invocation);
+  await confirmIfRunning(session, decision, args);
   reporter.report({ kind: 'note', level: 'info', container: null, text });
   await waitForOwnBackup(session, guest.name);
   const op = await beginOperation(session, { guest, decision });

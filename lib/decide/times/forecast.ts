@@ -7,6 +7,7 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasCopy, phaseOf } from '../../model/phase.ts';
+import type { State } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { sortForRecovery } from '../target/recovery-order.ts';
 import { formatRoughDuration, type DurationEstimator } from './estimates.ts';
@@ -14,6 +15,8 @@ import { estimateRecoveryTimes } from './queue.ts';
 
 /** A shorter recovery needs no announcement, since the message about its end soon follows. */
 const LONG_MS = 5 * MINUTE_MS;
+/** A measured estimate is within a quarter, and an assumed speed may be further off. */
+const TOLERANCE = 1.5;
 
 export interface Forecast {
   /** In the order of their restores, beginning with the failovers in progress. */
@@ -100,6 +103,27 @@ function copyingMs({ steps }: Operation, now: number): number {
   return steps
     .flatMap(({ task }) => (isTask(task, 'dump') || isTask(task, 'restore') ? [task] : []))
     .reduce((sum, { requestedAt, endedAt = now }) => sum + Math.max(endedAt - requestedAt, 0), 0);
+}
+
+/** When each guest of the failovers in progress is expected to be up, including those that have no journal yet. */
+export function expectedArrivals(
+  running: readonly Operation[],
+  { containers }: Pick<State, 'containers'>,
+): Map<string, number> {
+  const arrivals = new Map<string, number>();
+  // The journals are in the order of their creation, so the newest forecast of each guest remains.
+  for (const { container, createdAt, data } of running) {
+    if (data.outlook === undefined || data.verifiedAt !== null || data.undoing !== null) continue;
+    for (const { container: name, upInMs } of [{ ...data.outlook, container }, ...data.outlook.behind])
+      if ((containers[name]?.current?.since ?? 0) < createdAt || name === container)
+        arrivals.set(name, createdAt + upInMs);
+  }
+  return arrivals;
+}
+
+/** Whether a planned move has kept its guest down for no longer than the operator was told. */
+export function isWithinPlan(op: Operation, downSince: number, now: number): boolean {
+  return op.action?.mode === 'planned' && now - downSince <= (op.data.outlook?.downMs ?? 0) * TOLERANCE;
 }
 
 export function isLong({ totalMs }: Forecast): boolean {

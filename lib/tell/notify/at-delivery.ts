@@ -1,10 +1,12 @@
 /** Compares queued alerts with the present, so that a late message is true when it arrives. Pure. */
 
 import { decisionEntry, isQueued, stoppingGate } from '../../decide/gate.ts';
+import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';
 import { EARLIER } from '../progress/group-messages.ts';
 import type { Progress } from './bundling.ts';
+import type { Kind } from './catalogue.ts';
 import { claimsOf } from './items.ts';
 import type { Notice } from './notices.ts';
 
@@ -61,16 +63,27 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
   };
 }
 
-/** Adds to the report of an outage what ProxWarden is doing about it. */
+const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'moved', 'failed-back']);
+
+/** Adds what ProxWarden is doing about an outage, and which guests are still on their way. */
 function withOutlook(notice: Notice, { state, running, decisions }: Progress): Notice {
   const { about, container, text, topic } = notice;
-  if (about === undefined || container === null || (topic !== 'down' && about.kind !== 'failover-started'))
-    return notice;
+  if (about === undefined) return notice;
+  const arrivals = expectedArrivals(running, state);
+  if (ARRIVED.has(about.kind) && arrivals.size > 0)
+    return {
+      ...notice,
+      about: { ...about, pending: [...arrivals.keys()], dueAt: Math.max(...arrivals.values()) },
+    };
+  if (topic !== 'down' && about.kind !== 'failover-started') return notice;
+  // The announcement of a long recovery names all of its guests.
+  if (container === null)
+    return about.guests?.some((name) => arrivals.has(name)) === true
+      ? notice
+      : { ...notice, about: { ...about, state: 'past' } };
   const op = running.find((each) => each.container === container);
-  if (op?.kind === 'failover') {
-    const dueAt = op.data.expected && op.createdAt + op.data.expected.ms;
-    return { ...notice, about: { ...about, recovery: 'failover', dueAt } };
-  }
+  if (op?.kind === 'failover' || arrivals.has(container))
+    return { ...notice, about: { ...about, recovery: 'failover', dueAt: arrivals.get(container) } };
   if (op?.kind === 'restart' || op?.kind === 'start')
     return { ...notice, about: { ...about, recovery: 'restart' } };
   const decision = decisions?.get(container);

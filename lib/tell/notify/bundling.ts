@@ -10,7 +10,8 @@ import { UP_DELAY_MS, type Notice } from './notices.ts';
 /** How long a notice may wait for the rest of its event. */
 const MAX_WAIT_MS = {
   outage: 30_000,
-  move: 900_000,
+  /** Also the time between the reports of a long recovery. */
+  move: 300_000,
   backups: 900_000,
   recovery: 300_000,
   return: 30_000,

@@ -180,14 +180,20 @@ const EVENTS = {
   'up-again': {
     title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
     todo: readWarning,
-    effect: outageCost,
+    effect: arrival,
   },
-  'failed-back': { title: (facts) => `${are(facts)} back${onNode(facts) || ' home'}`, todo: readWarning },
+  'failed-back': {
+    title: (facts) => `${are(facts)} back${onNode(facts) || ' home'}`,
+    todo: readWarning,
+    effect: stillToCome,
+  },
   moved: {
     title: ({ guests, n, to }) => `${guests} ${n('has', 'have')} moved${to === undefined ? '' : ` to ${to}`}`,
     todo: readWarning,
-    effect: outageCost,
+    effect: arrival,
   },
+  'not-moved': { title: ({ guests, n }) => `${guests} ${n('has', 'have')} not moved` },
+  'not-moved-back': { title: ({ guests, n }) => `${guests} ${n('has', 'have')} not moved back` },
   started: { title: ({ guests, n }) => `${guests} ${n('has', 'have')} been started`, todo: readWarning },
   failed: { title: ({ guests, name }) => `the ${name} of ${guests} has FAILED` },
   cancelled: { title: ({ guests, name }) => `the ${name} of ${guests} was cancelled` },
@@ -219,6 +225,16 @@ function failoverCost({ lostMs, obstacle, n }: Facts): string {
   if (lostMs !== undefined)
     return `A failover loses the changes of the last ${formatSpan(lostMs)}${n('', ' at most')}.`;
   return obstacle === undefined ? '' : 'No failover is possible now.';
+}
+
+function arrival(facts: Facts, now: number): string {
+  return `${stillToCome(facts, now)} ${outageCost(facts)}`;
+}
+
+function stillToCome({ pending = [], dueAt }: Facts, now: number): string {
+  if (pending.length === 0) return '';
+  const when = dueAt === undefined || dueAt < now ? '' : `, by about ${formatMoment(dueAt, now)}`;
+  return `Still to come${when}: ${listed(pending)}.`;
 }
 
 function outageCost({ downMs, lostMs, n }: Facts): string {

@@ -6,6 +6,7 @@ import { isVmidMissing } from '../../decide/health/verdict.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { remainingText } from '../../decide/times/estimates.ts';
+import { isWithinPlan } from '../../decide/times/forecast.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
@@ -56,7 +57,7 @@ export function withDowntime(
       now >= graceEnd(guest, current?.cluster ?? guest.cluster, firstFailureAt, state) + PATIENCE_MS;
     // A failover after a failure has been announced, and an operation that has to wait has its own alert.
     if (op !== undefined)
-      return isOverdue && op.data.detectedAt === null && !hasAlert
+      return isOverdue && op.data.detectedAt === null && !hasAlert && !isWithinPlan(op, firstFailureAt, now)
         ? [
             alert(
               'still-down',

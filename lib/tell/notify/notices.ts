@@ -145,11 +145,13 @@ function brakeNotice(
 
 function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice | null {
   const { title, container, text, level, urgent = false, [INTERNAL]: more } = note;
-  if (title === undefined) return null;
+  const subject = more?.about ?? title;
+  if (subject === undefined) return null;
+  const topic = more?.about === undefined ? 'returned' : 'failover';
   const isUrgent = urgent && more?.isHarmless !== true;
   const urgency = isUrgent ? 'urgent' : urgent || level === 'warn' ? 'warning' : 'info';
   return {
-    ...createNotice(at, urgent ? 'needs-person' : 'returned', urgency, container, title, text),
+    ...createNotice(at, urgent ? 'needs-person' : topic, urgency, container, subject, text),
     ...splitOffStep({ text, next: more?.next }),
   };
 }

@@ -1,0 +1,17 @@
+- default output
+- cron
+- answer yes
+- 'after /POST [^]*nodes.pve1.lxc vmid/: runner dies'
+- run failback web cloud
+- 'expect said /web will be down for about \d min[^]*cloud will be down for about \d min[^]*This takes about/'
+- cron 2 --detach
+- 'expect mail /cloud has not moved back[^]*`proxwarden failback cloud`/'
+- cron 3 --detach
+- expect running web on pve1
+- expect running cloud on pve2
+- expect subjects cloud has not moved back | web is back
+- run failback cloud --yes &
+- cron 9
+- join
+- expect running cloud on pve1
+- expect subjects cloud is back

@@ -1,0 +1,14 @@
+- default output
+- cron
+- kill pve1
+- cron 3 --detach
+- wait 5s
+- 'expect mail /Expect web in about \d+ s, wiki in about \d+ s and cloud in about \d+ min[^]*This takes about/'
+- cron 5 --detach
+- expect subjects are down
+- cron --detach
+- 'expect mail /web and wiki are up again[^]*\nStill to come, by about 12:1\d: cloud\./'
+- cron 7 --detach
+- expect mail /cloud is up again/
+- expect 0 mails of /Expect web/
+- expect subjects web and wiki are up again | cloud is up again
