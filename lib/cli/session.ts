@@ -217,7 +217,10 @@ export async function openSession(
     { ...invocation, runtime },
     { lenient: options.lenient ?? false },
   );
-  for (const [name, api] of clients) api.expectGuests(expectedVmids(inventory, stored, name));
+  for (const [name, api] of clients) {
+    api.expectGuests(expectedVmids(inventory, stored, name));
+    api.expectNodes(stored.clusters[name]?.nodes ?? []);
+  }
   const apis = withOneWitnessQuery(clients, inventory, { state, clock: runtime.clock });
   const timeouts = createTimeoutCache(runtime.clock, signal);
   for (const text of options.quiet === true ? [] : inventory.warnings)

@@ -249,6 +249,8 @@ export const StoredState = z.object({
   proxmoxTestedAt: z.number().optional(),
   /** Problems that require action, by subject. */
   needs: z.record(z.string(), Need).default({}),
+  /** When the poll began that last changed them. */
+  needsReadAt: z.number().optional(),
   /** By host: the alert that its runs fail. It is not in `needs`, where any other host's run would resolve it. */
   failedRuns: z.record(z.string(), Need).optional(),
 });

@@ -14,6 +14,7 @@ import { operationLabel, stepLabel } from '../../model/step-names.ts';
 import { listed } from '../../util/text.ts';
 import type { Kind } from './catalogue.ts';
 import type { Alert } from './notices.ts';
+import { isQuorumUnknown, QUORUM_ALERT_DELAY_MS, UNKNOWN_QUORUM_DELAY_MS } from './visibility-alerts.ts';
 
 /** The wait after the grace period. With one run per minute, the alert then arrives within five minutes. */
 const PATIENCE_MS = 170_000;
@@ -24,7 +25,7 @@ const PATIENCE_MS = 170_000;
  */
 export function withDowntime(
   alerts: readonly Alert[],
-  { decisions, state, observation }: RunResult,
+  { decisions, state, observation, problems }: RunResult,
   { inventory, running, now }: { inventory: Inventory; running: readonly Operation[]; now: number },
 ): Alert[] {
   if (state.paused !== null) return [...alerts];
@@ -82,7 +83,13 @@ export function withDowntime(
         ]
       : [];
   });
-  return [...alerts.map((alert) => (alert === sight ? namingGuests(alert, unseen, state) : alert)), ...own];
+  // Nodes are slow while they restore guests, so one poll that misses them is no reason for an alert.
+  const busyMs = running.some(({ kind }) => kind === 'failover') ? QUORUM_ALERT_DELAY_MS : 0;
+  const earlyMs = isQuorumUnknown({ problems }) ? UNKNOWN_QUORUM_DELAY_MS : busyMs;
+  return [
+    ...alerts.map((alert) => (alert === sight ? namingGuests(alert, unseen, state, earlyMs) : alert)),
+    ...own,
+  ];
 }
 
 /** The reboot of a node can take the quorum away, and so make the checks of its guests inconclusive. */
@@ -98,8 +105,13 @@ function progressText(op: Operation, now: number): string {
   return `its ${operationLabel(op)} is at the step "${step}"${remainingText(op, now)}`;
 }
 
-/** `unseen`: for each guest, whether it is overdue. Only such a guest is a reason to send the alert early, or again. */
-function namingGuests(sight: Alert, unseen: ReadonlyMap<string, boolean>, { needs }: State): Alert {
+/** `unseen`: for each guest, whether it is overdue. Only such a guest is a reason to send the alert again, or after only `earlyMs`. */
+function namingGuests(
+  sight: Alert,
+  unseen: ReadonlyMap<string, boolean>,
+  { needs }: State,
+  earlyMs: number,
+): Alert {
   const known = needs[sight.key];
   const isSent = known?.toldAt != null && known.dormant !== true;
   const parts = [...unseen].flatMap(([name, isOverdue]) =>
@@ -111,6 +123,6 @@ function namingGuests(sight: Alert, unseen: ReadonlyMap<string, boolean>, { need
     ...(parts.length === 0
       ? {}
       : { text: `${listed(parts)} may be down; ${sight.text}`, follows: undefined }),
-    ...([...unseen.values()].includes(true) ? { delayMs: 0 } : {}),
+    ...([...unseen.values()].includes(true) ? { delayMs: Math.min(earlyMs, sight.delayMs ?? 0) } : {}),
   };
 }

@@ -9,6 +9,7 @@ import { conditionOf, kindOf } from '../../model/conditions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import { isLater } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
@@ -71,10 +72,14 @@ export async function sendAlerts(
     hasPeer: inventory.mutual !== undefined,
     ...presentOf(result, running, now),
   };
+  const { at, startedAt: readAt = at } = result.observation;
   return sendChanges({ state, notifier }, result.state, (stored) => {
+    // A slow poll would undo what a later one has raised or resolved.
+    if (isLater(stored.needsReadAt, readAt, runtime.clock.now()))
+      return { ledger: stored.needs, notices: [] };
     const { needs, known, others } = mergeAcrossHosts(stored, found.map(withoutSecrets), { host, now });
     const { ledger, notices } = reconcileAlerts(known, needs, present);
-    return { ledger: { ...others, ...ledger }, notices };
+    return { ledger: { ...others, ...ledger }, notices, readAt };
   });
 }
 
@@ -100,15 +105,16 @@ export function sendOnlyAlert(deps: Deps, alert: Alert): Promise<string[]> {
 async function sendChanges(
   { state, notifier }: Pick<Deps, 'state' | 'notifier'>,
   seen: State,
-  compare: (stored: State) => ReturnType<typeof reconcileAlerts>,
+  compare: (stored: State) => ReturnType<typeof reconcileAlerts> & { readonly readAt?: number },
 ): Promise<string[]> {
   const expected = compare(seen);
   if (comparisonKey(expected.ledger) === comparisonKey(seen.needs)) return [];
   const errors = await unlessUnwritable(async () => {
     await state.update((s) => {
-      const { ledger, notices } = compare(s);
+      const { ledger, notices, readAt } = compare(s);
       notifier.add(notices);
       s.needs = ledger;
+      if (readAt !== undefined) s.needsReadAt = readAt;
     });
   });
   if (errors.length > 0) notifier.add(expected.notices);

@@ -14,6 +14,8 @@ import type { Alert } from './notices.ts';
 export const ALERT_DELAY_MS = 600_000;
 /** A switch restarts within this time, and a run per minute alerts in its second poll. */
 export const QUORUM_ALERT_DELAY_MS = 45_000;
+/** A node that is restoring guests may be slow for minutes. */
+export const UNKNOWN_QUORUM_DELAY_MS = 300_000;
 
 /** One alert for loss of visibility, whether a cluster is unreachable or the observation is inconclusive. */
 export function visibilityAlerts(
@@ -51,7 +53,11 @@ export function visibilityAlerts(
       const view = observation.clusters[cluster];
       return view !== undefined && isQuorumLossPlanned(state, view);
     });
-  const delayMs = problems.some(({ urgent }) => urgent === true) ? QUORUM_ALERT_DELAY_MS : ALERT_DELAY_MS;
+  const delayMs = problems.some(({ urgent }) => urgent === true)
+    ? QUORUM_ALERT_DELAY_MS
+    : isQuorumUnknown({ problems })
+      ? UNKNOWN_QUORUM_DELAY_MS
+      : ALERT_DELAY_MS;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
   const about: KnownAbout = blind ? aboutSight(state, observation) : { kind: 'impaired' };
   return texts.length === 0
@@ -117,4 +123,8 @@ function isReportedByPeer(
     clusters[peerOf(inventory, cluster)?.cluster ?? '']?.via != null &&
     clusters[cluster]?.endpoints.every(({ failure }) => failure === 'network') === true
   );
+}
+
+export function isQuorumUnknown({ problems }: Pick<RunResult, 'problems'>): boolean {
+  return problems.some((problem) => problem.isQuorumUnknown === true);
 }
