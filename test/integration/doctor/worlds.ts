@@ -68,6 +68,7 @@ export const WORLDS: readonly Fault[] = [
       p.runner = { ...p.runner, addresses: ['10.0.0.15'] };
       for (const { name } of p.world.nodes) node(p, name, { version: name === 'pve4' ? '8.2.7' : '8.3.0' });
     },
+    'onboot-unguarded',
   ],
   ['cron-rare', (p) => void (p.state.recentRuns = runs(3600))],
   [

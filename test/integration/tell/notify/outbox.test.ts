@@ -191,6 +191,14 @@ test('a corrupt outbox is reported and left unchanged, and does not stop the run
   assert.equal(readFileSync(join(b.dir, 'outbox.json'), 'utf8'), '{"version": 1, "wai');
 });
 
+test('an outbox with too many entries is refused before they are validated', (t) => {
+  const dir = tempFolder(t);
+  const waiting = Array.from({ length: 20_000 }, () => ({}));
+  writeFileSync(join(dir, 'outbox.json'), JSON.stringify({ version: 1, waiting, known: [] }));
+  const outbox = openOutbox(dir, { clock: { now: () => NOW, sleep: () => Promise.resolve() } });
+  assert.throws(() => outbox.waiting(), /is corrupt \(waiting: .*10000/);
+});
+
 test('secrets are neither stored in the outbox nor sent', async (t) => {
   const b = bench(t);
   const secret = tokenSecret(7);
