@@ -1,7 +1,7 @@
 /** Records an operator's confirmation that a node is off, after checking that the node shows no sign of running. */
 
-import { addConfirmation } from '../../decide/nodes/extension.ts';
 import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
+import { addConfirmation } from '../../decide/proof/extension.ts';
 import { afterPoweredConfirmation } from '../../decide/remedies/replies.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';

@@ -1,13 +1,13 @@
-/** Gives the failovers of a long recovery the confirmation that it began with (decide/nodes/extension.ts). */
+/** Gives the failovers of a long recovery the confirmation that it began with (decide/proof/extension.ts). */
 
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
+import type { VoteFacts } from '../../decide/nodes/quorum-without.ts';
 import {
   confirmationsAfter,
   extendedConfirmation,
   offlineNodesLackQuorum,
   supportsExtension,
-} from '../../decide/nodes/extension.ts';
-import type { VoteFacts } from '../../decide/nodes/quorum-without.ts';
+} from '../../decide/proof/extension.ts';
 import { failoversOf } from '../../decide/recoveries.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';

@@ -1,7 +1,7 @@
 /** Gives this node of two quorum after an operator's confirmation. It works from the local record. */
 
 import { loneRefusal, type TwoNodes } from '../../decide/lone-node.ts';
-import { addConfirmation } from '../../decide/nodes/extension.ts';
+import { addConfirmation } from '../../decide/proof/extension.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { SurvivingNode } from '../../model/cluster/two-node.ts';
 import { hasQuorum } from '../../state/directory/members.ts';

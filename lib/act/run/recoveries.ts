@@ -4,7 +4,7 @@
  */
 
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import { extendedConfirmation } from '../../decide/nodes/extension.ts';
+import { extendedConfirmation } from '../../decide/proof/extension.ts';
 import { whyRequestIsVoid } from '../../decide/proof/failed-reads.ts';
 import { failoversOf, queuedRequests, whileQueued } from '../../decide/recoveries.ts';
 import { lastProgressAt } from '../../decide/times/last-progress.ts';

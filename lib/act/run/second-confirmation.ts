@@ -6,7 +6,7 @@ import {
   EXTENSION_MS,
   MAX_POLL_GAP_MS,
   offlineNodesLackQuorum,
-} from '../../decide/nodes/extension.ts';
+} from '../../decide/proof/extension.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';

@@ -61,7 +61,7 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 });
 
 const WAITS: Readonly<Record<string, Listed>> = {
-  'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
+  'lib/act/backup/backup-queue.ts': poll('three hours without progress', SCENARIOS),
   'lib/act/failover/original-returns.ts': poll('the restore', 'integration/stories/watchdog-outages.test.ts'),
   'lib/act/fence/wait-for-ha.ts': poll('three minutes', 'faults/random/watchdog.test.ts'),
   'lib/act/run/await-starts.ts': poll('three minutes', 'integration/all-nodes/remaining-node.test.ts'),
@@ -75,10 +75,23 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'the next request rejects',
     tests: ['unit/pve/presence.test.ts'],
   },
-  'lib/act/operation/own-backup.ts': poll('three hours', SCENARIOS),
-  'lib/act/operation/guest-lock.ts': poll('half an hour in a failover, otherwise three minutes', SCENARIOS),
-  'lib/act/failover/archive-original.ts': poll('15 min for the backup server’s verification', SCENARIOS),
-  'lib/act/failover/preflight.ts': poll('the last five seconds of a grace period', SCENARIOS),
+  'lib/act/operation/own-backup.ts': poll('three hours without progress', SCENARIOS),
+  'lib/act/operation/guest-lock.ts': poll(
+    'half an hour or by size in a failover, otherwise three minutes',
+    SCENARIOS,
+  ),
+  'lib/act/failover/archive-original.ts': poll(
+    '15 min or by size for the backup server’s verification',
+    SCENARIOS,
+  ),
+  'lib/act/failover/preflight.ts': poll(
+    'the end of a grace period; five minutes of a disturbance',
+    'integration/stories/long-recoveries.test.ts',
+  ),
+  'lib/cli/move/move-several.ts': poll(
+    '15 min without progress',
+    'integration/stories/long-recoveries.test.ts',
+  ),
   'lib/features/phone/act/power-cycle.ts': poll('twelve tries, ten seconds apart', SCENARIOS),
   'lib/features/phone/cli/listen.ts': poll('the end of --for', 'integration/stories/poll-gaps.test.ts'),
   'lib/features/setup/install/refresh.ts': regular,
@@ -157,11 +170,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'a start in progress, about a minute',
     'integration/act/run/reconcile.test.ts',
   ),
-  'lib/act/copy/start/dependencies.ts': poll('half an hour', SCENARIOS),
-  'lib/act/copy/start/boot-order.ts': poll('ten minutes', SCENARIOS),
-  'lib/act/copy/start/start-order.ts': poll('ten minutes', SCENARIOS),
+  'lib/act/copy/start/dependencies.ts': poll('half an hour without progress', SCENARIOS),
+  'lib/act/copy/start/boot-order.ts': poll('ten minutes after the earlier restores', SCENARIOS),
+  'lib/act/copy/start/start-order.ts': poll('ten minutes without progress', SCENARIOS),
   'lib/act/operation/slot-signal.ts': poll(
-    'as long as operations of this run continue; an hour for a slot',
+    'as long as operations of this run continue; an hour without progress for a slot',
     'integration/act/run/batch.test.ts',
   ),
   'lib/cli/run/repeat.ts': poll('the value of --for, at most an hour', 'integration/cli/run/repeat.test.ts'),
@@ -308,7 +321,10 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'the sleep rejects',
     tests: ['integration/observe/nodes/witness.test.ts'],
   },
-  'lib/pve/task.ts': poll('four hours for a task, a minute without its status', 'unit/pve/task.test.ts'),
+  'lib/pve/task.ts': poll(
+    'four hours without progress or by size for a task, a minute without its status',
+    'unit/pve/task.test.ts',
+  ),
   'lib/pve/http/tickets.ts': deadline('the call’s deadline', PEERS),
   'lib/pve/http/transport.ts': deadline('the call’s deadline', PEERS),
   'lib/state/durable.ts': regular,

@@ -60,7 +60,7 @@ test('a full inventory is resolved', (t) => {
       user: 'admin',
       password: { kind: 'env', name: 'PLUG_PASSWORD' },
     },
-    { driver: 'manual', validMs: 600_000 },
+    { driver: 'manual', validMs: 600_000, hasOwnValidity: true },
   ]);
   assert.deepEqual(home.nodes['pve2']?.fence, [{ driver: 'manual', validMs: 1_800_000 }]);
   assert.deepEqual(home.nodes['pve4']?.fence, [

@@ -2,7 +2,7 @@
 
 import type { ActContext } from '../../../act/operation/context.ts';
 import { blockingGate, adviceOf } from '../../../decide/gate.ts';
-import { addConfirmation } from '../../../decide/nodes/extension.ts';
+import { addConfirmation } from '../../../decide/proof/extension.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision } from '../../../model/decision.ts';
 import { BlockedError } from '../../../util/errors.ts';

@@ -6,7 +6,7 @@ import {
   extendedConfirmation,
   offlineNodesLackQuorum,
   supportsExtension,
-} from '../../../../lib/decide/nodes/extension.ts';
+} from '../../../../lib/decide/proof/extension.ts';
 import type { Recovery } from '../../../../lib/model/state/recovery.ts';
 import { HOUR, MINUTE, NOW } from '../parts.ts';
 import { world, type World } from '../world.ts';

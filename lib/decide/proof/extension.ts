@@ -16,10 +16,10 @@ import type { Confirmation } from '../../model/state/confirmation.ts';
 import type { Recovery } from '../../model/state/recovery.ts';
 import type { State } from '../../model/state/state.ts';
 import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
-import { responseFrom, whyRequestIsVoid } from '../proof/failed-reads.ts';
-import { confirmationStatus } from './confirmed-off.ts';
-import { deviceVotes, type VoteFacts } from './quorum-without.ts';
-import { poweredNodes } from './unreachable-since.ts';
+import { confirmationStatus } from '../nodes/confirmed-off.ts';
+import { deviceVotes, type VoteFacts } from '../nodes/quorum-without.ts';
+import { poweredNodes } from '../nodes/unreachable-since.ts';
+import { responseFrom, whyRequestIsVoid } from './failed-reads.ts';
 
 export const EXTENSION_MS = 4 * HOUR_MS;
 /** Less than a node needs to boot, to run its guests and to fail again. */
