@@ -187,6 +187,8 @@ export interface OldCopy {
   readonly wasRunning: boolean;
   /** It is on the guest's home node. */
   readonly isAtHome: boolean;
+  /** Its node has another certificate, or lacks its disks, so a failback would be refused. */
+  readonly isReplaced?: boolean;
 }
 
 /** Kinds that are kept in state/events.ndjson: transitions, never single check results. */

@@ -18,13 +18,14 @@ export function reconcileAction(
   reason: string,
   steps: readonly Step[],
   data: Partial<Operation['data']> = {},
-  oldCopy?: OldCopy,
+  describeOldCopy?: () => Promise<OldCopy>,
 ): (context: ActContext) => Promise<boolean> {
   return async (context) => {
     const { operations, runtime, reporter } = context;
     const op = createOperation(context, guest, { kind: 'reconcile', reason, action: null, data });
     try {
       for (const step of steps) await runStep({ ...context, op, guest }, step);
+      const oldCopy = await describeOldCopy?.();
       endOperation(op, 'done', runtime.clock.now());
       reporter.report({
         kind: 'reconciled',

@@ -6,6 +6,7 @@ import { isHaStartRequested } from '../../decide/copies/ha-guard.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
+import { rejectedNodes } from '../../decide/nodes/replaced.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -20,6 +21,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
+import { readMissingDisks } from '../../observe/cluster/missing-disks.ts';
 import { FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { armedNodes, disarmWatchdog } from '../fence/disarm-watchdog.ts';
@@ -124,7 +126,13 @@ export function returnedCopyFinding(
     // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running
     // (docs/dev/proxmox.md, “Autostart block”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
-    act: (context) => keepStopped(context, guest, { old, current, unlock, oldCopy, runsTwice }),
+    act: (context) => {
+      const isReplaced = async (): Promise<boolean> =>
+        !oldCopy.wasRunning &&
+        (rejectedNodes(view).includes(old.node) ||
+          ((await readMissingDisks(context, view, detail))?.length ?? 0) > 0);
+      return keepStopped(context, guest, { old, current, unlock, oldCopy, runsTwice }, isReplaced);
+    },
     neverTwo: true,
   };
 }
@@ -165,6 +173,7 @@ async function keepStopped(
     oldCopy,
     runsTwice,
   }: { old: Copy; current: Copy; unlock: boolean; oldCopy: OldCopy; runsTwice: boolean },
+  isReplaced: () => Promise<boolean>,
 ): Promise<boolean> {
   const { cluster } = old;
   const closes = context.inventory.clusters[cluster]?.lowerVotes !== undefined;
@@ -191,7 +200,8 @@ async function keepStopped(
     `keep ${copyName(old, guest.cluster)} stopped`,
     steps,
     {},
-    { ...oldCopy, wasAway },
+    // The disks are listed last, since nothing may delay the steps.
+    async () => ({ ...oldCopy, wasAway, ...(wasAway && (await isReplaced()) ? { isReplaced: true } : {}) }),
   )(context);
 }
 

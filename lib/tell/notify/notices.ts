@@ -179,7 +179,11 @@ function reconciledNotice(
     createNotice(at, 'returned', urgency, container, about, details);
   if (oldCopy === undefined) return notice('info', { kind: 'corrected' }, `done: ${text}`);
   const { label, node, epoch, wasAway, wasRunning, isAtHome } = oldCopy;
-  const advice = wasAway && isAtHome ? { next: failbackAdvice(container) } : {};
+  const next =
+    oldCopy.isReplaced === true
+      ? `${node} seems to be a new installation; run \`proxwarden init\`, which asks before it changes anything`
+      : failbackAdvice(container);
+  const advice = wasAway && (isAtHome || oldCopy.isReplaced === true) ? { next } : {};
   const old = `the old copy (${label} on ${node})`;
   if (wasRunning)
     return {

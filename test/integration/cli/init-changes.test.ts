@@ -106,7 +106,7 @@ test('no failed read leaves the certificate of a replaced node trusted', async (
   assert.deepEqual(trusted(), new Set(nodes.pins.values()));
 });
 
-for (const node of ['pve4'])
+for (const node of ['pve1', 'pve4'])
   test(`the first advice works after ${node} has replaced pve1, and the guest returns`, async (t) => {
     const { run, steps, stage, dir } = await afterSetup(t);
     const to =
