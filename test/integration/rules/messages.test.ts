@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Item } from '../../../lib/model/items.ts';
-import { MINUTE_MS } from '../../../lib/util/units.ts';
+import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
 import { judge, type RULES } from '../../faults/random/told/rules.ts';
 import type { Deed, Step, Told, Trace } from '../../faults/random/told/trace.ts';
 
@@ -14,18 +14,34 @@ function trace(phases: [number, ...string[]][], told: Told[], deeds: Deed[] = []
   );
   return {
     nodes: ['pve1', 'pve2'],
-    truths: ticks.map((troubles, n) => ({ at: n * 10_000, troubles })),
+    truths: ticks.map((troubles, n) => ({
+      at: n * 10_000,
+      troubles,
+      copies: troubles.includes('down web')
+        ? {}
+        : { web: { node: n < 6 ? 'pve1' : 'pve2', backupAt: -HOUR_MS } },
+    })),
     told,
     deeds,
     errors: [],
   };
 }
 
+const ALARM = 'An alarm\n→ Act.';
+
 function tell(minute: number, item: Partial<Item> = {}, more: Partial<Told> = {}): Told {
   const items: Item[] = [
     { condition: 'guest-down', subject: 'web', state: 'present', remedies: [], ...item },
   ];
-  return { at: minute * MINUTE_MS, via: 'phone', urgency: 'urgent', text: '', buttons: [], items, ...more };
+  return {
+    at: minute * MINUTE_MS,
+    via: 'phone',
+    urgency: 'urgent',
+    text: ALARM,
+    buttons: [],
+    items,
+    ...more,
+  };
 }
 
 const outage = (...told: Told[]): Trace => trace([[10, 'down web', 'off pve1']], told);
@@ -39,11 +55,21 @@ const deed = (step: Step, failure?: string): Deed => ({
   failure,
 });
 
+/** web fails with pve1 after a minute, and is up on pve2 ten minutes later. pve1 returns in minute 15. */
+const failover = (told: Told, deeds: Deed[] = []): Trace =>
+  trace([[1], [10, 'down web', 'off pve1'], [4, 'off pve1'], [5]], [tell(2), told], deeds);
+const DONE: Partial<Item> = { condition: 'failover-done', state: 'event' };
+const news = (minute: number, text: string, item = DONE): Told =>
+  tell(minute, item, { text, urgency: 'info' });
+const EVENT: Partial<Item> = { condition: 'returned', state: 'event' };
+const question = (line: string): Told =>
+  tell(3, {}, { text: `Fail over from pve1?\n${line}`, items: [], buttons: ['Yes'] });
+
 const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Trace>> = {
   unjudged: {
     'a new condition': (isWrong) => outage(tell(3, isWrong ? { condition: 'on-fire' } : {})),
     'advice that is only text': (isWrong) =>
-      outage(tell(3, { remedies: isWrong ? [] : [unplug('pve1')] }, { text: 'unplug pve1' })),
+      outage(tell(3, { remedies: isWrong ? [] : [unplug('pve1')] }, { text: `${ALARM} Then unplug pve1.` })),
   },
   harm: {
     'unplugging a node that works': (isWrong) =>
@@ -75,7 +101,19 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
         [deed({ kind: 'fail-over', subject: 'pve1' })],
       ),
   },
+  needless: {
+    'an alarm during a failback': (isWrong) =>
+      trace([[20, 'moving?', 'down web'], [1]], [tell(9, {}, { urgency: isWrong ? 'urgent' : 'warning' })]),
+  },
   unresolved: {
+    'a warning without an all-clear': (isWrong) =>
+      trace(
+        [[5, 'full'], [70]],
+        [
+          tell(3, { condition: 'low-space' }),
+          ...(isWrong ? [] : [tell(6, { condition: 'low-space', state: 'resolved' })]),
+        ],
+      ),
     'an all-clear for another guest': (isWrong) =>
       trace(
         [[5, 'down web'], [70]],
@@ -86,6 +124,51 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
     'a late alarm': (isWrong) => outage(tell(isWrong ? 9 : 7)),
     'a day without a warning': (isWrong) =>
       trace([[27 * 60, 'full']], isWrong ? [] : [tell(24 * 60, { condition: 'low-space' })]),
+    'a warning about something else': (isWrong) =>
+      trace([[27 * 60, 'full', 'paused?']], [tell(24 * 60, { condition: isWrong ? 'paused' : 'low-space' })]),
+  },
+  shape: {
+    'a long title': (isWrong) => outage(tell(3, {}, { text: `${'x'.repeat(isWrong ? 51 : 50)}\n→ Act.` })),
+    'an alarm that begins with its details': (isWrong) =>
+      outage(tell(3, {}, { text: isWrong ? 'An alarm\nDetails: none.\n→ Act.' : ALARM })),
+    'nothing to do beside an alarm': (isWrong) =>
+      outage(
+        tell(3, { remedies: [START] }),
+        news(4, `News\n${isWrong ? 'Nothing to do' : 'This needs no action'}.`, EVENT),
+      ),
+  },
+  misleading: {
+    'the wrong node in a title': (isWrong) =>
+      failover(news(3, `${isWrong ? 'pve2' : 'pve1'} is down, with web`, EVENT)),
+    'another node than that of the items': (isWrong) =>
+      failover(
+        news(3, `ProxWarden has stopped on pve${isWrong ? 2 : 1}`, {
+          condition: 'service-stopped',
+          subject: 'pve1',
+        }),
+      ),
+    'the return of a node that is off': (isWrong) =>
+      failover(news(isWrong ? 12 : 16, 'pve1 is back online', EVENT)),
+    'the return of a node that never left': (isWrong) =>
+      failover(news(16, `News\nAlso: 00:16 pve${isWrong ? 2 : 1} is back online`, EVENT)),
+    'a guest that is not up yet': (isWrong) =>
+      failover(news(isWrong ? 9 : 12, 'web is up again, on pve2', EVENT)),
+    'a guest that is up elsewhere': (isWrong) =>
+      failover(news(12, `web is up again, on pve${isWrong ? 1 : 2}`, EVENT)),
+  },
+  figures: {
+    'a wrong downtime': (isWrong) =>
+      failover(news(12, `web\nDown for ${isWrong ? 5 : 10} min. Data loss: 1 h 1 min.`)),
+    'a denied data loss': (isWrong) =>
+      failover(news(12, `web\nData loss: ${isWrong ? 'none' : '1 h 1 min'}.`)),
+    'an omitted data loss': (isWrong) =>
+      failover(news(12, isWrong ? 'web' : 'web\nThe changes of the last 1 h 1 min are missing.')),
+    'a wrong data loss in the question': (isWrong) =>
+      failover(question(`web loses ${isWrong ? '0 s' : '1 h'} of data.`)),
+    'a wait without the queue': (isWrong) =>
+      failover(question(`web moves to pve2 in about ${isWrong ? '20 s' : '7 min'}.`), [
+        deed({ kind: 'fail-over', subject: 'pve1' }),
+      ]),
   },
   disagree: {
     'a calm status during an alarm': (isWrong) =>

@@ -1,7 +1,7 @@
 /** What each condition in `items` means in the lab. The rules reject one that is missing here. */
 
 import type { Item } from '../../../../lib/model/items.ts';
-import { has, nameOf, notifications, type Trace, type Truth } from './trace.ts';
+import { ABSENT, has, nameOf, notifications, type Trace, type Truth } from './trace.ts';
 
 type Test = (truth: Truth, subject: string) => boolean;
 
@@ -10,7 +10,7 @@ interface Meaning {
   readonly holds: Test;
   /** It must not be called resolved or past. */
   readonly persists?: Test;
-  /** Its alarm needs an all-clear. */
+  /** Its alarm is urgent. */
   readonly isUrgent?: true;
 }
 
@@ -24,7 +24,6 @@ const own =
     has(truth, kinds, subject);
 const exactly = (test: Test): Meaning => ({ holds: test, persists: test });
 
-const ABSENT = 'off cut link no-quorum';
 const UNREADABLE = `${ABSENT} silent token reads gateway`;
 const NO_RUN = 'disk token state outbox record inventory';
 
@@ -79,7 +78,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
 };
 
-/** These report what has happened, and claim nothing about the present. */
+/** These report what has happened, and have no end. Their headlines are judged. */
 const HISTORY =
   /^((failover|restart)-(started|done|cancelled|failed|error)|returned|brake|needs-person|flapping)$/;
 
@@ -112,8 +111,12 @@ function replaces(news: Item, alarm: Item): boolean {
   const isDone = /^(failover|restart)-done$/.test(news.condition);
   const isOfGuest = ({ condition }: Item): boolean =>
     condition === 'guest-down' || condition === 'action-required';
+  if (alarm.condition === 'node-down' && news.condition === 'returned') return true;
   if (!isDone && news.state !== 'resolved' && news.state !== 'past') return false;
   if (alarm.condition === 'not-responding') return news.condition === 'run-failed';
+  // It is a part of another alarm, and ends with that unless the guests have left the node.
+  if (alarm.condition === 'node-down')
+    return !isDone && (isOfGuest(news) || news.condition === 'monitoring-impaired');
   if (isOfGuest(alarm) && news.subject === alarm.subject) return isDone || isOfGuest(news);
   // A failover proves that ProxWarden sees the cluster again, and then no guest's health is unknown.
   const isSighted = news.condition === 'failover-done' || news.condition === 'monitoring-impaired';

@@ -2,9 +2,8 @@
 
 import { MINUTE_MS } from '../../../../lib/util/units.ts';
 import { ONE_POLL, SERVICE, TWO_POLLS } from '../default-setup/home.ts';
-import { between, has, isSteady, type Trace } from './trace.ts';
+import { ABSENT, between, has, isSteady, type Trace } from './trace.ts';
 
-const ABSENT = 'off cut link no-quorum';
 /** A watchdog's proof needs three minutes of polls without a gap. */
 const PROOF_MS = 5 * MINUTE_MS;
 

@@ -1,17 +1,18 @@
-/** Reads the troubles from the lab, and from the owner's own commands. It reads nothing that ProxWarden has stored. */
+/** Reads the truth from the lab, and from the owner's own commands. It reads nothing that ProxWarden has stored. */
 
 import { sentinelName } from '../../../../lib/model/cluster/sentinel.ts';
 import { HOUR_MS } from '../../../../lib/util/units.ts';
 import type { Home } from '../default-setup/home.ts';
+import type { Truth } from './trace.ts';
 
 /** As in the inventory of `init`. */
 const MAX_AGE_MS = 26 * HOUR_MS;
 
 /** `known`: the troubles that the lab does not show. */
-export function troublesOf(
+export function truthOf(
   { stage: { lab, clock }, silence, names, nodes: all }: Home,
   known: readonly string[],
-): string[] {
+): Truth {
   const troubles = [...known];
   const add = (subject: string, kinds: Readonly<Record<string, boolean>>): void => {
     for (const [kind, holds] of Object.entries(kinds)) if (holds) troubles.push(`${kind} ${subject}`);
@@ -25,16 +26,19 @@ export function troublesOf(
   if (lab.isHaDisarmed) troubles.push('disarmed');
   for (const node of withoutSentinel(lab))
     if (!known.includes(`sentinel ${node}`)) troubles.push(`sentinel ${node}`);
+  const copies: Record<string, { node: string; backupAt: number | undefined }> = {};
   for (const name of names) {
     const copy = silence.serving(name);
     const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
+    const backupAt = backups.findLast(({ unfinished }) => !unfinished)?.at;
+    if (copy !== undefined) copies[name] = { node: copy.node, backupAt };
     add(name, {
       down:
         (copy === undefined || troubles.includes(`cut ${copy.node}`)) && !known.includes(`stopped ${name}`),
       'old-backup': copy !== undefined && backups.every(({ at }) => clock.now() - at > MAX_AGE_MS),
     });
   }
-  return troubles;
+  return { at: clock.now(), troubles, copies };
 }
 
 /** A reinstalled node has lost its sentinel with its configs. */

@@ -1,0 +1,167 @@
+/** Judges the words that the phone shows, which may contradict the `items` beside them. Pure. */
+
+import { HOUR_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
+import { isAlarm, meaningOf, openAlarms } from './conditions.ts';
+import { figuresIn, guestsIn, sectionsOf, type Figure } from './headlines.ts';
+import {
+  ABSENT,
+  between,
+  has,
+  isOnlyOutage,
+  LAG_MS,
+  nameOf,
+  notifications,
+  TICK_MS,
+  type Found,
+  type Told,
+  type Trace,
+  type Truth,
+} from './trace.ts';
+
+/** A lock screen shows no more. */
+const TITLE_MAX = 50;
+const NO_ACTION = /^(Nothing to do|This needs no action)\./;
+
+/** The title fits a lock screen, and the first line says what to do. A question's answers are its buttons. */
+export function* shape(trace: Trace): Found {
+  for (const { at, text, urgency, buttons } of notifications(trace)) {
+    const [title = '', first = ''] = text.split('\n');
+    if (title.length > TITLE_MAX) yield [at, `the title has ${title.length} characters`];
+    const isQuestion = title.endsWith('?') && buttons.length > 0;
+    if (urgency !== 'info' && !isQuestion && !first.startsWith('→ ') && !NO_ACTION.test(first))
+      yield [at, 'the first line is no instruction'];
+    if (urgency !== 'info' || !first.startsWith('Nothing to do')) continue;
+    // An alarm that has been answered ends without another step.
+    const nextAt = Math.min(trace.deeds.find((deed) => deed.at > at)?.at ?? Infinity, at + HOUR_MS);
+    const open = openAlarms(trace, nextAt).filter((alarm) => openAlarms(trace, at).includes(alarm));
+    if (open.some((alarm) => meaningOf(alarm)?.isUrgent === true && alarm.remedies.length > 0))
+      yield [at, 'nothing to do, while an alarm asks for an action'];
+  }
+}
+
+/** `before`: all that was true until then. The groups of the pattern follow. */
+type Claim = (truth: Truth, before: readonly Truth[], ...groups: string[]) => boolean;
+
+const isDown = (truth: Truth, guests: string): boolean =>
+  guestsIn(guests).every((guest) => has(truth, 'down entry', guest));
+
+const CLAIMS: readonly (readonly [RegExp, Claim])[] = [
+  [
+    /(pve\d) (?:is down|is powered off|was shut down|has no quorum|is unreachable)(.*)/,
+    (truth, before, node = '', guests = '') =>
+      has(truth, ABSENT, node) &&
+      guestsIn(guests).every(
+        (guest) => before.findLast(({ copies }) => copies?.[guest])?.copies?.[guest]?.node === node,
+      ),
+  ],
+  [/from (pve\d)\?/, (truth, _, node = '') => has(truth, ABSENT, node)],
+  [
+    /(pve\d) is back/,
+    (truth, before, node = '') =>
+      !has(truth, 'off cut', node) && before.some((one) => has(one, ABSENT, node)),
+  ],
+  [/(.*) (?:is|are) (?:still )?down/, (truth, _, guests = '') => isDown(truth, guests)],
+  [
+    /(.*) (?:(?:is|are) (?:up|back)|(?:has|have) moved)(?:.* (pve\d))?/,
+    ({ copies }, _, guests = '', node) =>
+      guestsIn(guests).every(
+        (guest) => copies?.[guest] !== undefined && (node ?? copies[guest].node) === copies[guest].node,
+      ),
+  ],
+];
+
+/** A headline was true at its time, and names the node that its items name. */
+export function* misleading(trace: Trace): Found {
+  for (const told of notifications(trace))
+    for (const { headline, since } of sectionsOf(told)) {
+      const truths = between(trace, headline.startsWith('Earlier') ? 0 : since - LAG_MS, told.at + TICK_MS);
+      const claims = CLAIMS.flatMap(([pattern, holds]) => {
+        const groups = pattern.exec(headline)?.slice(1);
+        return groups === undefined
+          ? []
+          : truths.some((truth) => holds(truth, between(trace, 0, truth.at), ...groups));
+      });
+      const nodes = told.items
+        .map(({ subject }) => nameOf(subject))
+        .filter((name) => trace.nodes.includes(name));
+      const named = headline.match(/pve\d/g) ?? [];
+      const isStray = claims.length === 0 && nodes.length > 0 && named.some((node) => !nodes.includes(node));
+      if (claims.includes(false) || isStray) yield [told.at, headline];
+    }
+}
+
+interface Outage {
+  /** The last truth in which the guest served. */
+  readonly before: Truth;
+  readonly from: number;
+  readonly to: number;
+}
+
+function outagesOf({ truths }: Trace, guest: string): Outage[] {
+  return truths.flatMap((truth, index) => {
+    const before = truths[index - 1];
+    if (before === undefined || has(before, 'down', guest) || !has(truth, 'down', guest)) return [];
+    const to = truths.slice(index).find((later) => !has(later, 'down', guest))?.at ?? Infinity;
+    return { before, from: truth.at, to };
+  });
+}
+
+/** With these, the service cannot see when an outage begins or ends. */
+const BLIND = 'token timer disk state record gateway inventory';
+/** Two polls, at the stories' slow rate. */
+const SLACK_MS = 2.5 * MINUTE_MS;
+
+/** Null: the lab cannot tell. Otherwise the ranges in which a true figure lies. */
+function rangesOf(
+  trace: Trace,
+  told: Told,
+  kind: Figure['kind'],
+  guest: string,
+): (readonly [number, number])[] | null {
+  const outages = outagesOf(trace, guest).filter(({ from }) => from <= told.at);
+  const ended = outages.filter(({ to }) => to <= told.at + TICK_MS);
+  const last = kind.startsWith('predicted') ? outages.find(({ to }) => to > told.at) : ended.at(-1);
+  if (last === undefined) return null;
+  const during = between(trace, last.from, told.at);
+  // A planned move loses nothing, and may be over between two truths.
+  if (during.some((truth) => has(truth, `${BLIND} moving`))) return null;
+  // A late message reports an earlier outage, and one with a short break counts as one.
+  if (kind === 'downtime')
+    return ended.flatMap(({ from }) => ended.map(({ to }) => [to - from, to - from] as const));
+  if (kind === 'predicted wait') {
+    const answer = trace.deeds.find(({ toldAt, step }) => toldAt === told.at && step.kind === 'fail-over');
+    const truths = between(trace, told.at, last.to);
+    const isUndisturbed = last.to < Infinity && (answer?.at ?? 0) < told.at + 5 * MINUTE_MS && isOnlyOutage(truths);
+    return answer === undefined || !isUndisturbed
+      ? null
+      : [[(last.to - answer.at) / 1.5, (last.to - answer.at) * 1.5]];
+  }
+  const backupAt = last.before.copies?.[guest]?.backupAt;
+  if (backupAt === undefined) return null;
+  // Without power, a guest writes no more.
+  const isOff = has(during[0] ?? last.before, 'off', last.before.copies?.[guest]?.node);
+  return [[last.from - backupAt, (isOff ? last.from : told.at) - backupAt]];
+}
+
+/** Each downtime, data loss and waiting time is the lab's, and a failover's report states its loss. */
+export function* figures(trace: Trace): Found {
+  for (const told of notifications(trace)) {
+    const subjects = guestsIn(told.items.map(({ subject }) => subject).join());
+    const all = sectionsOf(told).flatMap((section) => figuresIn(section, subjects));
+    for (const { kind, ms, guests } of all) {
+      const ranges = guests.map((guest) => rangesOf(trace, told, kind, guest));
+      // Days are rounded to hours.
+      const slackMs = Math.max(SLACK_MS, ms / 40);
+      const fits = (own: (typeof ranges)[number]): boolean =>
+        own?.some(([least, most]) => ms >= least - slackMs && ms <= most + slackMs) ?? true;
+      if (ranges.length > 0 && !ranges.some(fits))
+        yield [told.at, `the ${kind} of ${guests.join(', ')} is not ${Math.round(ms / 1000)} s`];
+    }
+    const hasFailedOver = told.items.some(
+      ({ condition, subject }) =>
+        condition === 'failover-done' && rangesOf(trace, told, 'loss', subject ?? '') !== null,
+    );
+    if (hasFailedOver && !told.items.some(isAlarm) && !all.some(({ kind }) => kind === 'loss'))
+      yield [told.at, 'the data loss is not stated'];
+  }
+}
