@@ -57,9 +57,7 @@ export function figuresIn({ headline, lines }: Section, others: readonly string[
       const match = new RegExp(FIGURES[kind].source + DURATION).exec(line);
       if (match === null) return [];
       const titled = /\d more/.test(headline) ? [] : guestsIn(headline);
-      const guests = [guestsIn(line.slice(0, match.index)), titled].find(
-        ({ length }) => length > 0,
-      );
+      const guests = [guestsIn(line.slice(0, match.index)), titled].find(({ length }) => length > 0);
       return { kind, ms: msOf(match[1] ?? ''), guests: guests ?? others };
     }),
   );

@@ -2,7 +2,7 @@
 
 import { MINUTE_MS } from '../../../../lib/util/units.ts';
 import { ONE_POLL, SERVICE, TWO_POLLS } from '../default-setup/home.ts';
-import { ABSENT, between, has, isSteady, type Trace } from './trace.ts';
+import { ABSENT, between, has, type Trace, type Truth } from './trace.ts';
 
 /** A watchdog's proof needs three minutes of polls without a gap. */
 const PROOF_MS = 5 * MINUTE_MS;
@@ -16,18 +16,29 @@ interface Moment {
   readonly isWorking: boolean;
 }
 
-/** The service's command in this minute; null: it does not run. */
-export function serviceAt(trace: Trace, { at, quietMs, hasWatchdogs, isWorking }: Moment): string | null {
-  const lately = (ms: number) => between(trace, at - ms, at);
+export interface Pace {
+  /** The command that the timer starts in this minute; null: none. */
+  readonly service: string | null;
+  /** Default: all hosts. */
+  readonly soleHost?: string | undefined;
+}
+
+export function paceAt(trace: Trace, { at, quietMs, hasWatchdogs, isWorking }: Moment): Pace {
+  // Polls overlap only at the real rate, and a late one does harm when something has just changed.
+  if (quietMs < MINUTE_MS) return { service: SERVICE };
+  const lately = (ms: number): Truth[] => between(trace, at - ms, at);
   const now = trace.truths.at(-1) ?? { at, troubles: [] };
+  const minute = Math.floor(at / MINUTE_MS);
+  const fit = trace.nodes.filter((node) => !has(now, `${ABSENT} silent timer disk record`, node));
+  // Two hosts can take turns. Of three, one would be reported as stopped.
+  const soleHost = fit.length === 2 && isWorking ? fit[minute % 2] : undefined;
   const awaitsProof = trace.nodes.some(
     (node) => has(now, ABSENT, node) && lately(PROOF_MS).some((truth) => !has(truth, ABSENT, node)),
   );
-  // Polls overlap only at the real rate, and a late one does harm when something has just changed.
-  if (quietMs < MINUTE_MS || (hasWatchdogs && awaitsProof)) return SERVICE;
-  const isCalm = isWorking && !has(now, ABSENT) && quietMs >= 3 * MINUTE_MS && isSteady(lately(MINUTE_MS));
-  const everyMinutes = !isCalm ? 1 : has(now, 'down') ? 2 : 5;
-  if (Math.floor(at / MINUTE_MS) % everyMinutes !== 0) return null;
+  if (hasWatchdogs && awaitsProof) return { service: SERVICE };
   // Without an interval, the watchdogs would be reported as useless.
-  return hasWatchdogs ? TWO_POLLS : ONE_POLL;
+  const service = hasWatchdogs ? TWO_POLLS : ONE_POLL;
+  if (has(now, ABSENT)) return { service, soleHost };
+  const isCalm = isWorking && quietMs >= 2 * MINUTE_MS;
+  return { service: !isCalm || minute % (has(now, 'down') ? 4 : 8) === 0 ? service : null };
 }

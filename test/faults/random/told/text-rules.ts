@@ -131,7 +131,8 @@ function rangesOf(
   if (kind === 'predicted wait') {
     const answer = trace.deeds.find(({ toldAt, step }) => toldAt === told.at && step.kind === 'fail-over');
     const truths = between(trace, told.at, last.to);
-    const isUndisturbed = last.to < Infinity && (answer?.at ?? 0) < told.at + 5 * MINUTE_MS && isOnlyOutage(truths);
+    const isUndisturbed =
+      last.to < Infinity && (answer?.at ?? 0) < told.at + 5 * MINUTE_MS && isOnlyOutage(truths);
     return answer === undefined || !isUndisturbed
       ? null
       : [[(last.to - answer.at) / 1.5, (last.to - answer.at) * 1.5]];
