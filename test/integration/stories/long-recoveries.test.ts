@@ -127,7 +127,7 @@ for (const [what, begin, end, hosts] of [
     'no faults',
     undefined,
   ],
-  ['the quorum is lost', 'corosync of pve3 cut', 'corosync of pve3 mended', 'pve2'],
+  ['the quorum is lost', 'cut pve3', 'mend pve3', 'pve2'],
 ] as const)
   test(`no queued guest is dropped or parked if ${what} for 70 s`, async (t) => {
     const play = await outage(t, { minutes: 4, hosts });
