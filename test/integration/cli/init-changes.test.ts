@@ -48,8 +48,10 @@ test('one plan adds a node with its own storage, and a new guest', async (t) => 
     'api PUT /access/acl path=/mapping roles=PVEMappingUser users=proxwarden@pve delete=1',
     `api POST /nodes/pve1/lxc vmid=103 ostemplate=${stage.backup(101, 1)} restore=1 storage=local-lvm unique=1 hostname=wiki`,
     'wait 30s',
-    ...joining('pve4'),
+    'always /GET .*103.config/ answers 500 timeout',
   );
+  assert.equal((await run('init', null)).code, 1, 'an unread guest may be a difference');
+  await steps('no faults', ...joining('pve4'));
   const granted = await acl();
   const keepsPrivileges = [/Grant them/, 'no'] as const;
   assert.equal((await run('init', [keepsPrivileges, [/Make these/, 'no']])).code, 0);
@@ -73,9 +75,11 @@ test('one plan adds a node with its own storage, and a new guest', async (t) => 
   assert.deepEqual(texts(), after, 'the copy of web is no new guest');
 });
 
-test('--yes installs nothing on a new node, and adds no node that the owner has removed', async (t) => {
+test('--yes follows an address, installs nothing, and adds no node that the owner has removed', async (t) => {
   const { run, steps, nodes, inventory, file } = await afterSetup(t);
   editInventory([
+    // The former address of pve2.
+    { file, path: ['api', 'endpoints', 0], set: 'https://10.0.0.99:8006' },
     { file, path: ['nodes', 'pve3'], unset: true },
     ...['web', 'db'].map((name) => ({ file, path: ['guests', name, 'nodes'], remove: 'pve3' })),
   ]);
@@ -84,6 +88,10 @@ test('--yes installs nothing on a new node, and adds no node that the owner has 
   const { clusters, guests } = inventory();
   assert.deepEqual(Object.keys(clusters['home']?.nodes ?? {}).toSorted(), ['pve1', 'pve2', 'pve4']);
   assert.deepEqual(guests['web']?.nodes.map(({ node }) => node).toSorted(), ['pve1', 'pve2', 'pve4']);
+  assert.deepEqual(
+    clusters['home']?.endpoints.toSorted(),
+    [11, 12, 13, 14].map((n) => `https://10.0.0.${n}:8006`),
+  );
   assert.equal(nodes.installations, 1);
 });
 

@@ -55,7 +55,7 @@ export async function asRealNodes(t: TestContext, stage: Stage): Promise<RealNod
   });
   t.mock.method(COMMANDS['install'] ?? assert.fail(), 'load', () => Promise.resolve(install));
 
-  const pinAt = (url: string): string => pins.get(stage.labs.nodeAt(new URL(url).hostname)) ?? '';
+  const pinAt = (url: string): string => pins.get(lab.addresses.get(new URL(url).hostname) ?? '') ?? '';
   const withIdentity = (runtime: Runtime): Runtime => ({
     ...runtime,
     certificate: async (url, options) => ({
