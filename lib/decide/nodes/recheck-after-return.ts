@@ -21,3 +21,8 @@ export function recheckTime(
   const settledAt = Math.max(0, ...times);
   return settledAt > ahead.at ? settledAt : null;
 }
+
+/** Whether the alert with this key is about a missing node, and one has returned since the daily check. */
+export function isEndedByReturn(key: string, state: Pick<State, 'ahead' | 'returned'>): boolean {
+  return (key === 'ahead quorum' || key === 'ahead inconclusive') && recheckTime(state, Infinity) !== null;
+}

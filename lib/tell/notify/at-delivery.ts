@@ -1,6 +1,7 @@
 /** Compares queued alerts with the present, so that a late message is true when it arrives. Pure. */
 
 import { decisionEntry, isQueued, stoppingGate } from '../../decide/gate.ts';
+import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';
@@ -136,7 +137,7 @@ function refresh(notice: Notice, { state }: Progress): Notice | null {
     return guest?.verdict?.kind === 'healthy' && !guest.down ? null : notice;
   }
   const need = getOwn(state.needs, key);
-  if (need === undefined || need.since > notice.at) return null;
+  if (need === undefined || need.since > notice.at || isEndedByReturn(key, state)) return null;
   // A guest's entry is also dormant after one failed read.
   if (need.dormant === true) return need.container === null ? null : notice;
   const { title, text, next, remedies, parts, about } = need;

@@ -153,7 +153,15 @@ function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice 
   return {
     ...createNotice(at, urgent ? 'needs-person' : topic, urgency, container, subject, text),
     ...splitOffStep({ text, next: more?.next }),
+    ...(more?.about?.guests === undefined
+      ? {}
+      : { claims: claimsOfMove(more.about.kind, more.about.guests) }),
   };
+}
+
+function claimsOfMove(kind: string, guests: readonly string[]): NonNullable<Notice['claims']> {
+  const condition = kind === 'failover-started' ? kind : 'failover-cancelled';
+  return guests.map((subject) => ({ condition, subject, state: 'event' }));
 }
 
 /** For a text that contains its step, as the terminal shows it. A message has the step on a line of its own. */

@@ -1,6 +1,6 @@
 /** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
 
-import { recheckTime } from '../../decide/nodes/recheck-after-return.ts';
+import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { conditionOf, kindOf } from '../../model/conditions.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Claim, Item } from '../../model/items.ts';
@@ -63,10 +63,7 @@ export function requiredActions(
     // `doctor` has seen the repair.
     if (kindOf(key) === 'ahead' && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
       return true;
-    // A node has returned since the daily check found it missing.
-    if (key === 'ahead quorum' || key === 'ahead inconclusive')
-      return recheckTime({ ahead, returned }, Infinity) !== null;
-    return key === 'sight' && moved.length > 0;
+    return isEndedByReturn(key, { ahead, returned }) || (key === 'sight' && moved.length > 0);
   };
   const others = Object.entries(needs).flatMap(
     ([
@@ -96,10 +93,11 @@ export function requiredActions(
   );
 }
 
-/** The titles of the sent alerts that still require action. */
+/** The titles of the sent alerts that are known to still require action. */
 export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
   const sent = Object.entries(state.needs).filter(
-    ([, { toldAt, dormant }]) => toldAt !== null && dormant !== true,
+    ([key, { toldAt, dormant, isUnknown }]) =>
+      toldAt !== null && dormant !== true && (isUnknown !== true || kindOf(key) !== 'ahead'),
   );
   const elsewhere = sent.flatMap(([key, { title, next }]) =>
     conditionOf(key)?.inStatus === 'own-line' && next !== undefined && !hasBeenLifted(state, key)

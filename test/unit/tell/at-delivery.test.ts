@@ -82,6 +82,15 @@ test('a quorum that has returned does not end the outage of a guest', () => {
   );
 });
 
+test('the daily check does not ask for a node that has returned since', () => {
+  const alert = { key: 'ahead quorum', container: null, action: undefined } as const;
+  const needs = { [alert.key]: { ...CONTENT, container: null, since: NOW, toldAt: NOW } };
+  const ahead = { at: NOW, found: [{ key: 'quorum', title: '', text: '' }] };
+  const stateAfter = (at: number): unknown =>
+    deliver(play({ alert }), { needs, ahead, returned: { [PLACE]: { at } } })[0]?.claims?.[0]?.state;
+  assert.deepEqual([NOW - 600_000, LATER].map(stateAfter), ['present', 'past']);
+});
+
 test('events and all-clears are delivered unchanged', () => {
   const queued = [
     createNotice(NOW, 'needs-person', 'urgent', null, 'cannot delete CT 101', ''),
