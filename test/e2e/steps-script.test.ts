@@ -1,11 +1,11 @@
 /** Runs the scripts as an owner does: with npm in a clone, and a copy of the zx script with only the built program. */
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { COMMAND, openStage, proxwarden, told, type Ran } from './stage.ts';
 
 test('the example script restores a backup of a healthy guest, and recovers a failed one', async (t) => {
@@ -43,13 +43,8 @@ test('npm runs each of the six scripts in a clone', async (t) => {
     assert.ok(manifest.includes(`"${name}": "node dist/proxwarden.js ${name}"`), name);
   const { folder } = await openStage(t, { speed: 20 });
   const places = ['--inventory', join(folder, 'inventory'), '--state', join(folder, 'state')];
-  const { stdout } = await promisify(execFile)('npm', [
-    'run',
-    '--no-update-notifier',
-    'check',
-    '--',
-    'db',
-    ...places,
-  ]);
-  assert.match(stdout, /^db +protect +healthy/m);
+  const npm = spawn('npm', ['run', '--no-update-notifier', 'check', '--', 'db', ...places], {
+    timeout: 60_000,
+  });
+  assert.match(await text(npm.stdout), /^db +protect +healthy/m);
 });
