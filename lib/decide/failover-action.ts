@@ -7,6 +7,7 @@ import type { FailoverAction } from '../model/decision.ts';
 import type { Target } from '../model/inventory/inventory.ts';
 import { listed } from '../util/text.ts';
 import { createdAtByHostClock } from './backups/clocks.ts';
+import { copyDestination } from './backups/keepers.ts';
 import type { Candidate } from './candidates.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import { copyName } from './copies/names.ts';
@@ -32,12 +33,14 @@ export function actionOf(
   const { guest, request } = input;
   const { search, alternatives, epoch } = destination;
   const stopped = sourceAlive ? sourceStoppedBy(input, view, current) : undefined;
+  // Only the first target receives such a backup.
+  const isCopied = copyDestination(guest, view, data.storage ?? '', target.node) !== undefined;
   return {
     container: guest.name,
     mode: request?.mode ?? 'automatic',
     from: current,
     target,
-    alternatives: alternatives.slice(0, guest.failover.maxAttempts - 1),
+    alternatives: isCopied ? [] : alternatives.slice(0, guest.failover.maxAttempts - 1),
     ...(config?.startup === undefined ? {} : { startup: config.startup }),
     ...(search.former === undefined ? {} : { former: search.former }),
     ...settingsOfAction(search, target),

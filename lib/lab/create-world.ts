@@ -18,6 +18,7 @@ import { ConfigLocks } from './guests/config-locks.ts';
 import { Guests } from './guests/guests.ts';
 import { lockFile } from './guests/kind.ts';
 import { followHosts } from './hosted.ts';
+import { Copying } from './storage/copying.ts';
 import { runScheduler } from './storage/scheduler.ts';
 import { expireLocksAtBoot, expireLocksLater, releaseLocks } from './storage/snapshot-locks.ts';
 import { Storages } from './storage/storage.ts';
@@ -55,6 +56,9 @@ export function createWorld(options: LabOptions): World {
     get databases() {
       return databases;
     },
+    get copying() {
+      return copying;
+    },
     backlog: [],
     get statd() {
       return statd;
@@ -68,6 +72,8 @@ export function createWorld(options: LabOptions): World {
   const statd = new Statd(world);
   const watchdog = new Watchdog(world);
   const databases = new Databases(world);
+  const copying = new Copying(world);
+  world.storages.partialBytes = (storage, node) => copying.partialBytes(storage, node);
   populate(world);
   for (const { name, ip } of spec.nodes) world.lan.set(ip, world.nodes.get(name));
   world.storages.onRemoval = (disk, node) => recordDestruction(world, disk, node);
@@ -88,6 +94,7 @@ export function createWorld(options: LabOptions): World {
     world.tasks.killNode(node);
     expireLocksLater(world, node);
     vzdumpJobs(world).nodeLost(node);
+    copying.nodeLost(node);
     world.locks.nodeLost(node);
     guests.nodeLost(node);
   };

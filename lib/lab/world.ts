@@ -12,6 +12,7 @@ import type { Attached } from './guests/attached.ts';
 import type { ConfigLocks } from './guests/config-locks.ts';
 import type { Guests } from './guests/guests.ts';
 import type { WorldSpec } from './spec.ts';
+import type { Copying } from './storage/copying.ts';
 import type { Storages } from './storage/storage.ts';
 import type { Tasks } from './tasks.ts';
 
@@ -25,6 +26,7 @@ export interface World {
   readonly nodes: Nodes;
   readonly lan: Lan;
   readonly storages: Storages;
+  readonly copying: Copying;
   readonly tasks: Tasks;
   readonly guests: Guests;
   /** The config locks of VMs. */

@@ -17,6 +17,7 @@ const RULES = {
   down: { item: 'guest-down', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   again: { item: 'flapping', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   'stopped-by-hand': { item: 'stopped-manually', subject: 'guest', inStatus: 'own-line', seenIn: 'state' },
+  uncopied: { item: 'backup-not-copied', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   jobs: { item: 'jobs', subject: 'guest', inStatus: 'own-line', seenIn: 'state' },
 
   // Nodes and clusters.

@@ -127,6 +127,8 @@ export const ResourceDemand = z.object({
   backups: z.string(),
   /** The size of the backup, or of the last one if it is yet to be created. Absent: not known. */
   bytes: z.number().optional(),
+  /** The fresh backup is then copied to this storage of the target; absent: the target reads it where it is. */
+  copy: z.object({ storage: z.string(), bytesPerSecond: z.number() }).optional(),
   /** The mapping of each PCI device that the copy uses exclusively, such as `/mapping/pci/gpu`. Absent: none. */
   devices: z.array(z.string()).optional(),
 });

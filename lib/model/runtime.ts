@@ -127,6 +127,22 @@ export type InGuestProbe =
   /** A plugin that is installed on the node, too. */
   | { readonly how: 'exec'; readonly path: string; readonly args: readonly string[] };
 
+/** An archive that a node pulls from another node of its cluster. */
+export interface ArchiveCopy {
+  readonly source: { readonly node: string; readonly host: string; readonly directory: string };
+  readonly directory: string;
+  /** The archive's file name, its size, and the notes that the new file gets. */
+  readonly name: string;
+  readonly bytes: number;
+  readonly notes: string;
+  readonly bytesPerSecond: number;
+  /** The copy ends if less than this is free, or if no data arrives for that long. */
+  readonly reserveBytes: number;
+  readonly stallSeconds: number;
+  /** Something waits for this copy, so it ends one that runs in the background. */
+  readonly isUrgent: boolean;
+}
+
 /** A command for a root shell on a node. Paths without a leading slash are below /etc/pve. */
 export type ShellCommand =
   /** A `pct` command that may take long. `args`: the arguments of `pct`; `paths` must exist on the node. */
@@ -207,6 +223,12 @@ export type ShellCommand =
     }
   /** Removes that network once the virtual machine is stopped. */
   | { readonly kind: 'forget-vm'; readonly vmid: number }
+  /** Starts the copy in the background, and prints `started`, `present` or `busy`. One copy runs per directory. */
+  | ({ readonly kind: 'copy-archive' } & ArchiveCopy)
+  /** Deletes the leftovers of an interrupted copy; shell/copy-archive.ts parses the output. */
+  | { readonly kind: 'read-copying'; readonly directory: string }
+  /** Read-only: tests whether this node can pull files from that one. */
+  | { readonly kind: 'check-copying'; readonly source: Omit<ArchiveCopy['source'], 'directory'> }
   /** Shuts the node down cleanly, right after it has responded. */
   | { readonly kind: 'power-off' }
   /** Installs or removes the boot hold (cluster/boot-hold.ts). */

@@ -14,6 +14,7 @@ export const STEP_LABELS: ReadonlyMap<string, string> = new Map(
     'backup while it runs': 'back up running source',
     'stop original': 'stop old copy',
     'backup source': 'back up source',
+    'transfer backup': 'copy backup',
     'source stays stopped': 'keep source stopped',
     prove: 'verify source is off',
     retire: 'disable autostart',

@@ -16,6 +16,12 @@ import { ONBOOT_MARK } from '../model/copies/onboot-note.ts';
 import type { ShellCommand } from '../model/runtime.ts';
 import { CHECK_CONTAINER_SCRIPT, askArguments } from './check-container-copy.ts';
 import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './check-vm-copy.ts';
+import {
+  CHECK_COPYING_SCRIPT,
+  COPY_ARCHIVE_SCRIPT,
+  copyArguments,
+  READ_COPYING_SCRIPT,
+} from './copy-archive.ts';
 import { LOOKUP_FUNCTIONS, READ_PATHS_SCRIPT } from './host-paths.ts';
 
 /** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
@@ -372,6 +378,12 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       return call(CHECK_VM_SCRIPT, ...vmCheckArguments(order));
     case 'forget-vm':
       return call(REMOVE_NAMESPACE_SCRIPT, String(order.vmid));
+    case 'copy-archive':
+      return call(COPY_ARCHIVE_SCRIPT, ...copyArguments(order));
+    case 'read-copying':
+      return call(READ_COPYING_SCRIPT, order.directory);
+    case 'check-copying':
+      return call(CHECK_COPYING_SCRIPT, order.source.node, order.source.host);
     case 'power-off':
       return call(POWER_OFF);
     case 'install-hold':

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
 import manifest from '../../package.json' with { type: 'json' };
 import { batch, large } from './batch.ts';
+import { copying } from './copying.ts';
 import { failover } from './failover.ts';
 import { frequent } from './frequent.ts';
 import { isMet, ms, type Bench, type Measure } from './measure.ts';
@@ -17,6 +18,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   'A whole node, 1 GiB per container': { batch, large },
   'Six containers with 120 GB': { sized },
   'Five-minute job, 1 GiB of data': { frequent },
+  'Nodes that keep each other’s backups': { copying },
   'The ProxWarden host': { daily, standbys },
 };
 

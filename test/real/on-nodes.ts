@@ -25,7 +25,13 @@ export async function installDeb(t: Context, hosts: readonly string[]): Promise<
   const { cluster, defer } = t;
   const { directory, log } = t.proxwarden.terminal;
   const $ = sh({
-    env: { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '', DPKG_DEB_COMPRESSOR_LEVEL: '0' },
+    env: {
+      PATH: process.env['PATH'] ?? '',
+      HOME: process.env['HOME'] ?? '',
+      DPKG_DEB_COMPRESSOR_LEVEL: '0',
+      // The suite's machine then needs no git.
+      SOURCE_DATE_EPOCH: String(Math.floor(Date.now() / 1000)),
+    },
     timeoutMs: 600_000,
   });
   const built = await $`sh ${resolve('scripts/package/deb.sh')} ${directory}`;

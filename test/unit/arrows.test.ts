@@ -20,13 +20,14 @@ const FOLDERS = {
 const FEATURES: Readonly<Record<string, readonly string[]>> = {
   drill: [],
   standby: ['drill'],
+  keeper: [],
   doctor: ['standby'],
   // A rehearsal starts only if doctor predicts that it can succeed.
   rehearsal: ['drill', 'doctor'],
   report: ['doctor'],
   phone: [],
   sync: [],
-  setup: ['doctor', 'phone', 'sync'],
+  setup: ['doctor', 'keeper', 'phone', 'sync'],
 };
 
 /** Combines what the features add to check-and-failover. Only scripts/ imports it. */

@@ -1,5 +1,6 @@
 /** Checks that a running guest's backup would be accepted, before the guest is stopped to be backed up and moved. */
 
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import {
@@ -9,7 +10,9 @@ import {
   rethrowUnlessRequestFailed,
 } from '../../util/errors.ts';
 import { runStep, type OperationContext, quorateApi } from '../operation/steps.ts';
+import { assertMayPull, copyingAdvice } from './copy-archive.ts';
 import { storageOfMove } from './destination.ts';
+import { assertArchiveFits, expectedBytes } from './keeper-space.ts';
 import { withLastBackupAdvice } from './last-backup-advice.ts';
 import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
@@ -27,6 +30,7 @@ export async function ensureBackupPossible(
   const storage = storageOfMove(context.guest, context.op, from);
   if (volid !== null || storage === null) return false;
   await assertStillActive(context, action, storage);
+  await assertCopyPossible(context, action, storage);
   if (await pbsAcceptsBackups(context, from, storage)) return false;
   try {
     await runStep(context, {
@@ -56,5 +60,27 @@ async function assertStillActive(
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     throw new BlockedError(`the plan is out of date: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** For a backup that is copied to the target: both nodes have the space, and the target can reach the source. */
+async function assertCopyPossible(
+  context: OperationContext,
+  { from, target, takes }: FailoverAction,
+  storage: string,
+): Promise<void> {
+  if (takes?.copy === undefined) return;
+  const own = { node: from.node, storage };
+  try {
+    const bytes = await expectedBytes(context, own, from.vmid);
+    await assertArchiveFits(context, own, bytes);
+    await assertArchiveFits(context, { node: target.node, storage: takes.copy.storage }, bytes);
+    await assertMayPull(context, from.node, target.node);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    throw new BlockedError(`${guestLabel(from)} was not stopped: ${messageOf(error)}`, {
+      hint: error.hint ?? copyingAdvice(from.node, target.node),
+      cause: error,
+    });
   }
 }

@@ -97,8 +97,15 @@ export async function recordOwedBackup(
   });
 }
 
-/** The warning for a backup that would be lost with the guest's node. */
-export function localBackupText(guest: ProtectedGuest, { node }: Location, volid: string): string {
+/** The warning for a backup that would be lost with the guest's node; null: it would not, or is about to be copied. */
+export function localBackupText(
+  guest: ProtectedGuest,
+  { node }: Location,
+  { isLocal, keeper }: BackupDestination,
+  volid: string,
+): string | null {
+  if (!isLocal || keeper?.responds === true) return null;
+  if (keeper !== undefined) return `its backup is only on ${node} until ${keeper.node} is back online`;
   const next = hasSeveralStorages(guest)
     ? 'ProxWarden repeats the backup when another storage in backup.storage is reachable'
     : 'add a storage on another machine to backup.storage';

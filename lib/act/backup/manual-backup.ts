@@ -23,6 +23,7 @@ import {
 } from '../operation/manual-operation.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { quorateApi, runStep, type Step } from '../operation/steps.ts';
+import { transferStep } from './copy-archive.ts';
 import { findDestinations } from './destination.ts';
 import { createBackup, resolveBackupMode } from './vzdump.ts';
 
@@ -74,12 +75,15 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
     },
   );
   let volid = '';
+  const copying: Step[] = [];
   const step: Step = {
     name: 'backup',
     run: async (c, record) => {
       const begun = runtime.clock.now();
       const made = await createBackup(c, record, { ...at, purpose: 'by hand' });
       volid = made.volid;
+      if (made.keeper?.responds === true)
+        copying.push(transferStep({ volid, from: at.node, to: made.keeper }));
       if (made.risk !== null)
         c.reporter.report({ kind: 'note', level: 'warn', container: guest.name, text: made.risk });
       return `${made.volid}, ${formatSize(made.size)} in ${formatDuration(runtime.clock.now() - begun)}`;
@@ -87,10 +91,16 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
   };
   try {
     await runStep(own, step);
+    for (const next of copying) await runStep(own, next);
   } catch (error) {
     if (context.signal?.aborted !== true) {
       rethrowIfResumable(error, context.signal);
       endManualOperation(own, 'failed', messageOf(error));
+      throw error;
+    }
+    // The backup exists, and its copying continues without this process.
+    if (copying.length > 0) {
+      endManualOperation(own, 'done', volid);
       throw error;
     }
     if (guest.backup.mode === 'stop') leaveToNextRun(own);

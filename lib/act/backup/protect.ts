@@ -12,7 +12,7 @@ import type { PveApi } from '../../pve/api.ts';
 import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { setProtection } from '../operation/read-back.ts';
 import { SnapshotLockedError } from '../operation/snapshot-lock.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { quorateApi, type OperationContext, nodeResponds } from '../operation/steps.ts';
 
 /** Protects the chosen backup against pruning while it is in use, and remembers whether we set the protection. */
 export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<StepNote> {
@@ -92,8 +92,15 @@ export async function removeBackupProtection(context: OperationContext): Promise
   );
   if (unprotectedCopy) return warning(`${op.data.volid} stays protected until the copy has been backed up`);
   // After a rolled-back move the target may be offline, but the source's node can reach the backup that it created.
-  const { cluster, node } =
-    phaseOf(op) === 'rolling-back' && op.action?.sourceAlive === true ? op.action.from : target;
+  const source = phaseOf(op) === 'rolling-back' && op.action?.sourceAlive === true ? op.action.from : null;
+  const isOnlyOnTarget = op.action?.takes?.copy !== undefined;
+  // A later run removes the protection (release.ts).
+  if (isOnlyOnTarget && !(await nodeResponds(context, target)))
+    return {
+      note: `${target.node} does not respond, so the backup stays protected for now`,
+      result: 'skipped',
+    };
+  const { cluster, node } = source === null || isOnlyOnTarget ? target : source;
   const api = await quorateApi(context, cluster);
   const volid = volidInCluster(guest, cluster, op.data.volid);
   const storage = storageOf(volid);

@@ -31,7 +31,7 @@ export function planPrune(
 }
 
 /** The backups that running operations are restoring from or have just created. */
-function volidsInUse(running: readonly Operation[]): Set<string> {
+export function volidsInUse(running: readonly Operation[]): Set<string> {
   return new Set(running.flatMap((op) => [op.data.volid, op.action?.volid]).filter((volid) => volid != null));
 }
 
@@ -41,6 +41,7 @@ export async function pruneNow(
   guest: ProtectedGuest,
   found: GuestBackups,
   entries: readonly PruneEntry[],
+  reason = 'requested manually',
 ): Promise<RemovalResult> {
   const volids = entries
     .filter((e) => e.remove)
@@ -49,7 +50,7 @@ export async function pruneNow(
   if (volids.length === 0) return { removed: [], failures: [] };
   const result = await removeEach(context, guest, {
     kind: 'prune',
-    reason: 'requested manually',
+    reason,
     what: `remove ${volids.length} of ${entries.length} backups from ${[...new Set(volids.map(storageOf))].join(' and ')}`,
     verb: 'remove',
     each: volids.map((volid) => ({

@@ -5,6 +5,7 @@
 
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
+import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { isRecoveredAndBackedUp } from '../../decide/backups/pre-outage.ts';
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
@@ -54,8 +55,12 @@ export async function releaseBackups(context: ActContext, isHeld: (name: string)
     if (chosen === null || isEarlier === true) continue;
     await refreshKeptArchives(context, guest, current);
     await releasePreOutageBackups(context, guest.name, chosen);
-    for (const volid of stillProtectedBackups(operations, guest.name))
-      if (archiveOf(volid) !== archiveOf(chosen.volid)) await release(context, guest, current, volid);
+    const owners = nodeStoragesOf(guest, observation.clusters[current.cluster]);
+    for (const volid of stillProtectedBackups(operations, guest.name)) {
+      const { node } = owners.find(({ storage }) => storage === storageOf(volid)) ?? current;
+      if (archiveOf(volid) !== archiveOf(chosen.volid))
+        await release(context, guest, { ...current, node }, volid);
+    }
   }
 }
 

@@ -16,6 +16,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { isBackupBusyError } from './backup-queue.ts';
 import { findDestinations, localBackupText, recordOwedBackup, storageOfMove } from './destination.ts';
+import { assertLeavesReserve } from './keeper-space.ts';
 import { mayUseMetadataMode, pbsAcceptsBackups } from './pbs-write-check.ts';
 
 export interface BackupRequest {
@@ -33,7 +34,7 @@ export interface BackupRequest {
   readonly archive?: { readonly storage: string; readonly notes: string };
 }
 
-export interface CreatedBackup {
+export interface CreatedBackup extends Pick<BackupDestination, 'keeper'> {
   readonly volid: string;
   readonly at: number;
   readonly size: number;
@@ -61,8 +62,9 @@ export async function createBackup(
   for (let to = first; ;) {
     try {
       const made = await dumpTo(context, record, what, to.storage);
-      await recordOwedBackup(context, guest, what, to.isLocal ? 'local' : null);
-      return { ...made, risk: to.isLocal ? localBackupText(guest, what, made.volid) : null };
+      const { keeper } = to;
+      await recordOwedBackup(context, guest, what, to.isLocal && keeper === undefined ? 'local' : null);
+      return { ...made, ...(keeper && { keeper }), risk: localBackupText(guest, what, to, made.volid) };
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       const next = spares.shift();
@@ -101,6 +103,7 @@ async function dumpTo(
 ): Promise<Omit<CreatedBackup, 'risk'>> {
   const { guest, op, signal } = context;
   const { cluster, node, vmid } = what;
+  if (record.task === null) await assertLeavesReserve(context, { node, storage }, vmid);
   const mode = what.mode ?? (await chooseAndReportMode(context, what, storage));
   // In this case vzdump itself stops the guest.
   if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what, storage);

@@ -22,6 +22,7 @@ import type { StepNote } from '../../model/step-note.ts';
 import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
 import { waitForBackupSlot } from '../backup/backup-queue.ts';
+import { moveTransferSteps } from '../backup/copy-archive.ts';
 import { asAttempt, isAbandoned, recordAttempt } from '../copy/abandoned.ts';
 import { finalSteps, runFinalSteps } from '../copy/final-steps.ts';
 import { driverOf } from '../copy/source-drivers.ts';
@@ -104,6 +105,7 @@ function preparationSteps(
       when: sourceAlive && action.volid === null,
       run: (c, r) => backUpSource(c, r, action),
     },
+    ...moveTransferSteps(action),
     { ...prove, when: !sourceAlive && !sameVmid },
     { name: 'protect backup', run: (c) => driverOf(plannedSource(action)).hold(c, action) },
     { name: 'retire', when: sourceAlive || !sameVmid, run: (c) => retire(c, action) },

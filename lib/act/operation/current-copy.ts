@@ -3,6 +3,7 @@
 import { chooseBackup, summarizeRejections } from '../../decide/backups/choose.ts';
 import { unlistedBackupsText } from '../../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
+import { storageOfNode } from '../../decide/backups/keepers.ts';
 import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { whyOtherGuest, type Subject } from '../../decide/copies/identity.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
@@ -114,7 +115,10 @@ export function usableBackup(
   },
 ): BackupView {
   const { name } = guest;
-  const { chosen, rejected } = chooseBackup(observation.backups, {
+  // With `backup.copy`, no other node can read the storage of the guest's own node.
+  const own = storageOfNode(guest, observation.clusters[current.cluster], current.node);
+  const backups = observation.backups.filter(({ storage }) => storage !== own || named !== undefined);
+  const { chosen, rejected } = chooseBackup(backups, {
     guest,
     current,
     macs: knownMacs(guest, current, observation, state.read().containers[name]),

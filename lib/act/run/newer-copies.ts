@@ -4,6 +4,7 @@
  */
 
 import { macMismatch } from '../../decide/backups/identity.ts';
+import { storageOfNode } from '../../decide/backups/keepers.ts';
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyOfClaim } from '../../decide/copies/find-copies.ts';
@@ -42,7 +43,13 @@ export async function recordNewerCopies(context: ActContext, nodes: TwoNodes): P
   const api = apis.get(cluster);
   if (api === undefined || !(await useOwnEndpoint(context, api, node))) return null;
   const guests = Object.values(inventory.guests).filter((g) => g.cluster === cluster && g.mode === 'protect');
-  const storages = [...new Set(guests.flatMap((guest) => backupStoragesIn(guest, cluster)))];
+  const copied = guests.filter(({ backup }) => backup.copy !== undefined);
+  const views =
+    copied.length === 0 ? [] : ((await orUnknown(api.resources({ signal }), signal))?.storages ?? []);
+  const ofOther = copied.map((guest) => storageOfNode(guest, { cluster, storages: views }, nodes.other));
+  const storages = [...new Set(guests.flatMap((guest) => backupStoragesIn(guest, cluster)))].filter(
+    (storage) => !ofOther.includes(storage),
+  );
   const lists = await Promise.all(
     storages.map((storage) => orUnknown(api.backups(node, storage, { signal }), signal)),
   );

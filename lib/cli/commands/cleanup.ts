@@ -24,6 +24,7 @@ import {
   type GuestCleanup,
   type Selection,
 } from '../cleanup/guest-cleanup.ts';
+import { leftArchiveLines } from '../cleanup/left-archives.ts';
 import type { Invocation } from '../command.ts';
 import { requireGuest } from '../select-guests.ts';
 import { withSession, type Session } from '../session.ts';
@@ -71,6 +72,7 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
       for (const { execute } of due) await execute().catch(collect);
     }
     for (const { handleBackups } of cleanups) await handleBackups().catch(collect);
+    if (!args.json) for (const line of await leftArchiveLines(session)) printOut(io, line);
     if (!args.dryRun)
       await checkJobCoverage(
         session,

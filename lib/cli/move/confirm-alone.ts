@@ -76,8 +76,10 @@ export async function confirmAlone(
     const doubt = `${node} has rebooted, and cannot know whether ${other} has had quorum alone meanwhile`;
     if (asker === null)
       throw new BlockedError(doubt, { hint: `power on ${other}, or run \`${command}\` at a terminal` });
+    const isCopied = Object.values(inventory.guests).some(({ backup }) => backup.copy !== undefined);
+    const blind = isCopied ? ` No backup can show that, because the newer ones would be on ${other}.` : '';
     say(
-      `${doubt}. If it has, guests would start here with old data. Guests that only kept running on ${other}, without quorum, do not count.`,
+      `${doubt}.${blind} If it has, guests would start here with old data. Guests that only kept running on ${other}, without quorum, do not count.`,
     );
     if (
       await asker.confirm(

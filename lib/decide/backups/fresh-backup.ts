@@ -15,11 +15,9 @@ import { formatSize } from '../../util/units.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
 import { knownMacs } from './identity.ts';
+import { GROWTH_FACTOR } from './keepers.ts';
 import { backupAtRiskOfPruning } from './pre-outage.ts';
 import { storagesForMove } from './storages.ts';
-
-/** A guest may grow by this factor between two backups. */
-const GROWTH_FACTOR = 1.2;
 
 /**
  * The `backup` gate of a failover from an online source, and the storage for its backup: the best one that passes the
@@ -36,7 +34,10 @@ export function planFreshBackup(
     gate: freshBackupGate(view, guest, storage, current, observation.backups, record),
   });
   const [first = ''] = backupStoragesIn(guest, current.cluster);
-  if (!hasSeveralStorages(guest)) return planFor(first);
+  if (!hasSeveralStorages(guest)) {
+    const unshared = unsharedStorageGate(view, first, current, targets);
+    return unshared === null ? planFor(first) : { storage: first, gate: unshared };
+  }
   const macs = knownMacs(guest, current, observation, record);
   const plans = storagesForMove(guest, current, targets, observation, macs).map(planFor);
   const gate = fail(
@@ -45,6 +46,22 @@ export function planFreshBackup(
     `compare backup.storage with \`pvesm status\` on ${current.node}, and run \`proxwarden doctor\``,
   );
   return plans.find((plan) => plan.gate.ok) ?? plans[0] ?? { gate, storage: first };
+}
+
+/** Within a cluster, such a storage has other content on each node, even with the same ID. */
+function unsharedStorageGate(
+  view: ClusterView,
+  id: string,
+  current: Copy,
+  targets: readonly Target[],
+): Gate | null {
+  const isLocal = view.storages.some((s) => s.node === current.node && s.storage === id && !s.shared);
+  if (!isLocal || targets.some(({ cluster }) => cluster !== current.cluster)) return null;
+  return fail(
+    'backup',
+    `storage ${id} is not shared, so no other node could restore a fresh backup from it`,
+    `run \`proxwarden init\` on a node to let the nodes keep each other's backups; if all nodes mount the same share there, run \`pvesm set ${id} --shared 1\` instead`,
+  );
 }
 
 /** Prevents stopping the source for a backup to the storage `id` that must fail. */

@@ -151,13 +151,14 @@ export function jobsCovering(copy: Pick<Copy, 'vmid' | 'node'>, jobs: readonly B
   );
 }
 
-/** Whether a job of that cluster writes to a storage in which a failover of the guest looks. */
+/** Whether a job of that cluster writes to a storage in which a failover of the guest looks, or from which its backups are copied. */
 export function writesToBackupStorage(
   { storage }: BackupJob,
   guest: ProtectedGuest,
   cluster: string,
 ): boolean {
-  return storage !== null && backupStoragesIn(guest, cluster).includes(storage);
+  const isCopied = cluster === guest.cluster && storage === guest.backup.copy?.from;
+  return isCopied || (storage !== null && backupStoragesIn(guest, cluster).includes(storage));
 }
 
 /** States that jobs back up the copy, but only to storages that no failover reads; null: that is not the case. */

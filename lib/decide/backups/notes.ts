@@ -30,3 +30,15 @@ export function parseBackupNotes(notes: string): Pick<BackupNotes, 'container' |
     ) ?? [];
   return container === undefined || epoch === undefined ? null : { container, epoch: Number(epoch) };
 }
+
+const COPIED_MARK = /\(copied from [\w.-]+ by ProxWarden\)$/;
+
+/** The notes that mark an archive as one that ProxWarden may delete. Those of our own backups already do. */
+export function notesOfCopiedArchive(notes: string, node: string): string {
+  const line = firstLineWithoutMark(notes).trim();
+  return isCopiedOrOwn(line) ? line : `${line} (copied from ${node} by ProxWarden)`.trim();
+}
+
+export function isCopiedOrOwn(notes: string): boolean {
+  return parseBackupNotes(notes) !== null || COPIED_MARK.test(firstLineWithoutMark(notes).trimEnd());
+}

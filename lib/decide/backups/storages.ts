@@ -14,6 +14,7 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import { listed } from '../../util/text.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { macMismatch } from './identity.ts';
+import { copyDestination, storageOfNode, keeperOf, type NodeStorage } from './keepers.ts';
 
 type Seen = Pick<Observation, 'clusters' | 'backups' | 'unlisted'>;
 type Location = Pick<Copy, 'cluster' | 'node' | 'vmid'>;
@@ -22,6 +23,8 @@ export interface BackupDestination {
   readonly storage: string;
   /** The storage fails together with the guest's node. */
   readonly isLocal: boolean;
+  /** With `backup.copy`, for the node's own storage: where the backup is copied to, and whether that node responds. */
+  readonly keeper?: NodeStorage & { readonly responds: boolean };
 }
 
 /**
@@ -34,14 +37,22 @@ export function backupDestinations(
   seen: Seen,
   macs: readonly string[],
 ): BackupDestination[] {
+  const view = seen.clusters[copy.cluster];
+  const keeper = keeperOf(guest, view, copy.node);
+  const copying = (storage: string): Pick<BackupDestination, 'keeper'> =>
+    keeper !== null && storage === storageOfNode(guest, view, copy.node)
+      ? { keeper: { ...keeper, responds: apiResponds(view, keeper.node) } }
+      : {};
   return backupStoragesIn(guest, copy.cluster)
     .flatMap((storage) => {
       const here = activeStorage(seen, copy, storage);
       return here?.content.includes('backup') !== true || isGroupOfAnother(guest, copy, storage, seen, macs)
         ? []
-        : [{ storage, isLocal: !here.shared || here.host === nodeKey(copy) }];
+        : [{ storage, isLocal: !here.shared || here.host === nodeKey(copy), ...copying(storage) }];
     })
-    .toSorted((a, b) => Number(a.isLocal) - Number(b.isLocal));
+    .toSorted(
+      (a, b) => Number(a.isLocal) - Number(b.isLocal) || Number('keeper' in b) - Number('keeper' in a),
+    );
 }
 
 /** Whether a guest with the same vmid in another cluster is backed up there. Proxmox VE would prune them as one. */
@@ -80,7 +91,7 @@ export function isUnlisted({ unlisted = [] }: Seen, cluster: string, storage: st
   return unlisted.some((entry) => entry.cluster === cluster && entry.storage === storage);
 }
 
-/** The storages for the backup that moves a running copy, best first. One of `targets` must be able to read it. */
+/** The storages for the backup that moves a running copy, best first. One of `targets` must be able to read it, or to copy it. */
 export function storagesForMove(
   guest: ProtectedGuest,
   copy: Location,
@@ -96,8 +107,16 @@ export function storagesForMove(
       return there !== undefined && (there.shared || activeStorage(seen, copy, storage)?.shared === true);
     }),
   );
+  const view = seen.clusters[copy.cluster];
+  const copied = all.filter((storage) =>
+    targets.some(
+      ({ cluster, node }) =>
+        cluster === copy.cluster && copyDestination(guest, view, storage, node) !== undefined,
+    ),
+  );
+  const usable = [...readable, ...copied];
   // Without a usable target, the placement reports what each one lacks.
-  return readable.length > 0 ? readable : all.filter((id) => activeStorage(seen, copy, id)?.shared === true);
+  return usable.length > 0 ? usable : all.filter((id) => activeStorage(seen, copy, id)?.shared === true);
 }
 
 function storageOnTarget(
@@ -143,8 +162,11 @@ export function unreachableStorages(guest: ProtectedGuest, copy: Location, seen:
       seen.backups.some((b) => b.cluster === cluster && b.storage === storage && b.vmid === copy.vmid)
     );
   };
+  // With `backup.copy`, the storage on the copy's node is expected to fail with it. Only what was copied counts.
+  const own = storageOfNode(guest, seen.clusters[copy.cluster], copy.node);
   return backupStoragesIn(guest, copy.cluster).filter(
     (storage) =>
+      storage !== own &&
       !clustersOf(guest, undefined).some((name) => isListedIn(name, storageInCluster(guest, name, storage))),
   );
 }

@@ -6,6 +6,7 @@ import { archiveOf } from '../../model/cluster/volid.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { copyDestination } from '../backups/keepers.ts';
 import { clustersOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { nodeInMaintenance } from '../suspensions.ts';
 import { antiAffinityConflict } from './anti-affinity.ts';
@@ -259,7 +260,8 @@ function backupOrVmidBlocker(
   }: PlacementInput,
 ): Blocker | null {
   const view = observation.clusters[cluster];
-  const storage = storageInCluster(guest, cluster, backup?.storage ?? backupStorage);
+  const written = storageInCluster(guest, cluster, backup?.storage ?? backupStorage);
+  const storage = (backup === null ? copyDestination(guest, view, written, node) : undefined) ?? written;
   if (view?.storages.some((s) => s.node === node && s.storage === storage && s.active) !== true)
     return blocker(`the backup storage ${storage} is not available on this node`, 'backup-storage');
   const archive = backup === null ? null : archiveOf(backup.volid);

@@ -6,6 +6,7 @@ import type { StorageView } from '../../model/cluster/storage.ts';
 import type { ResourceDemand } from '../../model/decision.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
+import { copyDestination } from '../backups/keepers.ts';
 import { diskLayout, type DiskLayout } from './disk-layout.ts';
 import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
@@ -45,6 +46,7 @@ export function resourceDemandOf(input: PlacementInput, { cluster, node }: Targe
       current.cluster,
       input.backup?.storage ?? input.backupStorage ?? guest.backup.storage,
     ),
+    ...copyingOf(input, { cluster, node }),
   };
 }
 
@@ -55,6 +57,16 @@ function backupBytesOf(input: PlacementInput): number | null {
     .filter((b) => b.cluster === current.cluster && b.vmid === current.vmid && b.unfinished === null)
     .toSorted((a, b) => b.at - a.at);
   return last?.size ?? restoreContentOf(input).rootUsed;
+}
+
+function copyingOf(
+  { guest, observation, backup, backupStorage }: PlacementInput,
+  { cluster, node }: Target,
+): Pick<ResourceDemand, 'copy'> {
+  const { copy } = guest.backup;
+  if (copy === undefined || backup !== null || backupStorage === undefined) return {};
+  const storage = copyDestination(guest, observation.clusters[cluster], backupStorage, node);
+  return storage === undefined ? {} : { copy: { storage, bytesPerSecond: copy.bytesPerSecond } };
 }
 
 export function layoutOn(input: PlacementInput, target: Target): DiskLayout {

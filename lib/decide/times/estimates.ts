@@ -35,7 +35,7 @@ export interface ArchiveTask {
 
 /** The time from the start of a failover until the guest has recovered. */
 export interface RecoveryEstimate {
-  /** Includes the backup of an online source. 0: a standby is started. */
+  /** Includes the backup of an online source, and its copying. 0: a standby is started. */
   readonly restoreMs: number;
   /** The time until the guest passes its checks or, if that has never been observed for any guest, until it runs. */
   readonly answerMs: number;
@@ -146,9 +146,10 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
     const restoreMs = task({ ...work, verb: 'restore', node: target.node }) ?? 0;
     const dumpMs =
       sourceAlive && volid === null ? (task({ ...work, verb: 'dump', node: from.node }) ?? 0) : 0;
+    const copyMs = takes?.copy === undefined ? 0 : ((bytes ?? 0) / takes.copy.bytesPerSecond) * 1000;
     const archive = ownVmid?.archive;
     return {
-      restoreMs: dumpMs + restoreMs,
+      restoreMs: dumpMs + copyMs + restoreMs,
       // The original is about as large as its copy.
       archiveMs: archive === undefined ? 0 : dumpMs + (archive.testOn === null ? 0 : restoreMs),
       isMeasured: bytes !== null && samples.restore().some((s) => predicts(s, bytes)),

@@ -1,6 +1,6 @@
 /** Resolves the `backup` and `failover` sections of one guest. */
 
-import { DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { DEFAULT_COPY, DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { DEFAULT_VERIFY_MS } from '../../model/inventory/verify-limit.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import type { YamlPath } from '../problems.ts';
@@ -33,6 +33,37 @@ export function resolveBackup(entry: GuestEntry, shared: GuestResolveContext): P
     mode: get((s) => s.backup?.mode) ?? 'auto',
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     keep: get((s) => s.backup?.keep) ?? null,
+    ...resolveCopy(entry, storages, shared),
+  };
+}
+
+/** A guest with a single storage of its own, such as a NAS, does not inherit the copying. */
+function resolveCopy(
+  { cluster, layers, get }: GuestEntry,
+  storages: readonly string[],
+  { context, clusters }: GuestResolveContext,
+): Pick<ProtectedGuest['backup'], 'copy'> {
+  const position = layers.findIndex(({ settings }) => settings.backup?.copy !== undefined);
+  const layer = layers[position];
+  if (layer === undefined || storages.length === 0) return {};
+  const report = (problem: string, fix: string): void =>
+    context.report.add(layer.part, [...layer.path, 'backup', 'copy'], problem, fix);
+  const from = get((s) => s.backup?.copy?.from) ?? DEFAULT_COPY.from;
+  const main = clusters.mainFiles.get(cluster);
+  if (storages.length === 1) {
+    if (layers.slice(0, position).some(({ settings }) => settings.backup?.storage !== undefined)) return {};
+    report('needs a separate storage for each node', 'list them in backup.storage, or run `proxwarden init`');
+  } else if (storages.includes(from))
+    report(`copies from ${from}, which is also in backup.storage`, `remove ${from} from backup.storage`);
+  if (main !== undefined && main.input.shell?.kind !== 'local')
+    report('needs ProxWarden on the nodes, with shell: local', 'run `proxwarden init --all-nodes` on a node');
+  const keep = get((s) => s.backup?.copy?.keep) ?? DEFAULT_COPY.keep;
+  return {
+    copy: {
+      from,
+      keep,
+      bytesPerSecond: get((s) => s.backup?.copy?.bandwidth) ?? DEFAULT_COPY.bytesPerSecond,
+    },
   };
 }
 

@@ -6,13 +6,6 @@ import * as f from './fields.ts';
 
 const TIME_WINDOW = /^(\d\d):(\d\d)-(\d\d):(\d\d)$/;
 
-const SIZE = /^([1-9]\d{0,5}) ?(MiB|GiB|TiB)$/;
-
-const size = f.text(SIZE, 'a size in MiB, GiB or TiB', '200GiB').transform((text) => {
-  const [, amount, unit = ''] = SIZE.exec(text) ?? [];
-  return Number(amount) * 1024 ** (2 + ['MiB', 'GiB', 'TiB'].indexOf(unit));
-});
-
 const drill = f
   .strict({
     every: f
@@ -56,7 +49,7 @@ const standby = f.strict({
       'How far the standby may be behind the newest backup and still be started. A failover then loses up to this much more data. Default 0s.',
     )
     .meta({ written: ['1h'] }),
-  maxDailyWrites: size
+  maxDailyWrites: f.size
     .optional()
     .describe(
       'How much the automatic refreshes of this standby may write in a day. Each one restores the whole guest. Default: 50GiB, or one refresh if that is more.',

@@ -185,3 +185,11 @@ export const guestName = nameSchema(
 /** The id of a storage, with Proxmox VE's rules. */
 export const storageName = nameSchema(/^[a-zA-Z][a-zA-Z0-9_.-]*[a-zA-Z0-9]$/, 'a storage ID', 'local-lvm');
 export const vmid = count(100, 999_999_999);
+
+const SIZE = /^([1-9]\d{0,5}) ?(MiB|GiB|TiB)$/;
+
+/** Bytes. */
+export const size = text(SIZE, 'a size in MiB, GiB or TiB', '200GiB').transform((given) => {
+  const [, amount, unit = ''] = SIZE.exec(given) ?? [];
+  return Number(amount) * 1024 ** (2 + ['MiB', 'GiB', 'TiB'].indexOf(unit));
+});

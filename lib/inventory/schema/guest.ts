@@ -104,6 +104,22 @@ const backup = f.strict({
       'Retention for `proxwarden backup prune`, which only removes backups that ProxWarden created. Default: keep all.',
     )
     .meta({ written: [3, { last: 3, daily: 7, weekly: 4 }] }),
+  copy: f
+    .strict({
+      from: f.storageName
+        .optional()
+        .describe('The storage to which your backup jobs write on each node. Default local.')
+        .meta({ written: ['local'] }),
+      keep: f.count(1, 100).optional().describe('Number of archives that the other node keeps. Default 2.'),
+      bandwidth: f.size
+        .optional()
+        .describe('Limit per second. At most half of the link’s speed is used. Default 50MiB.')
+        .meta({ written: ['50MiB'] }),
+    })
+    .optional()
+    .describe(
+      'Copies the newest backup to another node. Needs shell: local, and in backup.storage a directory for each node that only that node has.',
+    ),
 });
 
 const FAILOVER_DESCRIPTION = 'Failover settings.';

@@ -173,6 +173,23 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
   'PUT /pools': `
     allow-move:bool comment:str delete:bool poolid!:pve-poolid storage:pve-storage-id-list vms:pve-vmid-list`,
   'DELETE /pools/{poolid}': 'poolid!:pve-poolid',
+  'POST /storage': `
+    authsupported:str base:pve-volume-id blocksize:str bwlimit:props comstar_hg:str comstar_tg:str
+    content:pve-storage-content-list content-dirs:pve-dir-override-list create-base-path:bool
+    create-subdirs:bool data-pool:str datastore:str disable:bool domain:str<256 encryption-key:str
+    export:pve-storage-path fingerprint:str format:enum(raw|qcow2|subvol|vmdk) fs-name:pve-configid
+    fuse:bool is_mountpoint:str iscsiprovider:str keyring:str krbd:bool lio_tpg:str master-pubkey:str
+    max-protected-backups:int(-1,) mkdir:bool monhost:pve-storage-portal-dns-list
+    mountpoint:pve-storage-path namespace:str nocow:bool nodes:pve-node-list nowritecache:bool
+    options:pve-storage-options password:str<256 path:pve-storage-path pool:str port:int(1,65535)
+    portal:pve-storage-portal-dns preallocation:enum(off|metadata|falloc|full) prune-backups:prune-backups
+    saferemove:bool saferemove-stepsize:enum(1|2|4|8|16|32) saferemove_throughput:str
+    server:pve-storage-server share:str shared:bool skip-cert-verification:bool
+    smbversion:enum(default|2.0|2.1|3|3.0|3.11) snapshot-as-volume-chain:bool sparse:bool
+    storage!:pve-storage-id subdir:pve-storage-path tagged_only:bool target:str
+    thinpool:pve-storage-vgname
+    type!:enum(btrfs|cephfs|cifs|dir|esxi|iscsi|iscsidirect|lvm|lvmthin|nfs|pbs|rbd|zfs|zfspool)
+    username:str vgname:pve-storage-vgname zfs-base-path:pve-storage-path`,
   'GET /cluster/backup': '',
   'POST /cluster/backup': `${JOB} id:pve-configid`,
   'PUT /cluster/backup/{id}': `${JOB} delete:pve-configid-list id!:str<50`,

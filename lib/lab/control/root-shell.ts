@@ -3,7 +3,7 @@
  * real node.
  */
 
-import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
+import type { InGuestProbe, ShellCommand, ShellResult, ArchiveCopy } from '../../model/runtime.ts';
 import { systemClock, type Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
 import { LabUnreachable, type LabControl } from '../types.ts';
@@ -117,6 +117,13 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
         addresses: second.split(' ').map((pair) => pair.split('/')[0] ?? ''),
         ask: questionOf(args.slice(4)),
       };
+    case 'copy-archive':
+      // The first two arguments are scripts.
+      return { kind, ...archiveCopyOf(args.slice(2)) };
+    case 'read-copying':
+      return { kind, directory: first };
+    case 'check-copying':
+      return { kind, source: { node: first, host: second } };
     case 'ask-boot':
     case 'disarm':
     case 'list-onboot':
@@ -128,6 +135,22 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
     default:
       return null;
   }
+}
+
+function archiveCopyOf(args: readonly string[]): ArchiveCopy {
+  const [node = '', host = '', from = '', directory = '', name = '', bytes, notes = '', ...limits] = args;
+  const [kib, reserve, stall, priority] = limits;
+  return {
+    source: { node, host, directory: from },
+    directory,
+    name,
+    bytes: Number(bytes),
+    notes,
+    bytesPerSecond: Number(kib) * 1024,
+    reserveBytes: Number(reserve),
+    stallSeconds: Number(stall),
+    isUrgent: priority === 'urgent',
+  };
 }
 
 function questionOf([how, ...rest]: readonly string[]): InGuestProbe {

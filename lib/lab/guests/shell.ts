@@ -68,6 +68,12 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return unlock(world, node, order);
     case 'discard-restore':
       return discardRestore(world, node, order);
+    case 'copy-archive':
+      return world.copying.start(node, order);
+    case 'read-copying':
+      return world.copying.read(node, order.directory);
+    case 'check-copying':
+      return world.copying.check(node, order.source.node);
     case 'power-off':
       shutdownNode(world, node, { reboot: false, by: 'hand' });
       return ended(0);
@@ -102,20 +108,23 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
       if (world.attached.pools.get(order.vmid) === DRILL_POOL) world.attached.pools.delete(order.vmid);
       return ended(0);
-    case 'stop-orphan': {
-      const { vmid } = order;
-      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      const owner = cfs.find(vmid);
-      if (owner === node)
-        return refuse(`${nameOfGuest(world, vmid)} has its config on ${node}, so it is not an orphan`);
-      if (owner === null)
-        return refuse(`no node has a config for ${nameOfGuest(world, vmid)}, so it may be the only copy`);
-      const program = guests.kindOf(vmid) === 'lxc' ? 'lxc-stop' : 'kill';
-      if (guests.copy(node, vmid) === undefined) return ended(2, `${program}: ${vmid}: it is not running`);
-      guests.ended(node, vmid, program === 'kill' ? 'ended by SIGTERM' : 'ended by lxc-stop -k');
-      return ended(0);
-    }
+    case 'stop-orphan':
+      return stopOrphan(world, node, order);
   }
+}
+
+function stopOrphan(world: World, node: string, { vmid }: Order<'stop-orphan'>): QuickResult {
+  const { cfs, guests, nodes } = world;
+  if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
+  const owner = cfs.find(vmid);
+  if (owner === node)
+    return refuse(`${nameOfGuest(world, vmid)} has its config on ${node}, so it is not an orphan`);
+  if (owner === null)
+    return refuse(`no node has a config for ${nameOfGuest(world, vmid)}, so it may be the only copy`);
+  const program = guests.kindOf(vmid) === 'lxc' ? 'lxc-stop' : 'kill';
+  if (guests.copy(node, vmid) === undefined) return ended(2, `${program}: ${vmid}: it is not running`);
+  guests.ended(node, vmid, program === 'kill' ? 'ended by SIGTERM' : 'ended by lxc-stop -k');
+  return ended(0);
 }
 
 function greet({ nodes }: World, node: string): QuickResult {

@@ -120,6 +120,10 @@ export class Storages {
   /** The deleted volumes with writes that existed nowhere else, and the user who deleted each. */
   readonly destroyed: { readonly disk: Disk; readonly writes: readonly Write[]; readonly by: string }[] = [];
   onRemoval: (disk: Disk, node: string) => void = () => undefined;
+  /** For copies between nodes. `broken`: they cannot log in to each other. `stuck`: they can, but no data arrives. */
+  copyLink: 'well' | 'broken' | 'stuck' = 'well';
+  /** The size of the files that a storage does not list. */
+  partialBytes: (storage: string, node: string) => number = () => 0;
   #archives: Archive[] = [];
 
   constructor(core: Core, spec: WorldSpec, shelves: SharedArchives) {
@@ -282,7 +286,19 @@ export class Storages {
     return this.#demanded(storage, node, when) > totalOf(storage);
   }
 
+  /** A directory below that of another storage is on the same file system. */
   #demanded(storage: StorageSpec, node: string, when: 'now' | 'when written'): number {
+    const isInside = (inner: StorageSpec, outer: StorageSpec): boolean =>
+      !isShared(inner) && !isShared(outer) && inner.path.startsWith(`${outer.path}/`);
+    return this.on(node)
+      .filter((other) => other.id !== storage.id && (isInside(other, storage) || isInside(storage, other)))
+      .reduce(
+        (sum, other) => sum + this.#contentBytes(other, node, when),
+        4 * MIB + this.#contentBytes(storage, node, when),
+      );
+  }
+
+  #contentBytes(storage: StorageSpec, node: string, when: 'now' | 'when written'): number {
     const taken = (disk: Disk): number =>
       isThick(storage, disk.volid)
         ? disk.sizeMiB
@@ -293,7 +309,7 @@ export class Storages {
     const disks = this.disks.filter(here).reduce((sum, disk) => sum + taken(disk) * MIB, 0);
     const archives = this.archives.filter(here);
     const backups = isPbs(storage) ? sharedSize(archives) : archives.reduce((sum, { size }) => sum + size, 0);
-    return Math.round(4 * MIB + disks + backups);
+    return Math.round(disks + backups + this.partialBytes(storage.id, node));
   }
 
   /** The node that a volume on this storage belongs to, seen from `node`; null if the storage is shared. */

@@ -8,6 +8,9 @@ import type { MonitorEndpoint, SecretRef, Hook, Tls } from './references.ts';
 /** The default of `backup.maxAge`. */
 export const DEFAULT_MAX_AGE_MS = DAY_MS;
 
+/** The defaults of `backup.copy`. The rate is about half of a gigabit link. */
+export const DEFAULT_COPY = { from: 'local', keep: 2, bytesPerSecond: 50 * 1024 ** 2 } as const;
+
 export type { Tls };
 
 /** The login to a cluster's API: an API token (`user@realm!name=secret`), or a user (`user@realm`). */
@@ -185,6 +188,10 @@ export interface ProtectedGuest {
     readonly mode: 'auto' | 'snapshot' | 'suspend' | 'stop';
     /** The backups that `backup prune` keeps; null: it removes nothing. */
     readonly keep: RetentionPolicy | null;
+    /** The nodes keep each other's backups. `from`: the storage to which jobs write on each node. */
+    readonly copy?:
+      | { readonly from: string; readonly keep: number; readonly bytesPerSecond: number }
+      | undefined;
   };
   readonly failover: {
     readonly auto: boolean;

@@ -12,6 +12,7 @@ import { Replica } from '../cluster/replication.ts';
 import { OffSince } from '../cluster/two-node.ts';
 import type { Attempts } from '../copies/abandoned-copy.ts';
 import { Confirmation } from './confirmation.ts';
+import { KeeperRecord } from './copying.ts';
 import { Need } from './need.ts';
 import { NetworkPosition } from './network-position.ts';
 import { OwnNode } from './own-node.ts';
@@ -119,6 +120,8 @@ export const StoredState = z.object({
   frequentJobs: z.record(z.string(), z.number()).optional(),
   /** When a run last listed the backups of those jobs. */
   backupsListedAt: z.number().optional(),
+  /** By `cluster/storage`, for `backup.copy`. */
+  keepers: z.record(z.string(), KeeperRecord).optional(),
   /** By canary: when its UPS last reported that it is on battery. */
   batteries: z.record(z.string(), z.number()).optional(),
   /**

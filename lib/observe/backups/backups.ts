@@ -214,7 +214,8 @@ export async function listBackupsViaNodes(
 export function nodesWithStorage(view: ClusterView, storage: string): { nodes: string[]; others: string[] } {
   const nodes: string[] = [];
   const others: string[] = [];
-  for (const { name, online } of view.nodes) {
+  // Proxmox VE lists the nodes in random order.
+  for (const { name, online } of view.nodes.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     const storageView = view.storages.find((s) => s.node === name && s.storage === storage);
     if (!online || !apiResponds(view, name)) others.push(`${name} does not respond`);
     else if (storageView === undefined) others.push(`not configured for ${name}`);

@@ -18,7 +18,7 @@ import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/back
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { groupBy } from '../../util/lists.ts';
 import type { ObserveInput } from '../input.ts';
-import { readBackupStorage } from './backups.ts';
+import { readBackupStorage, nodesWithStorage } from './backups.ts';
 import { withFailedStorages, withStorageHosts } from './storage-hosts.ts';
 
 /**
@@ -94,13 +94,16 @@ async function withListings(
     const clusters = new Set([current?.cluster ?? guest.cluster, ...clustersOf(guest, undefined)]);
     const vmids = current === null ? [] : vmidsOf(current);
     return [...clusters].flatMap((cluster) =>
-      backupStoragesIn(guest, cluster).map((storage) => ({ ...subject, cluster, storage, vmids })),
+      backupStoragesIn(guest, cluster).map((storage) => {
+        const through = listingNode(observation, { cluster, storage }, current);
+        return { ...subject, cluster, storage, vmids, through };
+      }),
     );
   });
   const lists = await Promise.all(
-    [...groupBy(uses, ({ cluster, storage }) => `${cluster}/${storage}`).values()].map(
+    [...groupBy(uses, ({ cluster, storage, through }) => `${cluster}/${storage}/${through}`).values()].map(
       async (users): Promise<Listing[]> => {
-        const { cluster = '', storage = '' } = users[0] ?? {};
+        const { cluster = '', storage = '', through } = users[0] ?? {};
         const view = observation.clusters[cluster];
         const api = apis.get(cluster);
         if (view === undefined || api === undefined || view.via === null) return [];
@@ -127,6 +130,7 @@ async function withListings(
           state,
           // The other storages are likely to have much older backups, so this one gets its full time.
           hasAlternatives: hasAlternatives && !isFrequentStorage(storage),
+          through,
           signal,
         });
         const reading: Reading = {
@@ -138,6 +142,18 @@ async function withListings(
     ),
   );
   return withFailedStorages(lists.flat().reduce(withListing, observation));
+}
+
+/** A storage that is not shared has other content on each node. A copy's backups are on its own, if that responds. */
+function listingNode(
+  { clusters }: Observation,
+  { cluster, storage }: Pick<Listing, 'cluster' | 'storage'>,
+  current: Copy | null,
+): string | undefined {
+  const view = clusters[cluster];
+  const local = view?.storages.filter((s) => s.storage === storage && !s.shared) ?? [];
+  if (view === undefined || local.length < 2 || current?.cluster !== cluster) return undefined;
+  return nodesWithStorage(view, storage).nodes.find((node) => node === current.node);
 }
 
 function withListing(

@@ -64,6 +64,8 @@ export interface Accounts {
   /** Removes a guest from a pool. Needs Pool.Allocate on the pool. */
   leavePool(pool: string, vmid: number, options?: CallOptions): Promise<void>;
   removePool(pool: string, options?: CallOptions): Promise<void>;
+  /** `params`: by their API names. Needs Datastore.Allocate on `/storage`. */
+  addStorage(params: Readonly<Record<string, string>>, options?: CallOptions): Promise<void>;
   /** Creates or changes a backup job. Needs Sys.Modify on `/`, and Datastore.Allocate on its storage. */
   setBackupJob(change: JobChange, options?: CallOptions): Promise<void>;
 }
@@ -201,6 +203,8 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
       ),
     removePool: (pool, options) =>
       send(call('DELETE', `removing the pool ${pool}`, path('pools', pool)), options),
+    addStorage: (params, options) =>
+      send(call('POST', `creating the storage ${params['storage'] ?? ''}`, '/storage', params), options),
     setBackupJob: ({ id, isNew, params }, options) =>
       send(
         isNew

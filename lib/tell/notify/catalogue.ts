@@ -64,6 +64,11 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     title: ({ guests }) => `a job in Proxmox VE misses ${guests}`,
     over: ({ guests, n }) => `${guests} ${n('needs', 'need')} no job update`,
   },
+  uncopied: {
+    title: ({ guests }) => `the backup of ${guests} is not copied`,
+    effect: () => 'A failover needs a backup on another node. It would use an older one, or be blocked.',
+    over: ({ guests }) => `the backup of ${guests} is copied`,
+  },
   sight: {
     title: () => 'ProxWarden cannot monitor your guests',
     todo: () => 'run `proxwarden doctor` to find the cause',

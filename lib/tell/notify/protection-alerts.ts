@@ -2,6 +2,7 @@
 
 import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
+import { copyProblemOf } from '../../decide/backups/keepers.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { otherMembers } from '../../model/inventory/mutual.ts';
@@ -52,6 +53,22 @@ export function jobAlerts(
       next: 'update the jobs in Proxmox VE, as the details show',
       parts: [String(coverage.vmid)],
       delayMs: isMoving({ state, running, now }) ? MOVE_WAIT_MS : 0,
+      reminderMs: DAY_MS,
+    };
+  });
+}
+
+/** Alerts for guests whose newest backup does not reach another node. */
+export function copyAlerts({ state }: RunResult, { guests }: Inventory): Alert[] {
+  return Object.values(guests).flatMap((guest) => {
+    const { name } = guest;
+    const problem = copyProblemOf(state, guest);
+    if (problem?.isAlerted !== true) return [];
+    return {
+      key: `uncopied ${name}`,
+      container: name,
+      text: problem.text,
+      next: problem.next,
       reminderMs: DAY_MS,
     };
   });

@@ -11,11 +11,11 @@ export const PHONE = 'ntfy: { url: env:NTFY_URL, confirm: true }';
 /** Carries out scenario steps. A number stands for that many minutes of polls on all nodes. */
 export type Play = ((...steps: (string | number)[]) => Promise<void>) & { readonly stage: Stage };
 
-/** web runs on pve1, and db on pve2. `more`: further lines of the inventory, `backup`: further keys. `votes`: of pve1. */
+/** web runs on pve1, and db on pve2. `more`: further lines of the inventory, `backup`: further keys. `votes`: of pve1. `world`: what differs. */
 export async function clusterOf(
   t: TestContext,
   size: number,
-  { to = MAIL, more = '', backup = '', twoNode = false, votes = 1 } = {},
+  { to = MAIL, more = '', backup = '', storage = 'nas', twoNode = false, votes = 1, world: own = {} } = {},
 ): Promise<Play> {
   const nodes = ['pve1', 'pve2', 'pve3'].slice(0, size);
   const world = WorldFile.parse({
@@ -28,6 +28,7 @@ export async function clusterOf(
     ],
     backups: [101, 102].map((vmid) => ({ vmid, age: '1h' })),
     jobs: [{ id: 'nightly', storage: 'nas' }],
+    ...own,
   });
   const inventory = `
 cluster: home
@@ -40,7 +41,7 @@ canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes: { ${nodes.map((node) => `${node}: { fence: [manual] }`).join(', ')} }
 defaults:
   nodes: [${nodes.join(', ')}]
-  backup: { storage: nas, maxAge: 48h${backup} }
+  backup: { storage: ${storage}, maxAge: 48h${backup} }
   failover: { restoreStorage: local }
 guests:
   web: { vmid: 101, checks: [http: 'http://10.0.0.101/'] }

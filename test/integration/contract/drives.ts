@@ -67,6 +67,7 @@ export const DRIVES: {
     (api) => api.accounts.removeRole('ProxWarden'),
     (api) => api.accounts.removeToken('proxwarden@pve', 'cli'),
     (api) => api.accounts.removeUser('proxwarden@pve'),
+    (api) => api.accounts.addStorage({ storage: 'own', type: 'dir', path: '/mnt/own', nodes: 'pve1' }),
     (api) => api.accounts.removePool('proxwarden-drill'),
     (api) => api.accounts.setBackupJob({ id: 'nightly', isNew: false, params: { vmid: '101,102' } }),
     (api) => api.accounts.setBackupJob({ id: 'proxwarden', isNew: true, params: NEW_JOB }),

@@ -22,6 +22,7 @@ const ITEMS: Readonly<Record<string, Check>> = {
   'pve-node': (value) => NODE.test(value),
   'pve-vmid': (value) => VMID.test(value),
   'pve-storage-id': (value) => STORAGE_ID.test(value),
+  'pve-storage-path': (value) => /^\/[^;()]+/.test(value),
   'pve-storage-content': (value) => CONTENT.includes(value),
   'pve-configid': (value) => CONFIG_ID.test(value),
   'pve-tag': (value) => TAG.test(value),

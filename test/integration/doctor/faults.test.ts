@@ -88,6 +88,8 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
       'instance-none',
       'instance-silent',
       'inventory-differs',
+      // This needs ProxWarden on the nodes: see the scenario keeper-no-space.
+      'backup-not-copied',
       ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),
     ]);
     assert.deepEqual(

@@ -108,6 +108,8 @@ export class Rules {
     const [, volid] = /^DELETE .*\/content\/([^?]+)/.exec(call) ?? [];
     if (volid !== undefined && /^backup prune|^cleanup .*--backups/.test(runner.command))
       this.pruned(decodeURIComponent(volid));
+    else if (volid !== undefined && this.#isSurplusCopy(decodeURIComponent(volid)))
+      this.pruned(decodeURIComponent(volid));
     // A node that fails at this very moment is no violation.
     if (
       at?.power === 'on' &&
@@ -223,6 +225,18 @@ export class Rules {
           forced === undefined ? status.network === 'up' && service.up && isReached : forced !== 'nothing';
         if (answers) this.#break(`5: ${node} was powered off although ${copy.hostname} on it responds`);
       }
+  }
+
+  /** With `backup.copy`, ProxWarden deletes its own archives if the nodes' storages have another that is as new. */
+  #isSurplusCopy(volid: string): boolean {
+    const all = this.#labs.all
+      .flatMap((lab) => lab.storages.archives)
+      .filter((a) => a.storage.startsWith('proxwarden-'));
+    const own = all.find((archive) => archive.volid === volid);
+    if (own?.notes.includes('ProxWarden') !== true) return false;
+    return all.some(
+      (other) => other !== own && other.content.identity === own.content.identity && other.at >= own.at,
+    );
   }
 
   /** A backup was removed by Proxmox's own retention or by an operator's command. */

@@ -24,6 +24,7 @@ import {
   spoilChunk,
   verify,
 } from './cluster-steps.ts';
+import { expectArchives, expectPartialFile, setCopyLink } from './copy-steps.ts';
 import { expectation } from './expect.ts';
 import { readInventory } from './inventory.ts';
 import { LINK_SENTENCES } from './link-steps.ts';
@@ -120,6 +121,9 @@ const sentences: readonly Sentence[] = [
     shown: true,
   },
   { pattern: /^(fill|drain) (\S+?)(?: on (\S+))?$/, act: room, shown: true },
+  { pattern: /^copying (broken|stuck|well)$/, act: setCopyLink, shown: true },
+  { pattern: /^expect (\d+) archives(?: of (\d+))? on (\S+)$/, act: expectArchives },
+  { pattern: /^expect (a|no) partial file on (\S+) of (\S+)$/, act: expectPartialFile },
   { pattern: /^(unmount|mount) ([\w/-]+)(?: (?:from|on) (\S+))?$/, act: reach },
   { pattern: /^server ([\w-]+) (.+)$/, act: (s, storage, how) => s.lab.storages.servers.set(storage, how) },
   {

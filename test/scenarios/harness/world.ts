@@ -122,6 +122,8 @@ const Storage = z.strictObject({
   content: z.array(z.string()),
   shared: z.boolean().default(false),
   separate: z.boolean().optional(),
+  /** Below the path of another storage, both share one file system. */
+  path: z.string().optional(),
   nodes: z.array(z.string()).optional(),
   export: z.string().optional(),
   /** The address of its server. If a guest or a node has it, the storage fails with that. */
@@ -234,7 +236,7 @@ export function worldOf(file: ClusterFile & Pick<WorldFile, 'nameServer'>, net =
       ...one,
       ...(name === undefined ? {} : { export: name }),
       ...(server === undefined ? {} : { server }),
-      path: one.shared ? `/mnt/pve/${one.id}` : `/var/lib/${one.id}`,
+      path: one.path ?? (one.shared ? `/mnt/pve/${one.id}` : `/var/lib/${one.id}`),
       ...(nodes === undefined ? {} : { nodes }),
       ...(maxProtected === undefined ? {} : { maxProtected }),
       ...(encryptionKey === undefined ? {} : { encryptionKey }),

@@ -39,3 +39,24 @@ test('an unsupported target stays valid, with a warning', (t) => {
     /dns will not fail over to office\/pve9 because failover.identity: same-vmid is not supported/,
   );
 });
+
+test('the copying needs a storage per node and a local shell, and survives in a journal', (t) => {
+  const copyOf = (text: string): unknown => {
+    const { guests } = loadInventory(folder(t, files(text)), { env: {} });
+    return StoredGuest.parse(JSON.parse(JSON.stringify(guests['dns']))).backup.copy;
+  };
+  assert.deepEqual(copyOf('backup: { storage: [a1, a2], copy: { bandwidth: 2MiB } }'), {
+    from: 'local',
+    keep: 2,
+    bytesPerSecond: 2 * 1024 ** 2,
+  });
+  const problemsOf = (backup: string, shell = 'shell: local\n'): string => {
+    const all = files(`backup: { ${backup} }`);
+    return linesIn(
+      folder(t, { ...all, 'a.yaml': all['a.yaml']?.replace('shell: local\n', shell) ?? '' }),
+    ).join('\n');
+  };
+  assert.match(problemsOf('storage: a1, copy: {}'), /separate storage for each node/);
+  assert.match(problemsOf('storage: [a1, local], copy: {}'), /also in backup.storage/);
+  assert.match(problemsOf('storage: [a1, a2], copy: {}', ''), /shell: local/);
+});

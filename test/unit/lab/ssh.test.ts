@@ -15,6 +15,20 @@ import { freeBase, temporaryFolder } from './sockets.ts';
 
 const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, { kind: Kind }> } = {
   pct: { kind: 'pct', paths: ['/mnt/a b'], args: ['restore', '1101', "it's", '', '--description', 'a\nb'] },
+  'copy-archive': {
+    kind: 'copy-archive',
+    source: { node: 'pve1', host: '10.0.0.11', directory: '/var/lib/vz/dump' },
+    directory: '/mnt/a b/dump',
+    name: 'vzdump-lxc-101-2026_11_22-21_00_03.tar.zst',
+    bytes: 5,
+    notes: "it's",
+    bytesPerSecond: 2048,
+    reserveBytes: 7,
+    stallSeconds: 300,
+    isUrgent: true,
+  },
+  'read-copying': { kind: 'read-copying', directory: '/mnt/a b/dump' },
+  'check-copying': { kind: 'check-copying', source: { node: 'pve1', host: '10.0.0.11' } },
   'read-config': { kind: 'read-config', path: 'nodes/pve1/lxc/101.conf' },
   'move-config': { kind: 'move-config', from: 'nodes/pve1/lxc/101.conf', to: 'away/101', sha1: 'abc' },
   'set-onboot': {

@@ -1,5 +1,6 @@
 /** Words the alerts of the daily check: the failovers that would be blocked, and the other failures of `doctor`. Pure. */
 
+import { copyProblemOf } from '../../../decide/backups/keepers.ts';
 import { blockingGate, fail } from '../../../decide/gate.ts';
 import type { Gate } from '../../../model/decision.ts';
 import { ruleOf } from '../../../model/gate-rules.ts';
@@ -46,7 +47,7 @@ interface Obstacle extends Consequence {
 /** Creates one entry per problem, however many guests it affects. `unreachable`: the clusters that do not respond. */
 export function earlyWarnings(
   inventory: Pick<Inventory, 'guests' | 'mutual'>,
-  state: Pick<State, 'containers' | 'recentRuns'>,
+  state: Pick<State, 'containers' | 'recentRuns' | 'keepers'>,
   { consequences, findings }: Pick<Diagnosis, 'consequences' | 'findings'>,
   unreachable: readonly string[] = [],
 ): EarlyWarning[] {
@@ -81,6 +82,9 @@ export function earlyWarnings(
     const backup = findings.find(({ id, name }) => name === container && BACKUP_FINDINGS.includes(id));
     if (backup !== undefined && !obstacles.has('backup'))
       obstacles.set('backup', fail('backup', backup.text, null));
+    // The copying has its own alert, which names the cause.
+    const guest = guests[container];
+    if (guest !== undefined && copyProblemOf(state, guest)?.isAlerted === true) obstacles.delete('backup');
     for (const [key, gate] of obstacles) blocked.push({ ...consequence, key, gate });
   }
   const groups = groupBy(

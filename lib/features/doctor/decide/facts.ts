@@ -298,6 +298,7 @@ export const FINDINGS = {
   'backup-missing': ['fail', 'there is no backup'],
   'backup-old': ['fail', 'the newest backup is older than backup.maxAge'],
   'backup-unusable': ['fail', 'no backup is usable'],
+  'backup-not-copied': ['warn', 'a backup has not been copied to another node'],
   'backup-damaged': ['warn', 'restores from a backup failed partway'],
   'backup-leaves-out': ['fail', 'the node or a backup job excludes paths from backups'],
   'backup-loses-acls': ['note', 'a container’s backups to NFS lose ACLs and file capabilities'],

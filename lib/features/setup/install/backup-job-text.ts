@@ -1,12 +1,12 @@
 /** Describes the plan for a backup job, in lines for a terminal. Pure. */
 
+import { bytesPerRun } from '../../../decide/backups/backup-size.ts';
 import type { StorageDefinition } from '../../../model/cluster/storage.ts';
 import { counted, listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
 import { passthroughDisks } from '../../doctor/decide/backups/passthrough-disks.ts';
 import { retentionText } from '../../doctor/decide/backups/retention.ts';
 import type { PlannedBackupJob, BackupJobFacts, BackupJobPlan } from './backup-job.ts';
-import { bytesPerRun } from './backup-size.ts';
 
 const MAX_LISTED_BACKUPS = 20;
 

@@ -2,6 +2,7 @@
  * Plans the backup job that a cluster lacks: more guests for an existing job that suits them, or else a new one. Pure.
  */
 
+import { bytesPerRun, type SizedGuest } from '../../../decide/backups/backup-size.ts';
 import { extendJob } from '../../../decide/backups/job-coverage.ts';
 import { parseBackupNotes } from '../../../decide/backups/notes.ts';
 import { longestScheduleGap } from '../../../decide/backups/schedule.ts';
@@ -15,10 +16,9 @@ import type {
 } from '../../../model/cluster/storage.ts';
 import type { ProtectedGuest, RetentionPolicy } from '../../../model/inventory/inventory.ts';
 import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/backups/retention.ts';
-import { bytesPerRun, type SizedGuest } from './backup-size.ts';
 
 /** 00:30 avoids both the hour that daylight saving time skips and the usual hours of test restores. */
-const SCHEDULE = '00:30';
+export const JOB_SCHEDULE = '00:30';
 const JOB_NAME = 'proxwarden';
 const EMPTY_POLICY: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 /**
@@ -171,7 +171,7 @@ function candidateJobs(guests: readonly BackupJobGuest[], facts: BackupJobFacts)
   const policies = isPbs ? [ofStorage] : [...(ofStorage === null ? [] : [ofStorage]), ...POLICIES];
   const created = policies.map((keep) => {
     const retention = keep === null ? 'keep-all=1' : keep === ofStorage ? null : retentionText(keep);
-    return job(newJob(vmids, retention, facts), SCHEDULE, keep, keep !== null);
+    return job(newJob(vmids, retention, facts), JOB_SCHEDULE, keep, keep !== null);
   });
   return [...extensions, ...created];
 }
@@ -214,13 +214,13 @@ function newJob(
 ): JobChange {
   const excluded = guests.map(({ vmid }) => vmid).filter((vmid) => !vmids.includes(vmid));
   return {
-    id: freeName(jobs),
+    id: freeJobName(jobs),
     isNew: true,
     params: {
       ...(hasNoEnabledJob(jobs) ? { all: '1' } : { vmid: vmids.join(',') }),
       ...(hasNoEnabledJob(jobs) && excluded.length > 0 ? { exclude: excluded.join(',') } : {}),
       storage: storage.storage,
-      schedule: SCHEDULE,
+      schedule: JOB_SCHEDULE,
       mode: 'snapshot',
       ...(storage.type === 'pbs' ? { 'pbs-change-detection-mode': 'metadata' } : { compress: 'zstd' }),
       ...(retention === null ? {} : { 'prune-backups': retention }),
@@ -230,7 +230,7 @@ function newJob(
   };
 }
 
-function freeName(jobs: readonly BackupJob[]): string {
+export function freeJobName(jobs: readonly BackupJob[]): string {
   for (let n = 1; ; n += 1) {
     const name = n === 1 ? JOB_NAME : `${JOB_NAME}-${n}`;
     if (!jobs.some(({ id }) => id === name)) return name;

@@ -1,12 +1,18 @@
 /** Names the backup jobs and storages of `init` that `uninstall --cluster` keeps, because backups depend on them. */
 
 import { FREQUENT_NAMESPACE, isFrequentStorage } from '../../../model/cluster/frequent-storage.ts';
+import type { StorageDefinition } from '../../../model/cluster/storage.ts';
 import type { PveReads } from '../../../pve/api.ts';
+import { orUnknown } from '../../../util/errors.ts';
+import { counted } from '../../../util/text.ts';
+import { formatSize } from '../../../util/units.ts';
 import { isFrequentJobId } from '../../doctor/decide/backups/frequent-plan.ts';
+import { isKeeperStorage } from '../../keeper/decide/layout.ts';
 import { isCreatedByInit } from './backup-job.ts';
 
 /** Throws PveError. */
-export async function keptBackupsText({ inspect }: PveReads, signal: AbortSignal): Promise<string[]> {
+export async function keptBackupsText(api: PveReads, signal: AbortSignal): Promise<string[]> {
+  const { inspect } = api;
   const [jobs, storages] = await Promise.all([inspect.backupJobs({ signal }), inspect.storages({ signal })]);
   return [
     ...jobs
@@ -21,5 +27,23 @@ export async function keptBackupsText({ inspect }: PveReads, signal: AbortSignal
         ({ storage }) =>
           `The storage ${storage} is kept, because it contains backups. To remove it, run \`pvesm remove ${storage}\` on a node, and delete the namespace ${FREQUENT_NAMESPACE} on the backup server.`,
       ),
+    ...(await Promise.all(
+      storages.filter(isKeeperStorage).map((each) => keeperStorageText(api, each, signal)),
+    )),
   ];
+}
+
+async function keeperStorageText(
+  api: PveReads,
+  { storage, location }: StorageDefinition,
+  signal: AbortSignal,
+): Promise<string> {
+  const node = (await api.resources({ signal })).storages.find((each) => each.storage === storage)?.node;
+  const archives =
+    node === undefined ? undefined : await orUnknown(api.backups(node, storage, { signal }), signal);
+  const content =
+    archives === undefined
+      ? 'its archives, which cannot be listed now'
+      : `${counted(archives.length, 'archive')} (${formatSize(archives.reduce((sum, { size }) => sum + size, 0))})`;
+  return `The storage ${storage} is kept with ${content}, and receives no new copies. To remove it, run \`pvesm remove ${storage}\`, and delete ${location.path ?? 'its directory'} on ${node ?? 'its node'}.`;
 }

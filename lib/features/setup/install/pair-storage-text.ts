@@ -100,25 +100,42 @@ function completeAccess(store: Store, known: Access, members: Members): Instruct
     });
 }
 
-/** The password is generated on the node, and is neither shown nor kept in the shell's history. */
 function newServer(host: Member, client: Member, members: Members): Instruction {
   const id = freeId(`pbs-${host.cluster}`, members);
-  const manager = 'proxmox-backup-manager';
   const [server = '', other = ''] = [host, client].map(({ addresses }) => addresses[0]);
   return {
     text: `${client.cluster} needs a backup storage that survives its failure. On ${host.cluster}, add the package repository of Proxmox Backup Server as its manual describes, and run these commands. Replace ${DATASTORE_PATH} if the system disk is too small.`,
     commands: [
-      'apt install -y proxmox-backup-server </dev/null',
-      `${manager} datastore create ${DATASTORE} ${DATASTORE_PATH} --gc-schedule daily`,
-      `${manager} prune-job create ${DATASTORE} --store ${DATASTORE} --schedule daily --keep-last 3 --keep-daily 7 --keep-weekly 4 --max-depth 0`,
-      'PW=$(openssl rand -hex 24)',
-      'FP=$(openssl x509 -in /etc/proxmox-backup/proxy.pem -noout -fingerprint -sha256 | cut -d= -f2)',
-      `${manager} user create ${SERVER_USER} --password $PW`,
-      `${manager} acl update /datastore/${DATASTORE} DatastorePowerUser --auth-id ${SERVER_USER}`,
-      `ADD="pvesm add pbs ${id} --server ${shellWord(server)} --datastore ${DATASTORE} --username ${SERVER_USER} --password $PW --fingerprint $FP"`,
+      ...serverCommands(id, shellWord(server)),
       `$ADD && echo "$ADD" | ssh ${shellWord(`root@${other}`)} sh`,
     ],
   };
+}
+
+/** The same for the nodes of a cluster, which share their storage entries. */
+export function clusterServerInstruction(): Instruction {
+  return {
+    text: `A backup server on each node needs less space, because it stores only changes. On each node, add the package repository of Proxmox Backup Server as its manual describes, and run these commands with a data disk in place of ${DATASTORE_PATH}. Then follow “Several storages” in docs/backups.md.`,
+    commands: [...serverCommands('pbs-$(hostname -s)', '$(hostname -i | cut -d" " -f1)'), '$ADD'],
+  };
+}
+
+/**
+ * Installs a server, and sets ADD to the command that adds its storage. The password is generated on the node, and is
+ * neither shown nor kept in the shell's history.
+ */
+function serverCommands(id: string, server: string): string[] {
+  const manager = 'proxmox-backup-manager';
+  return [
+    'apt install -y proxmox-backup-server </dev/null',
+    `${manager} datastore create ${DATASTORE} ${DATASTORE_PATH} --gc-schedule daily`,
+    `${manager} prune-job create ${DATASTORE} --store ${DATASTORE} --schedule daily --keep-last 3 --keep-daily 7 --keep-weekly 4 --max-depth 0`,
+    'PW=$(openssl rand -hex 24)',
+    'FP=$(openssl x509 -in /etc/proxmox-backup/proxy.pem -noout -fingerprint -sha256 | cut -d= -f2)',
+    `${manager} user create ${SERVER_USER} --password $PW`,
+    `${manager} acl update /datastore/${DATASTORE} DatastorePowerUser --auth-id ${SERVER_USER}`,
+    `ADD="pvesm add pbs ${id} --server ${server} --datastore ${DATASTORE} --username ${SERVER_USER} --password $PW --fingerprint $FP"`,
+  ];
 }
 
 function freeId(wanted: string, members: Members): string {

@@ -2,7 +2,7 @@ import type { StorageSpec } from '../../spec.ts';
 import { isDirectory, isPbs, isShared, allowsContent } from '../../storage/types.ts';
 import type { World } from '../../world.ts';
 import type { Caller } from '../access/auth.ts';
-import { parameterError } from '../http.ts';
+import { parameterError, ApiError } from '../http.ts';
 import { splitList } from '../params.ts';
 import type { Call, Route } from '../route.ts';
 
@@ -10,12 +10,32 @@ export const READ = ['/storage/{storage}', 'Datastore.Audit', 'Datastore.Allocat
 
 export const storageRoutes: readonly Route[] = [
   { endpoint: 'GET /storage', answer: definitions },
+  { endpoint: 'POST /storage', demands: ['/storage', 'Datastore.Allocate'], answer: create },
   { endpoint: 'GET /nodes/{node}/storage', answer: list },
   { endpoint: 'GET /nodes/{node}/storage/{storage}/status', demands: READ, answer: status },
 ];
 
 function readable(caller: Caller, id: string): boolean {
   return caller.mayAny(`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']);
+}
+
+/** Only directories. One below another storage has the size of that file system. */
+function create({ world, params }: Call): unknown {
+  const [id, type, path] = [params.must('storage'), params.must('type'), params.must('path')];
+  if (world.storages.find(id) !== undefined)
+    throw new ApiError(500, `create storage failed: storage ID '${id}' already defined`);
+  const nodes = params.text('nodes');
+  const sizeMiB = world.storages.all().find((outer) => path.startsWith(`${outer.path}/`))?.sizeMiB;
+  world.storages.add({
+    id,
+    type,
+    path,
+    content: splitList(params.text('content') ?? ''),
+    ...(nodes === undefined ? {} : { nodes: splitList(nodes) }),
+    ...(sizeMiB === undefined ? {} : { sizeMiB }),
+  });
+  world.core.event(`storage ${id}: created`);
+  return { storage: id, type };
 }
 
 function definitions({ world, caller, params }: Call): unknown {

@@ -20,6 +20,7 @@ import { listed, shellWord } from '../../../../util/text.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
+import { checkCopiedBackup } from './copied.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
 import { passthroughDisks } from './passthrough-disks.ts';
 import { checkBackupPlacement } from './placement.ts';
@@ -54,6 +55,7 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
       return [
         ...passed,
         ...(local ? [] : checkNewestBackup(guestContext, context.facts, about)),
+        ...checkCopiedBackup(context, guestContext, about),
         ...checkDamagedBackups(guestContext, about),
         ...checkBackupJobs(cluster, guestContext, about, gaps.get(name)),
         ...checkBackupPlacement(context, guestContext, about),

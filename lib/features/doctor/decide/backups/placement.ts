@@ -1,6 +1,7 @@
 /** Checks that backup jobs write where the next failover would find the backups. Pure. */
 
 import { jobsCovering, writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
+import { keeperOf, nodeStoragesOf, storageOfNode } from '../../../../decide/backups/keepers.ts';
 import { clustersOf } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
@@ -64,14 +65,22 @@ function checkSurvivingJob(
   const surviving = survivingStorages(inventory, facts, guest, at);
   const [job] = jobs;
   if (job === undefined || jobs.some(({ storage }) => surviving.includes(storage ?? ''))) return [];
-  const [better] = surviving;
+  const view = facts.observation.clusters[at.cluster];
+  const copied = [guest.backup.copy?.from, storageOfNode(guest, view, at.node)];
+  if (keeperOf(guest, view, at.node) !== null && jobs.some(({ storage }) => copied.includes(storage ?? '')))
+    return [];
+  const [better] = surviving.filter(
+    (id) => !nodeStoragesOf(guest, view).some(({ storage }) => storage === id),
+  );
   return [
     finding(
       'backup-storage-local',
       about,
       `the backup job (${job.id}) writes to ${job.storage ?? ''}, which would fail together with ${at.node}`,
       better === undefined
-        ? 'add a storage on another machine to backup.storage, and back up the guest there'
+        ? guest.backup.copy === undefined
+          ? 'add a storage on another machine to backup.storage, and back up the guest there'
+          : 'run `proxwarden init`, which lets another node keep its archives'
         : `add a job that runs on ${at.node} and writes to ${better} (Datacenter → Backup)`,
     ),
   ];

@@ -220,6 +220,9 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
       ...backupStoragesIn(guest, cluster.name).map((id) =>
         need(`/storage/${id}`, 'ProxWardenStore', 'list, create and read backups'),
       ),
+      ...[guest.backup.copy?.from ?? []]
+        .flat()
+        .map((id) => need(`/storage/${id}`, 'ProxWardenStore', 'list the backups to copy')),
       ...(isProtected
         ? restoreStoragesIn(guest, cluster.name).map((id) =>
             need(`/storage/${id}`, 'ProxWardenStore', 'restore to the storage'),

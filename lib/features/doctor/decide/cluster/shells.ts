@@ -24,6 +24,7 @@ function shellUses(cluster: Cluster, guests: readonly ProtectedGuest[]): string[
       ours.filter((c) => c.failover.restoreVia === 'shell'),
     ),
     ...(ours.some((c) => c.failover.restoreVia === 'auto') ? ['failover.restoreVia: auto'] : []),
+    ...(ours.some((c) => c.backup.copy !== undefined) ? ['backup.copy'] : []),
     ...(cluster.lowerVotes === undefined ? [] : ['lowerVotes: after-fence']),
     ...(cluster.orphans === 'stop' || Object.values(cluster.nodes).some((n) => n.orphans === 'stop')
       ? ['orphans: stop']

@@ -1,6 +1,7 @@
 /** Checks the backup storages and the guests' target nodes. Pure. */
 
 import { backupSpaceProblem } from '../../../../decide/backups/fresh-backup.ts';
+import { nodeStoragesOf } from '../../../../decide/backups/keepers.ts';
 import { isHostDown } from '../../../../decide/backups/storages.ts';
 import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { nextEpoch, nextVmid, freeVmidCount } from '../../../../decide/copies/next-copy.ts';
@@ -94,9 +95,14 @@ function storageUses(cluster: ClusterContext, { clusters }: DoctorContext): Stor
       if (at === null) return [];
       const places = isProtected ? usableTargets(context, cluster).map((target) => target.node) : [];
       const here = at.cluster === cluster.name ? [at.node] : [];
-      return backupStoragesIn(guest, cluster.name).flatMap((storage) =>
-        [...here, ...places].map((node) => ({ storage, node, container: context })),
-      );
+      const owners = nodeStoragesOf(guest, cluster.view ?? undefined);
+      const from = guest.cluster === cluster.name ? (guest.backup.copy?.from ?? []) : [];
+      return [backupStoragesIn(guest, cluster.name), from].flat().flatMap((storage) => {
+        const owner = owners.find((each) => each.storage === storage)?.node;
+        return [...here, ...places]
+          .filter((node) => node === (owner ?? node))
+          .map((node) => ({ storage, node, container: context }));
+      });
     });
 }
 

@@ -15,10 +15,11 @@ import { MIN_OFFLINE_MS } from '../../../../decide/proof/proof.ts';
 import { savedRootSettings } from '../../../../decide/target/root-settings.ts';
 import { detailOfCopy } from '../../../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { apiResponds } from '../../../../model/cluster/node-online.ts';
 import type { ClusterView, Observation, ProbeResult } from '../../../../model/cluster/observation.ts';
 import { withViews } from '../../../../model/cluster/reading.ts';
 import type { Copy } from '../../../../model/decision.ts';
-import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
+import type { ProtectedGuest, Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import { type ProbeSpec, probeHost } from '../../../../model/inventory/probe.ts';
 import { hasOnlyStatusCheck } from '../../../../model/inventory/status-only-check.ts';
 import { emptyGuestState } from '../../../../model/state/empty-state.ts';
@@ -70,7 +71,7 @@ export function simulateNodeFailure(
     observation = withViews(observation, withSimulatedWitness(failed, inventory.clusters[cluster], facts));
   } else if (view !== undefined && pendingWatchdog(view, node) !== null)
     observation = withWatchdogOff(observation, view, node);
-  observation = withoutLocalBackups(observation, facts.observation, cluster);
+  observation = withoutLocalBackups(observation, facts.observation, { cluster, node });
   // The runs that counted the failures got no response from the node either.
   state.silent[nodeKey({ cluster, node })] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
   return { observation, state };
@@ -236,20 +237,22 @@ function withFailuresCounted(
   return state;
 }
 
-/** Removes backups on storages that no remaining node sees, since they can't be used. */
-function withoutLocalBackups(supposed: Observation, real: Observation, cluster: string): Observation {
-  const view = supposed.clusters[cluster];
+/** Removes the backups on storages that no remaining node sees, and those that were listed on the failed node's own. */
+function withoutLocalBackups(
+  supposed: Observation,
+  real: Observation,
+  { cluster, node }: Target,
+): Observation {
+  const [view, before] = [supposed.clusters[cluster], real.clusters[cluster]];
   if (view === undefined) return supposed;
-  const seen = (v: ClusterView | undefined, storage: string): string | undefined => {
-    const onlineNames = new Set(v?.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
-    return v?.storages.find((s) => s.storage === storage && s.active && onlineNames.has(s.node))?.node;
-  };
-  const backups = supposed.backups.filter((backup) => {
-    if (backup.cluster !== cluster) return true;
-    const now = seen(view, backup.storage);
-    const shared = view.storages.find((s) => s.storage === backup.storage)?.shared ?? false;
-    // A local storage on another node is a different one, even with the same name.
-    return now !== undefined && (shared || now === seen(real.clusters[cluster], backup.storage));
-  });
+  const isUsable = (storage: string): boolean =>
+    view.storages.some((s) => s.storage === storage && s.active && apiResponds(view, s.node));
+  // A local storage on another node is a different one, even with the same name.
+  const wasOwn = (storage: string): boolean =>
+    apiResponds(before, node) &&
+    before?.storages.some((s) => s.storage === storage && s.node === node && s.active && !s.shared) === true;
+  const backups = supposed.backups.filter(
+    (backup) => backup.cluster !== cluster || (isUsable(backup.storage) && !wasOwn(backup.storage)),
+  );
   return { ...supposed, backups };
 }

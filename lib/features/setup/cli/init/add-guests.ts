@@ -19,6 +19,7 @@ import { joinedNodeChanges, unlistedNodes } from './add-nodes.ts';
 import { askOrDecline } from './ask.ts';
 import { chooseAddedStorages } from './backups/added-storages.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
+import { offerBackupCopies } from './backups/copies.ts';
 import { chooseGuests } from './chosen-guests.ts';
 import { isRootIn } from './connect/local-root.ts';
 import { offerAlertTarget } from './devices/alerts.ts';
@@ -163,7 +164,7 @@ async function offerJoinedNodes(known: KnownCluster): Promise<boolean> {
   return true;
 }
 
-/** Offers a backup job and an alert target, if they are missing. Returns whether either was added. */
+/** Offers a backup job, the copying of backups and an alert target, if they are missing. Returns whether any was added. */
 export async function offerWhatGuestsLack(
   cluster: Cluster,
   inventory: Inventory,
@@ -200,9 +201,12 @@ export async function offerWhatGuestsLack(
   } finally {
     await api.close();
   }
+  const hasNewCopies =
+    cluster.shell?.kind === 'local' &&
+    (await offerBackupCopies(await diagnoseSetup(context, undefined), context));
   const hasNewTarget =
     whyNobodyIsAlerted(inventory, state) !== null && (await askAgainForTarget(cluster, inventory, context));
-  return hasNewJob || hasNewTarget;
+  return hasNewJob || hasNewCopies || hasNewTarget;
 }
 
 /** Only a plain `init` at a terminal asks. The target's secret is stored beside the token. */

@@ -127,7 +127,11 @@ export function selectCluster(inventory: Inventory | null, named: string | undef
 export function storagesUsedIn(inventory: Inventory | null, cluster: string): string[] {
   return Object.values(inventory?.guests ?? {})
     .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
-    .flatMap((guest) => [...backupStoragesIn(guest, cluster), ...restoreStoragesIn(guest, cluster)]);
+    .flatMap((guest) => [
+      ...backupStoragesIn(guest, cluster),
+      ...(guest.cluster === cluster ? [guest.backup.copy?.from ?? []].flat() : []),
+      ...restoreStoragesIn(guest, cluster),
+    ]);
 }
 
 /**

@@ -31,6 +31,7 @@ import {
   type BackupJobFacts,
   type BackupJobGuest,
 } from '../../../install/backup-job.ts';
+import { localCluster } from '../../../install/nodes/local-cluster.ts';
 import { isNodeLocalStorage } from '../../../inventory/draft/storages.ts';
 import type { InitContext } from '../types.ts';
 
@@ -96,6 +97,14 @@ export async function surveyForBackupJob(
     return refuse(
       'there is no active backup storage. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run `proxwarden init` again.',
     );
+  const isInCluster = new Set(storages.map((each) => each.node)).size > 1;
+  if (isNodeLocalStorage(storage) && isInCluster)
+    // On a node, copies.ts offers the job together with the copying.
+    return localCluster() === null || context.flags.allNodes === false
+      ? refuse(
+          `${id} is local to the node. Backups would fill it, and would be lost with the node. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run \`proxwarden init\` again. Or let the nodes keep each other's backups, with \`proxwarden init --all-nodes\` on a node.`,
+        )
+      : null;
   if (isNodeLocalStorage(storage))
     return refuse(
       `${id} is local to the node. Backups would fill it, and would be lost with the node. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run \`proxwarden init\` again.`,

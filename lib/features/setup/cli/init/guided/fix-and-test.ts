@@ -5,6 +5,7 @@ import { listed } from '../../../../../util/text.ts';
 import { FINDINGS } from '../../../../doctor/decide/facts.ts';
 import { findingBlock, groupedFindings } from '../../../../doctor/tell/doctor.ts';
 import { askOrDefault } from '../ask.ts';
+import { offerBackupCopies } from '../backups/copies.ts';
 import { diagnoseSetup, testableGuests, type GuidedSetup, type SetupDiagnosis } from './setup.ts';
 
 /** Commands that are harmless and quick, and stop no guest. */
@@ -19,6 +20,8 @@ export async function fixAndTest(
   const { log } = context;
   log('\nChecking privileges, backups, nodes and storages …');
   let diagnosed = await diagnoseSetup(context, added);
+  if (added === undefined && (await offerBackupCopies(diagnosed, context)))
+    diagnosed = await diagnoseSetup(context, added);
   const isAgreed = await offerFixes(diagnosed, setup);
   if (isAgreed) diagnosed = await diagnoseSetup(context, added);
   const names = testableGuests(diagnosed).slice(0, added?.size ?? 1);

@@ -1,10 +1,10 @@
 /** Estimates how much space backups take. Pure. */
 
-import type { Mount } from '../../../model/cluster/guest-config.ts';
-import type { GuestView } from '../../../model/cluster/observation.ts';
-import type { BackupView, StorageView } from '../../../model/cluster/storage.ts';
-import { isPbsSnapshot, storageOf } from '../../../model/cluster/volid.ts';
-import { groupBy } from '../../../util/lists.ts';
+import type { Mount } from '../../model/cluster/guest-config.ts';
+import type { GuestView } from '../../model/cluster/observation.ts';
+import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
+import { isPbsSnapshot, storageOf } from '../../model/cluster/volid.ts';
+import { groupBy } from '../../util/lists.ts';
 
 export interface SizedGuest extends Pick<GuestView, 'vmid' | 'type' | 'node' | 'diskUsed'> {
   readonly mounts: readonly Mount[];

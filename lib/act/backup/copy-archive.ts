@@ -1,0 +1,170 @@
+/** Copies an archive to another node's own storage. That node pulls it in the background (shell/copy-archive.ts). */
+
+import { posix } from 'node:path';
+import { reserveOf, type NodeStorage } from '../../decide/backups/keepers.ts';
+import { notesOfCopiedArchive } from '../../decide/backups/notes.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import type { ShellCommand } from '../../model/runtime.ts';
+import { parseCopyingStatus, type CopyingStatus } from '../../shell/copy-archive.ts';
+import { FailedError, messageOf, PveError } from '../../util/errors.ts';
+import { pollUntil } from '../../util/poll.ts';
+import { plainText } from '../../util/text.ts';
+import { formatDuration, formatSize, HOUR_MS } from '../../util/units.ts';
+import type { GuestContext } from '../operation/current-copy.ts';
+import { resolveNodeAddress, runShellCommand, shellOf } from '../operation/shell.ts';
+import { quorateApi, type Step } from '../operation/steps.ts';
+import { assertArchiveFits } from './keeper-space.ts';
+
+const STEP_NAME = 'transfer backup';
+/** A copy that receives no data for this long is ended. */
+const STALL_SECONDS = 300;
+const POLL_INTERVAL_MS = 2_000;
+/** A copy that makes progress is waited for, down to this rate. */
+const SLOWEST_BYTES_PER_MS = 1_000;
+/** A busy node may miss a poll of the copying. */
+const MAX_MISSED_POLLS = 3;
+
+export interface Transfer {
+  readonly archive: Pick<BackupView, 'volid' | 'size' | 'notes'>;
+  /** The node that has the archive. */
+  readonly from: string;
+  readonly to: NodeStorage;
+}
+
+export function archiveFileName(volid: string): string {
+  return posix.basename(archiveOf(volid));
+}
+
+/**
+ * Starts the copy, unless the node has the archive or is `busy` with another copy. An urgent copy ends one that is not.
+ * Throws NoSpaceError, FailedError and PveError.
+ */
+export async function startTransfer(
+  context: GuestContext,
+  { archive, from, to }: Transfer,
+  { isUrgent }: { readonly isUrgent: boolean },
+): Promise<void> {
+  const { guest, signal } = context;
+  if (guest.backup.copy === undefined) throw new FailedError(`${guest.name} has no backup.copy`);
+  const { total } = await assertArchiveFits(context, to, archive.size);
+  const host = await resolveNodeAddress(await quorateApi(context, guest.cluster), from, signal);
+  await runOn(context, to.node, {
+    kind: 'copy-archive',
+    source: { node: from, host, directory: await directoryOf(context, storageOf(archive.volid)) },
+    directory: await directoryOf(context, to.storage),
+    name: archiveFileName(archive.volid),
+    bytes: archive.size,
+    notes: notesOfCopiedArchive(archive.notes, from),
+    bytesPerSecond: guest.backup.copy.bytesPerSecond,
+    reserveBytes: reserveOf(total),
+    stallSeconds: STALL_SECONDS,
+    isUrgent,
+  });
+}
+
+/** Also deletes what an interrupted copy has left. Throws FailedError and PveError. */
+export async function readCopying(
+  context: GuestContext,
+  { node, storage }: NodeStorage,
+): Promise<CopyingStatus> {
+  const directory = await directoryOf(context, storage);
+  const status = parseCopyingStatus(await runOn(context, node, { kind: 'read-copying', directory }));
+  return status.kind === 'failed' ? { ...status, why: plainText(status.why, 300) } : status;
+}
+
+/** Throws PveError unless `to` can pull files from `from`. */
+export async function assertMayPull(context: GuestContext, from: string, to: string): Promise<void> {
+  const api = await quorateApi(context, context.guest.cluster);
+  const host = await resolveNodeAddress(api, from, context.signal);
+  await runOn(context, to, { kind: 'check-copying', source: { node: from, host } });
+}
+
+export function copyingAdvice(from: string, to: string): string {
+  return `check that \`ssh ${from} rsync --version\` works on ${to}, and that its disk is not failing`;
+}
+
+type NewBackup = Omit<Transfer, 'archive'> & { readonly volid: string };
+
+/** The step of a manual backup that copies it to the keeper. */
+export function transferStep(backup: NewBackup): Step {
+  return { name: STEP_NAME, run: (context) => transferNow(context, backup) };
+}
+
+/** The step of a move that copies the source's backup to the target, if it needs one. The move continues with that. */
+export function moveTransferSteps({ from, target, takes }: FailoverAction): Step[] {
+  if (takes?.copy === undefined) return [];
+  const to = { node: target.node, storage: takes.copy.storage };
+  const run: Step['run'] = async (context) => {
+    const { data, id } = context.op;
+    if (data.ownBackup === undefined) throw new FailedError(`the journal of ${id} names no backup`);
+    const note = await transferNow(context, { volid: data.ownBackup, from: from.node, to });
+    data.volid = volidOnStorage(to.storage, data.ownBackup);
+    return note;
+  };
+  return [{ name: STEP_NAME, run }];
+}
+
+/** Waits for the copy, and adopts one that is running or done. Throws like `startTransfer`. */
+async function transferNow(context: GuestContext, { volid, from, to }: NewBackup): Promise<string> {
+  const { guest, runtime, signal } = context;
+  const api = await quorateApi(context, guest.cluster);
+  const find = async (node: string, wanted: string): Promise<BackupView | undefined> =>
+    (await api.backups(node, storageOf(wanted), { signal })).find((each) => each.volid === wanted);
+  const [copied, name] = [volidOnStorage(to.storage, volid), archiveFileName(volid)];
+  const archive = (await find(to.node, copied)) ?? (await find(from, volid));
+  if (archive === undefined) throw new FailedError(`${volid} is no longer on ${from}`);
+  const failure = (why: string): FailedError =>
+    new FailedError(`cannot copy ${volid} to ${to.node}: ${why}`, { hint: copyingAdvice(from, to.node) });
+  let [hasStarted, missed] = [false, 0];
+  const hasArrived = async (): Promise<boolean> => {
+    const status = await readCopying(context, to);
+    if (status.kind === 'running' && status.name === name) return false;
+    if ((await find(to.node, copied)) !== undefined) return true;
+    if (status.kind === 'failed' && status.name === name && hasStarted) throw failure(status.why);
+    await startTransfer(context, { archive, from, to }, { isUrgent: true });
+    hasStarted = true;
+    return false;
+  };
+  const begunAt = runtime.clock.now();
+  const limitMs = HOUR_MS + archive.size / SLOWEST_BYTES_PER_MS;
+  const isDone = await pollUntil(runtime.clock, signal, {
+    what: `${to.node} to receive the backup`,
+    everyMs: POLL_INTERVAL_MS,
+    limitMs,
+    async read() {
+      try {
+        const result = await hasArrived();
+        missed = 0;
+        return result;
+      } catch (error) {
+        if (!(error instanceof PveError)) throw error;
+        missed += 1;
+        if (missed > MAX_MISSED_POLLS) throw failure(messageOf(error));
+        return false;
+      }
+    },
+    isDone: (value) => value,
+  });
+  if (!isDone) throw failure(`it has not arrived within ${formatDuration(limitMs)}`);
+  const took = formatDuration(runtime.clock.now() - begunAt);
+  return `${copied}, ${formatSize(archive.size)} in ${took}`;
+}
+
+async function directoryOf({ apis, guest, signal }: GuestContext, storage: string): Promise<string> {
+  const definitions = (await apis.get(guest.cluster)?.inspect.storages({ signal })) ?? [];
+  const location = definitions.find((each) => each.storage === storage)?.location;
+  if (location?.path === undefined || location.server !== undefined)
+    throw new FailedError(`${storage} is not a directory on a node, or the token cannot see it`, {
+      hint: 'run `proxwarden doctor`',
+    });
+  return location.directory;
+}
+
+async function runOn(context: GuestContext, node: string, order: ShellCommand): Promise<string> {
+  const { apis, guest } = context;
+  const api = apis.get(guest.cluster) ?? (await quorateApi(context, guest.cluster));
+  const shell = shellOf(context, guest.cluster, 'backup.copy');
+  return runShellCommand(context, api, { shell, nodes: [node], what: 'the copying of backups', order });
+}

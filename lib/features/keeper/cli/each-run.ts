@@ -1,0 +1,143 @@
+/**
+ * The housekeeping of `backup.copy`. Once a minute each node lists the archives. If they have changed, it prunes its own
+ * storage, and pulls the next archive that it lacks. The copy itself runs without ProxWarden.
+ */
+
+import { readCopying } from '../../../act/backup/copy-archive.ts';
+import type { FinishedRun } from '../../../cli/run/housekeeping.ts';
+import type { Session } from '../../../cli/session.ts';
+import {
+  keeperOf,
+  nodeStoragesOf,
+  storageOfNode,
+  type NodeStorage,
+} from '../../../decide/backups/keepers.ts';
+import { nodeOfHost } from '../../../model/cluster/node-key.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { KeeperRecord } from '../../../model/state/copying.ts';
+import type { CopyingStatus } from '../../../shell/copy-archive.ts';
+import { installedNodes } from '../../../state/installed-nodes.ts';
+import { hostOf } from '../../../tell/notify/send-alerts.ts';
+import { rethrowUnlessStepFailed } from '../../../util/errors.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
+import { pruneArchives } from '../act/prune.ts';
+import { pullNext } from '../act/pull.ts';
+import { RETRY_MS, type KeptGuest } from '../decide/due.ts';
+import { listArchives } from '../observe/listings.ts';
+
+/** A little less than a minute, so that a run in each minute lists them. */
+const LIST_MS = 0.9 * MINUTE_MS;
+/** A backup on a shared storage can become too old without any change of the archives. */
+const RECHECK_MS = 6 * HOUR_MS;
+
+/** Returns any errors. */
+export async function keepBackups(session: Session, run: FinishedRun): Promise<string[]> {
+  const errors: string[] = [];
+  const installed = installedNodes(run.state);
+  const self = nodeOfHost(hostOf(session.runtime));
+  for (const view of Object.values(run.observation.clusters)) {
+    if (!view.quorate || (view.outdated ?? []).length > 0) continue;
+    const guests = keptGuestsOf(session, run, view);
+    const places = groupBy(
+      guests.flatMap(({ guest }) => nodeStoragesOf(guest, view)),
+      ({ storage }) => storage,
+    );
+    for (const [place] of places.values()) {
+      if (place === undefined || !apiResponds(view, place.node)) continue;
+      // A node without ProxWarden is served by the others.
+      if (place.node !== self && installed.includes(place.node)) continue;
+      const own = guests.filter(({ guest }) => storageOfNode(guest, view, place.node) === place.storage);
+      errors.push(...(await serve(session, run, view, place, own)));
+    }
+  }
+  return errors;
+}
+
+function keptGuestsOf({ inventory }: Session, { state }: FinishedRun, view: ClusterView): KeptGuest[] {
+  return Object.values(inventory.guests)
+    .toSorted((a, b) => a.priority - b.priority)
+    .flatMap((guest) => {
+      const current = state.containers[guest.name]?.current;
+      if (guest.mode !== 'protect' || current?.cluster !== view.cluster) return [];
+      const keeper = keeperOf(guest, view, current.node);
+      return keeper === null ? [] : [{ guest, current, keeper }];
+    });
+}
+
+async function serve(
+  session: Session,
+  run: FinishedRun,
+  view: ClusterView,
+  place: NodeStorage,
+  guests: readonly KeptGuest[],
+): Promise<string[]> {
+  const { state, runtime, inventory, operations } = session;
+  const key = `${view.cluster}/${place.storage}`;
+  const now = runtime.clock.now();
+  const record = state.read().keepers?.[key] ?? { listedAt: 0, seen: '', dueAt: 0, problems: {} };
+  const save = async (fields: Partial<KeeperRecord>, errors: string[] = []): Promise<string[]> => {
+    await state.update(
+      (s) => void (s.keepers = { ...s.keepers, [key]: { ...record, listedAt: now, ...fields } }),
+    );
+    return errors;
+  };
+  const isDue = now >= record.dueAt || record.dueAt - now > RECHECK_MS;
+  if (!isDue && Math.abs(now - record.listedAt) < LIST_MS) return [];
+  // A restore needs the disks, and a move the link.
+  if (operations.running().some(({ kind, data }) => kind === 'failover' && data.verifiedAt === null))
+    return [];
+  // The status comes before the listings, which then show a copy that has just ended.
+  const early = record.started === undefined ? undefined : await statusOf(session, place, guests);
+  if (early?.kind === 'running') return [];
+  const reachable = guests.filter(({ current, keeper }) =>
+    [current, keeper].every(({ node }) => apiResponds(view, node)),
+  );
+  const { digest: seen, lacking, crowded } = await listArchives(session, view, place, reachable);
+  if (!isDue && seen === record.seen) return save({});
+  const status = early ?? (await statusOf(session, place, guests));
+  if (status.kind === 'running') return save({ seen: '' });
+
+  const isIdle = ({ guest }: KeptGuest): boolean => !run.busy.has(guest.name);
+  const mayPrune = (kept: KeptGuest): boolean =>
+    isIdle(kept) && !run.isHeld(kept.guest.name) && inventory.standIn === undefined;
+  const errors = await pruneArchives(session, crowded.filter(mayPrune), place.storage);
+  const { started, problems } = await pullNext(session, {
+    observation: run.observation,
+    guests: lacking.filter(isIdle),
+    record,
+    status,
+  });
+  // Nothing new is known about a guest that is busy, or whose node does not respond.
+  const unknown = guests.filter(
+    (kept) => kept.keeper.node === place.node && !(reachable.includes(kept) && isIdle(kept)),
+  );
+  const open = Object.entries(record.problems).filter(([name]) =>
+    unknown.some(({ guest }) => guest.name === name),
+  );
+  const waits = [
+    RECHECK_MS,
+    ...(errors.length + Object.keys(problems).length > 0 || !crowded.every(mayPrune) ? [RETRY_MS] : []),
+    ...(reachable.every(isIdle) ? [] : [LIST_MS]),
+    ...(started === undefined ? [] : [0]),
+  ];
+  const dueAt = runtime.clock.now() + Math.min(...waits);
+  return save({ seen, dueAt, started, problems: { ...Object.fromEntries(open), ...problems } }, errors);
+}
+
+/** If the status cannot be read, the start of the next copy fails for the same reason, and reports it. */
+async function statusOf(
+  session: Session,
+  place: NodeStorage,
+  [first]: readonly KeptGuest[],
+): Promise<CopyingStatus> {
+  try {
+    return first === undefined
+      ? { kind: 'idle' }
+      : await readCopying({ ...session, guest: first.guest }, place);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, session.signal);
+    return { kind: 'idle' };
+  }
+}

@@ -1,0 +1,89 @@
+/** Decides which archive a keeper lacks, and when a failure to copy it is reported. Pure. */
+
+import { chooseBackup, type BackupRules } from '../../../decide/backups/choose.ts';
+import { createdAtByHostClock } from '../../../decide/backups/clocks.ts';
+import type { NodeStorage } from '../../../decide/backups/keepers.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import { archiveOf } from '../../../model/cluster/volid.ts';
+import type { Copy } from '../../../model/decision.ts';
+import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { CopyProblem } from '../../../model/state/copying.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
+
+export const RETRY_MS = 5 * MINUTE_MS;
+/** A single failure may be a reboot. */
+const FAILURES_BEFORE_ALERT = 3;
+
+/** A guest that takes part in the copying. */
+export interface KeptGuest {
+  readonly guest: ProtectedGuest;
+  readonly current: Copy;
+  readonly keeper: NodeStorage;
+}
+
+export interface DueCopy {
+  readonly archive: BackupView;
+  /** When the keeper's newest backup reaches `maxAge`; null: it has none. */
+  readonly expiresAt: number | null;
+}
+
+/** The guest as if a failover could also use the storage of its jobs, so that the usual rules judge those archives. */
+export function withJobStorage(guest: ProtectedGuest): ProtectedGuest {
+  const { backup, cluster } = guest;
+  const storages = [
+    ...backupStoragesIn(guest, cluster),
+    ...(backup.copy === undefined ? [] : [backup.copy.from]),
+  ];
+  return { ...guest, backup: { ...backup, storages } };
+}
+
+/** The newest intact backup of the current copy, however old it is. */
+export function newestOwn(backups: readonly BackupView[], rules: BackupRules): BackupView | null {
+  const { chosen, tooOld } = chooseBackup(backups, { ...rules, ownOnly: true });
+  return chosen ?? tooOld;
+}
+
+/**
+ * The newest archive on the guest's node, if the keeper's storage has nothing as new. Null too if a shared storage that
+ * survives that node has a usable backup.
+ */
+export function dueCopy(
+  backups: readonly BackupView[],
+  { storages }: Pick<ClusterView, 'storages'>,
+  keeperStorage: string,
+  rules: BackupRules,
+): DueCopy | null {
+  const { guest, current } = rules;
+  const onNode = storages.filter(({ node }) => node === current.node);
+  const on = (ids: readonly string[]): BackupView[] => backups.filter(({ storage }) => ids.includes(storage));
+  const surviving = onNode.filter(({ shared, host }) => shared && host !== nodeKey(current));
+  if (chooseBackup(on(surviving.map(({ storage }) => storage)), { ...rules, ownOnly: true }).chosen !== null)
+    return null;
+  const local = on(onNode.filter(({ shared }) => !shared).map(({ storage }) => storage));
+  const archive = newestOwn(local, { ...rules, guest: withJobStorage(guest) });
+  const there = on([keeperStorage]);
+  if (archive === null || there.some(({ volid }) => archiveOf(volid) === archiveOf(archive.volid)))
+    return null;
+  const kept = newestOwn(there, rules);
+  if (kept === null) return { archive, expiresAt: null };
+  return kept.at >= archive.at
+    ? null
+    : { archive, expiresAt: createdAtByHostClock(kept) + guest.backup.maxAgeMs };
+}
+
+/** The problem after one more failed attempt. `isLasting`: another attempt would fail too. */
+export function afterFailure(
+  before: CopyProblem | undefined,
+  { text, next, isLasting }: Pick<CopyProblem, 'text' | 'next'> & { readonly isLasting: boolean },
+  { expiresAt }: Pick<DueCopy, 'expiresAt'>,
+  now: number,
+): CopyProblem {
+  const failures = (before?.failures ?? 0) + 1;
+  const expiresSoon = expiresAt !== null && expiresAt - now <= FAILURES_BEFORE_ALERT * RETRY_MS;
+  const isAlerted =
+    before?.isAlerted === true || isLasting || expiresSoon || failures >= FAILURES_BEFORE_ALERT;
+  return { at: now, failures, text, next, isAlerted };
+}

@@ -1,0 +1,36 @@
+/** Decides which archives a node deletes from its own storage. Pure. */
+
+import { suspiciousSize } from '../../../decide/backups/damaged.ts';
+import { isCopiedOrOwn } from '../../../decide/backups/notes.ts';
+import { prunePlan, type PruneEntry, type PruneRules } from '../../../decide/backups/prune.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import { newestOwn } from './due.ts';
+
+/**
+ * Only what ProxWarden has copied or made is deleted, and only once the keeper has a backup of the current copy. The
+ * keeper retains `keep` archives. Another node retains those that are newer than the keeper's.
+ */
+export function surplusArchives(
+  backups: readonly BackupView[],
+  { own, keeper, keep }: { readonly own: string; readonly keeper: string; readonly keep: number },
+  rules: Omit<PruneRules, 'keep' | 'all'>,
+): PruneEntry[] {
+  const ofKeeper = backups.filter(({ storage }) => storage === keeper);
+  const newest = newestOwn(ofKeeper, rules);
+  if (newest === null) return [];
+  // With a single archive to keep, a truncated one would replace the last good one.
+  if (suspiciousSize(newest, ofKeeper) !== null && (own !== keeper || keep === 1)) return [];
+  const ours = backups.filter(({ storage, notes }) => storage === own && isCopiedOrOwn(notes));
+  const plan = (candidates: readonly BackupView[], last: number): PruneEntry[] =>
+    prunePlan(candidates, {
+      ...rules,
+      all: true,
+      keep: { last, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 },
+    }).filter(({ remove }) => remove);
+  if (own === keeper) return plan(ours, keep);
+  // Retention applies per storage, so the keeper's archive has to appear on this one.
+  const standIn = { ...newest, storage: own, protected: false };
+  return plan([standIn, ...ours.filter(({ at }) => at <= newest.at)], 1).filter(
+    ({ backup }) => backup !== standIn,
+  );
+}

@@ -1,0 +1,38 @@
+/** Describes the plan of `init` for `backup.copy`, in lines for a terminal. Pure. */
+
+import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
+import { listed } from '../../../util/text.ts';
+import { formatSize } from '../../../util/units.ts';
+import { freeBytes, type NodePlace, type Sizing } from '../decide/layout.ts';
+
+/** At the default rate, a move keeps a guest with a larger archive stopped for about ten more minutes. */
+const LARGE_BYTES = 10 * 60 * DEFAULT_COPY.bytesPerSecond;
+
+export function sizingLines({ keep, needs }: Sizing, places: readonly NodePlace[]): string[] {
+  return [
+    ...places.map(({ node, storage, disk, params }) => {
+      const where = params === null ? storage : `${storage} (new, in ${params['path'] ?? ''})`;
+      return `  ${where} needs about ${formatSize(needs.get(node) ?? 0)} on ${node}, which has ${formatSize(freeBytes(disk))} free`;
+    }),
+    ...(keep < DEFAULT_COPY.keep ? ['  two archives of each guest do not fit, so one is kept'] : []),
+  ];
+}
+
+/** Null: every guest fits. */
+export function tooLargeText({ tooLarge }: Sizing): string | null {
+  if (tooLarge.length === 0) return null;
+  const names = tooLarge.map(({ name, archiveBytes }) => `${name} (up to ${formatSize(archiveBytes)})`);
+  return `The nodes have no space for the archives of ${listed(names, Infinity)}.`;
+}
+
+export function caveatLines({ fitting }: Sizing): string[] {
+  const large = fitting.filter(({ archiveBytes }) => archiveBytes > LARGE_BYTES).map(({ name }) => name);
+  return [
+    ...(large.length === 0
+      ? []
+      : [
+          `Each backup and each move copies all of ${listed(large)}. A backup server on each node sends only the changes; see docs/backups.md.`,
+        ]),
+    'This is no off-site backup. A fire or a theft can destroy all nodes.',
+  ];
+}

@@ -1,0 +1,26 @@
+/** What a keeper remembers about the copying of backups. There is no queue: each pass compares the storages. */
+
+import * as z from 'zod';
+
+export const CopyProblem = z.object({
+  /** The last failed attempt, and how many have failed in a row. */
+  at: z.number(),
+  failures: z.number().int(),
+  text: z.string(),
+  next: z.string(),
+  /** The problem needs an operator, or the last good backup is about to expire. */
+  isAlerted: z.boolean(),
+});
+export type CopyProblem = z.infer<typeof CopyProblem>;
+
+export const KeeperRecord = z.object({
+  listedAt: z.number(),
+  /** A digest of the archives at the last pass. The next one follows when that changes, or at `dueAt`. */
+  seen: z.string(),
+  dueAt: z.number(),
+  /** The file whose copying the last pass has started. */
+  started: z.string().optional(),
+  /** By guest. */
+  problems: z.record(z.string(), CopyProblem),
+});
+export type KeeperRecord = z.infer<typeof KeeperRecord>;

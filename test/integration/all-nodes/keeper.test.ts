@@ -1,0 +1,153 @@
+/** Two nodes that keep each other's backups: many nights, copies that fail, and interruptions of a copy. */
+
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { clusterOf, type Play } from './cluster.ts';
+
+const COPIED = '1 archives of 101 on proxwarden-pve2';
+const CLEAN = 'expect no partial file on proxwarden-pve2 of pve2';
+
+/** The archive of web takes two minutes to copy, and those of the job's last run are `age` old. */
+function keepers(t: TestContext, { age = '1h', usedMiB = 10_000 } = {}): Promise<Play> {
+  const own = (node: string) => ({
+    id: `proxwarden-${node}`,
+    path: '/var/lib/local/proxwarden',
+    content: ['backup'],
+    nodes: [node],
+  });
+  return clusterOf(t, 2, {
+    storage: '[proxwarden-pve1, proxwarden-pve2], copy: { from: local }',
+    world: {
+      throughputMiB: 5000,
+      storages: [{ id: 'local', content: ['rootdir', 'backup'] }, own('pve1'), own('pve2')],
+      containers: [
+        { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], diskMiB: 20_000, usedMiB },
+        { vmid: 102, name: 'db', node: 'pve2', serves: ['http 10.0.0.102:80'] },
+      ],
+      backups: [101, 102].map((vmid) => ({ vmid, storage: 'local', age })),
+      jobs: [{ id: 'nightly', storage: 'local', prune: { 'keep-last': 2 } }],
+    },
+  });
+}
+
+test('after many nights a keeper has two archives of each guest, and those that are protected or not ours', async (t) => {
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(1, `expect ${COPIED}`);
+  const [first] = play.stage.lab.storages.archives.filter(({ storage }) => storage === 'proxwarden-pve2');
+  assert.ok(first !== undefined);
+  first.protected = true;
+  await play('back up 102 on proxwarden-pve2');
+  for (let night = 0; night < 5; night += 1)
+    await play('wait 1h', 'back up 101 on local', 'back up 102 on local', 2);
+  await play('expect 3 archives of 101 on proxwarden-pve2', 'expect 1 archives of 102 on proxwarden-pve2');
+  await play('expect 2 archives on proxwarden-pve1', 'expect 12 archives on local', CLEAN, 'expect no mail');
+});
+
+for (const fault of ['broken', 'stuck'])
+  test(`a copy whose link is ${fault} is retried, and reported before the last good one is too old`, async (t) => {
+    const play = await keepers(t, { age: '47h', usedMiB: 50 });
+    await play(
+      1,
+      'wait 40m',
+      `copying ${fault}`,
+      'back up 101 on local',
+      fault === 'stuck' ? 7 : 2,
+      'wait 5m',
+      2,
+    );
+    await play(`expect ${COPIED}`, 'expect subjects backup of web is not copied');
+    await play(
+      'copying well',
+      'wait 10m',
+      2,
+      'wait 5m',
+      2,
+      'expect 2 archives of 101 on proxwarden-pve2',
+      CLEAN,
+    );
+    assert.equal(play.stage.mails.length, 2, 'one alert, and its all-clear');
+  });
+
+for (const node of ['pve1', 'pve2'])
+  test(`a power cut of ${node} in mid-copy leaves no archive, and the copy is repeated`, async (t) => {
+    const play = await keepers(t);
+    await play('wait 20s', 'expect a partial file on proxwarden-pve2 of pve2', `kill ${node}`, 'wait 1m');
+    await play(
+      'expect 0 archives on proxwarden-pve2',
+      `revive ${node}`,
+      'wait 1m',
+      2,
+      'wait 5m',
+      1,
+      'wait 2m',
+    );
+    await play(`expect ${COPIED}`, CLEAN);
+  });
+
+test('a move whose process is killed in mid-copy is resumed, and loses nothing', async (t) => {
+  const play = await keepers(t);
+  await play(
+    'as pve1',
+    'after /SHELL copy-archive/: runner dies',
+    'run failover web --planned --yes',
+    'expect exit killed',
+  );
+  await play(5, 'expect running web on pve2', 'expect answers web', 'expect no data destroyed', CLEAN);
+});
+
+test('a move is refused before the stop without SSH, and rolled back if its copy fails', async (t) => {
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(
+    1,
+    'as pve1',
+    'copying broken',
+    'run failover web --planned --yes',
+    'expect said /was not stopped/',
+  );
+  await play('expect 0 calls of /shutdown/', 'copying stuck', 'run failover web --planned --yes');
+  await play('expect said /no data arrived/', 'expect running web on pve1', 'expect answers web', CLEAN);
+});
+
+test('a manual backup is copied at once, and cleanup names the archives of a deleted guest', async (t) => {
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(1, 'as pve1', 'run backup web', 'expect exit 0', 'expect 2 archives of 101 on proxwarden-pve2');
+  await play('stop 102 by hand', 'destroy 102 by hand', 'run cleanup web');
+  await play('expect said /pvesm free proxwarden-pve1:\\S+102/', 'expect not said /pvesm free \\S+101/');
+});
+
+test('a node that boots alone is told that no backup can show a failover', async (t) => {
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(
+    1,
+    'kill pve1',
+    'kill pve2',
+    'wait 1m',
+    'revive pve1',
+    'wait 1m',
+    'cron on pve1',
+    'join',
+    'as pve1',
+  );
+  await play('answer yes', 'run failover --node pve2', 'expect said /No backup can show that/');
+});
+
+test('without the copying, predictions from a per-node storage do not depend on the order of the nodes', async (t) => {
+  const predictions: string[] = [];
+  for (const nodes of [
+    ['pve1', 'pve2'],
+    ['pve2', 'pve1'],
+  ]) {
+    const storages = [{ id: 'local', content: ['rootdir', 'backup'] }];
+    // web has migrated, and has left an archive on the other node.
+    const world = {
+      nodes,
+      storages,
+      backups: [101, 102].map((vmid) => ({ vmid, storage: 'local', age: '1h' })),
+      jobs: [],
+    };
+    const play = await clusterOf(t, 2, { storage: 'local', world });
+    await play('migrate 101 to pve2', 1, 'as pve1', 'expect audit web stays-down', 'run audit');
+    predictions.push(play.stage.log.recent().replaceAll(/^\+\S+ +/gm, ''));
+  }
+  assert.equal(predictions[0], predictions[1]);
+});

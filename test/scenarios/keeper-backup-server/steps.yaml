@@ -1,0 +1,13 @@
+- default output
+- boot hold of pve1 installed
+- boot hold of pve2 installed
+- cron on pve1 pve2, 2 times
+- join
+- join
+- expect 1 archives of 101 on proxwarden-pve2
+- expect 0 archives on proxwarden-pve1
+- as pve2
+- expect audit web by-hand
+- expect audit db by-hand
+- expect no finding backup-storage-local
+- expect no finding storage-missing

@@ -1,0 +1,46 @@
+- default output
+- boot hold of pve1 installed
+- boot hold of pve2 installed
+- as pve2
+- expect audit web stays-down
+- cron on pve1 pve2, 2 times
+- join
+- join
+- expect 1 archives of 101 on proxwarden-pve2
+- expect 1 archives of 102 on proxwarden-pve1
+- expect audit web by-hand
+- expect audit db by-hand
+- run doctor
+- expect not said /backup|storage/
+- kill pve1
+- cron on pve2, 4 times
+- join
+- join
+- answer yes
+- run failover --node pve1
+- expect exit 0
+- expect running web on pve2
+- revive pve1
+- cron on pve1 pve2, 4 times
+- join
+- join
+- expect 1 archives of 1000101 on proxwarden-pve1
+- as pve2
+- expect audit web by-hand
+- run failback web --yes
+- expect exit 0
+- expect running web on pve1
+- expect no data destroyed
+- cron on pve1 pve2, 3 times
+- join
+- join
+- kill pve2
+- cron on pve1, 4 times
+- join
+- join
+- as pve1
+- answer yes
+- run failover --node pve2
+- expect exit 0
+- expect running db on pve1
+- expect running web on pve1

@@ -1,0 +1,15 @@
+- default output
+- boot hold of pve1 installed
+- boot hold of pve2 installed
+- cron on pve1 pve2, 8 times
+- join
+- join
+- expect 0 archives on proxwarden-pve2
+- expect no partial file on proxwarden-pve2 of pve2
+- expect 1 archives of 102 on proxwarden-pve1
+- expect 1 mails of /does not fit/
+- as pve2
+- expect finding backup-not-copied
+- run failover web --planned --yes
+- expect no calls
+- expect running web on pve1

@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { sharesSpace, spaceProblem } from '../../../lib/decide/backups/keepers.ts';
+import { notesOfCopiedArchive } from '../../../lib/decide/backups/notes.ts';
+import { afterFailure, dueCopy } from '../../../lib/features/keeper/decide/due.ts';
+import { placeOn } from '../../../lib/features/keeper/decide/layout.ts';
+import { surplusArchives } from '../../../lib/features/keeper/decide/surplus.ts';
+import type { BackupView, StorageDefinition, StorageView } from '../../../lib/model/cluster/storage.ts';
+import { DEFAULT_COPY } from '../../../lib/model/inventory/inventory.ts';
+import { archivedOf, backupOf, containerOf, copyOf, GIB, HOUR, MAC, MINUTE, NOW } from '../decide/parts.ts';
+
+const guest = containerOf({
+  backup: { storage: 'own', storages: ['own', 'keeper', 'pbs'], copy: DEFAULT_COPY },
+});
+const RULES = { guest, current: copyOf({ node: 'pve1' }), macs: [MAC], now: NOW };
+const FOREIGN = { archived: archivedOf({ macs: ['BC:24:11:99:99:99'] }) };
+
+function archive(storage: string, hours: number, patch: Parameters<typeof backupOf>[0] = {}): BackupView {
+  const notes = storage === 'local' ? '' : notesOfCopiedArchive('dns', 'pve1');
+  return backupOf({ storage, volid: `${storage}:backup/${hours}h`, minutes: hours * 60, notes, ...patch });
+}
+
+function storageOf(storage: string, patch: Partial<StorageView> = {}): StorageView {
+  const size = { total: 100 * GIB, used: 20 * GIB };
+  return {
+    storage,
+    node: 'pve1',
+    active: true,
+    shared: false,
+    content: ['backup'],
+    type: 'dir',
+    ...size,
+    ...patch,
+  };
+}
+
+test('the keeper pulls the newest archive of the current copy that would fail with its node', () => {
+  const due = (backups: readonly BackupView[], host = 'home/pve1'): string | undefined => {
+    const storages = [storageOf('local'), storageOf('own'), storageOf('pbs', { shared: true, host })];
+    return dueCopy(backups, { storages }, 'keeper', RULES)?.archive.volid;
+  };
+  assert.equal(due([archive('local', 2), archive('own', 1), archive('keeper', 2)]), 'own:backup/1h');
+  assert.equal(due([archive('local', 1, FOREIGN), archive('local', 2)]), 'local:backup/2h');
+  assert.equal(
+    due([archive('local', 1, { damaged: 'truncated' }), archive('local', 99)]),
+    'local:backup/99h',
+  );
+  assert.equal(due([archive('local', 2), archive('keeper', 1)]), undefined);
+  assert.equal(due([archive('local', 2), archive('pbs', 1)]), 'local:backup/2h');
+  assert.equal(due([archive('local', 1), archive('pbs', 2)], 'home/pve2'), undefined);
+  assert.equal(due([archive('local', 1), archive('pbs', 99)], 'home/pve2'), 'local:backup/1h');
+});
+
+test('only our own surplus archives are deleted, and only once the keeper has a good one', () => {
+  const surplus = (own: string, keep: number, ...backups: BackupView[]): string[] =>
+    surplusArchives(
+      backups,
+      { own, keeper: 'keeper', keep },
+      { ...RULES, inUse: new Set(['keeper:backup/7h']) },
+    ).map(({ backup }) => backup.volid);
+  const [newest, second, third] = [archive('keeper', 1), archive('keeper', 2), archive('keeper', 3)];
+  const spared = [
+    archive('keeper', 4, { protected: true }),
+    archive('keeper', 5, { notes: 'by the owner' }),
+    archive('keeper', 6, FOREIGN),
+    archive('keeper', 7),
+    archive('local', 8),
+  ];
+  assert.deepEqual(surplus('keeper', 2, newest, second, third, ...spared), [third.volid]);
+  assert.deepEqual(surplus('keeper', 1, { ...newest, size: 1 }, second, third), []);
+  assert.deepEqual(surplus('own', 2, second, archive('own', 1), archive('own', 2), archive('own', 3)), [
+    'own:backup/2h',
+    'own:backup/3h',
+  ]);
+  assert.deepEqual(
+    surplus('own', 2, { ...newest, damaged: 'truncated' }, archive('own', 2), archive('own', 3)),
+    [],
+  );
+});
+
+test('a failure is reported at its third repetition, or at once if waiting would not help', () => {
+  const failure = { text: 'failed', next: 'check', isLasting: false };
+  const due = { expiresAt: NOW + HOUR };
+  const second = afterFailure(afterFailure(undefined, failure, due, NOW), failure, due, NOW);
+  assert.deepEqual([second.isAlerted, afterFailure(second, failure, due, NOW).isAlerted], [false, true]);
+  assert.ok(afterFailure(undefined, { ...failure, isLasting: true }, due, NOW).isAlerted);
+  assert.ok(afterFailure(undefined, failure, { expiresAt: NOW + 10 * MINUTE }, NOW).isAlerted);
+});
+
+test('an archive leaves the reserve, and the space of the job and of restores', () => {
+  const fits = (total: number, used: number, job: number, restores: number): boolean => {
+    const budget = { total: total * GIB, used: used * GIB, job: job * GIB, restores: restores * GIB };
+    return spaceProblem({ node: 'pve2', storage: 'keeper' }, budget, GIB) === null;
+  };
+  assert.deepEqual([fits(100, 89, 0, 0), fits(100, 90, 0, 0)], [true, false]);
+  assert.deepEqual([fits(20, 14, 0, 0), fits(20, 15, 0, 0)], [true, false]);
+  assert.deepEqual([fits(100, 85, 2, 2), fits(100, 85, 3, 2), fits(100, 85, 2, 3)], [true, false, false]);
+  const own = storageOf('own');
+  const others = [
+    {},
+    { type: 'zfspool', total: 300 * GIB, used: 220 * GIB },
+    { type: 'lvmthin' },
+    { total: 500 * GIB },
+  ];
+  assert.deepEqual(
+    others.map((patch) => sharesSpace(own, storageOf('other', patch))),
+    [true, true, false, false],
+  );
+});
+
+test('a new storage goes on a mounted data disk, and a backup disk of one node is its storage', () => {
+  const definitionOf = (storage: string, path: string, mountPoint?: string): StorageDefinition => ({
+    storage,
+    type: 'dir',
+    shared: false,
+    disabled: false,
+    sparse: false,
+    retention: {},
+    encryptionKey: null,
+    location: { directory: `${path}/dump`, path, mountPoint },
+  });
+  const storages = {
+    views: [storageOf('local'), storageOf('local', { node: 'pve2' }), storageOf('usb')],
+    definitions: [definitionOf('local', '/var/lib/vz'), definitionOf('usb', '/mnt/usb', '/mnt/usb')],
+  };
+  const place = (node: string, listed: string) =>
+    placeOn(node, storages, { listed: [listed], from: 'local' });
+  const { path, is_mountpoint: mountPoint } = place('pve1', 'local')?.params ?? {};
+  assert.deepEqual([path, mountPoint], ['/mnt/usb/proxwarden', '/mnt/usb']);
+  assert.equal(place('pve2', 'local')?.params?.['path'], '/var/lib/vz/proxwarden');
+  assert.deepEqual([place('pve1', 'usb')?.storage, place('pve1', 'usb')?.params], ['usb', null]);
+});
