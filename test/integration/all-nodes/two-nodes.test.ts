@@ -44,6 +44,25 @@ test('the phone confirms', async (t) => {
   await play('kill pve1', 4, 'press /Review/', 1, NOT_LOWERED, 'press /cord is pulled/', 2, ...ON_PVE2);
 });
 
+test('the remaining node answers a press at once', async (t) => {
+  const play = await clusterOf(t, 2, { to: PHONE });
+  await play(
+    'kill pve1',
+    4,
+    'as pve2',
+    'run check-and-failover --detach --for 55s --every 10s &',
+    'wait 12s',
+  );
+  await play(
+    'press /Review/',
+    'wait 9s',
+    'expect phone /Fail over from/',
+    'press /cord is pulled/',
+    'wait 2s',
+  );
+  await play('expect phone /request accepted/', 'join', 1, ...ON_PVE2);
+});
+
 for (const [more, outcome] of [
   ['', 'by-hand'],
   ['lowerVotes: after-fence', 'by-hand'],

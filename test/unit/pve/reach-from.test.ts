@@ -28,7 +28,8 @@ for (const [what, query, status, result] of [
         write: unused,
         recentlyUnresponsive: unused,
       },
-      send,
+      { send, note: unused, nodeAt: unused },
+      { endpoints: [], sendAnonymously: unused },
     );
     assert.equal((await api.reachFrom('pve2', 'https://192.0.2.11:8006/')).result, result);
   });

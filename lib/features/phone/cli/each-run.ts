@@ -54,9 +54,15 @@ export async function servePhone(session: Session, result: FinishedRun): Promise
   return [...new Set(problems)];
 }
 
+/** Without quorum, there are decisions only while the alert asks for a confirmation. */
+function mayAsk(session: Session, decisions: RunResult['decisions']): boolean {
+  const isAlone = session.isolation !== null && decisions.length > 0 && loneNodeOf(session) !== null;
+  return isAlone || decisions.some(({ kind }) => kind === 'blocked');
+}
+
 /** The listener starts before the alert, which gets its button only when it is delivered. */
 function listen(session: Session, target: PhoneTarget, { decisions, background }: FinishedRun): void {
-  if (decisions.every(({ kind }) => kind !== 'blocked')) return;
+  if (!mayAsk(session, decisions)) return;
   const { args, invocation, state, runtime } = session;
   const take = (reply: string, signal: AbortSignal): Promise<void> =>
     withSession(args, invocation, PRESS_SESSION, async (fresh) => {
@@ -202,9 +208,8 @@ function isAboutToMove({ state, now }: Situation, place: string): boolean {
 /** As long as a node waits for an operator, the target has a Review button that works. */
 function askAgain(session: Session, own: PhoneTarget, { observation, decisions }: RunResult): void {
   const { name } = own;
-  // Without quorum, there are decisions only while the alert asks for a confirmation.
-  const lone = session.isolation !== null && decisions.length > 0 ? loneNodeOf(session) : null;
-  if (lone === null && !decisions.some(({ kind }) => kind === 'blocked')) return;
+  if (!mayAsk(session, decisions)) return;
+  const lone = session.isolation === null ? null : loneNodeOf(session);
   const situation = situationOf(session, observation);
   const { codes, requests } = readQuestions(session);
   const queued = openOutbox(session.state.dir, session.runtime).waiting();
