@@ -15,7 +15,16 @@ export type Play = ((...steps: (string | number)[]) => Promise<void>) & { readon
 export async function clusterOf(
   t: TestContext,
   size: number,
-  { to = MAIL, more = '', backup = '', storage = 'nas', twoNode = false, votes = 1, world: own = {} } = {},
+  {
+    to = MAIL,
+    more = '',
+    defaults = '',
+    backup = '',
+    storage = 'nas',
+    twoNode = false,
+    votes = 1,
+    world: own = {},
+  } = {},
 ): Promise<Play> {
   const nodes = ['pve1', 'pve2', 'pve3'].slice(0, size);
   const world = WorldFile.parse({
@@ -43,6 +52,7 @@ defaults:
   nodes: [${nodes.join(', ')}]
   backup: { storage: ${storage}, maxAge: 48h${backup} }
   failover: { restoreStorage: local }
+  ${defaults}
 guests:
   web: { vmid: 101, checks: [http: 'http://10.0.0.101/'] }
   db: { vmid: 102, checks: [http: 'http://10.0.0.102/'] }

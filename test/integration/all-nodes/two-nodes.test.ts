@@ -44,8 +44,8 @@ test('the phone confirms', async (t) => {
   await play('kill pve1', 4, 'press /Review/', 1, NOT_LOWERED, 'press /cord is pulled/', 2, ...ON_PVE2);
 });
 
-test('the remaining node answers a press at once', async (t) => {
-  const play = await clusterOf(t, 2, { to: PHONE });
+test('the remaining node answers a press at once, also within the grace period', async (t) => {
+  const play = await clusterOf(t, 2, { to: PHONE, defaults: 'nodeGrace: 10m' });
   await play(
     'kill pve1',
     4,
