@@ -10,7 +10,9 @@ import { parseNodeKey } from '../model/cluster/node-key.ts';
 import type { Reporter } from '../model/events.ts';
 import { INTERNAL } from '../model/internal.ts';
 import type { Runtime } from '../model/runtime.ts';
+import { inheritSent, sentOf } from '../model/state/need.ts';
 import type { Isolation } from '../model/state/own-node.ts';
+import type { State } from '../model/state/state.ts';
 import { readMembership } from '../state/directory/members.ts';
 import { fileFailure, readText, writeDurable } from '../state/durable.ts';
 import {
@@ -27,7 +29,7 @@ import type { StateStore } from '../state/store.ts';
 import { localCopyOf } from '../system/shared-files.ts';
 import { asPast } from '../tell/notify/at-delivery.ts';
 import type { Notifier } from '../tell/notify/notifier.ts';
-import { openOutbox } from '../tell/notify/outbox.ts';
+import { openOutbox, type OutboxEntry } from '../tell/notify/outbox.ts';
 import { fileExists, isOnClusterFs, settleReplacements } from '../util/cluster-files.ts';
 import { createDirectory } from '../util/directory.ts';
 import { LockedError, StateError } from '../util/errors.ts';
@@ -82,13 +84,24 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
     const unsent = outbox.waiting();
     const isOffline = (place: string): boolean => !readMembership().online.includes(parseNodeKey(place).node);
     // The isolation has ended, and with it the advice that this node has given.
+    if (unsent.length > 0) await state.update((shared) => rearmAlerts(shared, unsent));
     for (const { notice, target } of unsent) {
       const to = inventory.notify.to.find(({ name }) => name === target);
       if (to !== undefined)
         notifier.add([{ ...asPast(notice, isOffline), key: `${notice.key} ${target}` }], to);
     }
+    // The quorum may be lost again, and then the entries must stay here.
+    const [failure] = unsent.length === 0 ? [] : notifier.failures();
+    if (failure !== undefined) throw new StateError(failure);
     outbox.settle(unsent, null);
   });
+}
+
+/** An undelivered alert is sent again if it still applies, or the isolation returns. Otherwise it gets its all-clear. */
+function rearmAlerts({ needs }: State, unsent: readonly OutboxEntry[]): void {
+  for (const [key, need] of Object.entries(needs))
+    if (unsent.some(({ notice }) => notice.key === `${key} ${need.toldAt}`))
+      needs[key] = inheritSent({ ...need, toldAt: null }, sentOf(need));
 }
 
 export async function updateRecord(context: ActContext): Promise<void> {

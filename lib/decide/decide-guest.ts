@@ -19,7 +19,7 @@ import {
 import { decideAutostart, missedAutostartGate } from './autostart.ts';
 import { outdatedGate } from './copies/outdated-view.ts';
 import type { GuestCase } from './decision-input.ts';
-import { blockingGate, fail, stopAt, tooOldBackup } from './gate.ts';
+import { adviceOf, blockingGate, fail, stopAt } from './gate.ts';
 import { isNodePoweredOff, safetyGates } from './gates.ts';
 import { startAfterLostConfigReason } from './health/after-boot.ts';
 import { replacedAddressGate } from './health/futile-move.ts';
@@ -190,7 +190,7 @@ function decideDown(guestCase: GuestCase): Decision {
     const all =
       ruleOf(failedGate).expires === true
         ? [...gates, ...laterObstacles(guestCase)]
-        : withOldBackupAdvice(guestCase, withInPlaceAdvice(guestCase, gates, respondingGuestGate(guestCase)));
+        : withRealObstacle(guestCase, withInPlaceAdvice(guestCase, gates, respondingGuestGate(guestCase)));
     return blocked(guestCase, all, blockingGate(all) ?? failedGate);
   }
   const inPlace = decideInPlace(guestCase);
@@ -201,13 +201,15 @@ function decideDown(guestCase: GuestCase): Decision {
   return moved.kind === 'blocked' ? (start ?? withManualStart(guestCase, moved)) : moved;
 }
 
-/** With `auto: false`, the plain `failover` that is advised for a powered-off node would refuse a backup that is too old. */
-function withOldBackupAdvice(guestCase: GuestCase, gates: readonly Gate[]): readonly Gate[] {
+/** With `auto: false`, the plain `failover` that is advised for a powered-off node may be refused too, and so would `auto: true`. */
+function withRealObstacle(guestCase: GuestCase, gates: readonly Gate[]): readonly Gate[] {
   const auto = blockingGate(gates);
   if (auto?.gate !== 'auto' || guestCase.guest.failover.auto || !isNodePoweredOff(guestCase)) return gates;
-  const old = laterObstacles(guestCase).find((gate) => tooOldBackup({ gates: [gate] }) !== undefined);
-  if (old === undefined) return gates;
-  const both = fail('auto', `${auto.evidence}; ${old.evidence}`, old.flip);
+  const obstacle = laterObstacles(guestCase).find(
+    ({ gate, waits }) => (gate === 'backup' || gate === 'restore') && waits !== true,
+  );
+  if (obstacle === undefined) return gates;
+  const both = fail('auto', `${auto.evidence}; ${obstacle.evidence}`, adviceOf(obstacle));
   return gates.map((gate) => (gate === auto ? both : gate));
 }
 

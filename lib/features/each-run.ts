@@ -41,5 +41,5 @@ export const HOUSEKEEPING: readonly HousekeepingTask[] = [
     // Only one restore runs at a time.
     run: async (session, run) => (await startDueStandbyRefresh(session, run)) ?? startDueDrill(session, run),
   },
-  { name: 'update the datacenter notes', needs: ['all guests'], run: updateNotes },
+  { name: 'update the datacenter notes', needs: ['all guests'], runsInBootHold: true, run: updateNotes },
 ];

@@ -5,6 +5,8 @@ import * as z from 'zod';
 const About = z.object({
   /** Not the union of names: another release may have stored other kinds. */
   kind: z.string(),
+  /** For an all-clear: its alert was urgent. */
+  wasUrgent: z.literal(true).optional(),
   /** A cluster, a host, a node or a storage. A `cluster/` before it is not shown. */
   name: z.string().optional(),
   /** Default: the guest of the notice. */

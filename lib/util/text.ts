@@ -53,6 +53,21 @@ export function printable(text: string, allowed = ''): string {
   );
 }
 
+/**
+ * A value from a guest's config, as a message shows it. Whoever may edit the guest chooses it, so one that could pass for
+ * ProxWarden's own words or advice is quoted.
+ */
+export function configText(value: string): string {
+  return /[`→"();]/.test(value) || hasUnprintable(value) ? quotedText(value) : value;
+}
+
+/** A JSON string without the characters that mark advice. */
+export function quotedText(value: string): string {
+  return printable(JSON.stringify(value))
+    .replaceAll('`', String.raw`\u0060`)
+    .replaceAll('→', String.raw`\u2192`);
+}
+
 /** Makes text printable and puts it on one line, so that it can't imitate a line of ProxWarden's output. */
 export function oneLine(text: string): string {
   return printable(

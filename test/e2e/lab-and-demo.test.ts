@@ -25,7 +25,7 @@ test('the demo fits two screens, and ends with the guest at home under its own v
   assert.match(ran.stderr, /db: unhealthy \(3 of 3 failures\): node pve2 is offline/);
   assert.match(ran.stderr, /db: failover done: db is running on pve1 as CT 1000103/);
   assert.doesNotMatch(ran.stderr, / is waiting: | pass {2}|op-\d/);
-  assert.match(ran.stdout, /^failback complete, db is running on pve2 as CT 103;/m);
+  assert.match(ran.stdout, /^db is running on pve2 as CT 103;/m);
   assert.match(ran.stdout, /No split-brain: no guest ever ran twice at the same time\./);
   // The next test runs these two commands.
   assert.match(ran.stdout, /lab up --background`,\s+then\s+`.*check --inventory inventory\/example`/);

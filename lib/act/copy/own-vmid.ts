@@ -30,7 +30,7 @@ import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { readMissingDisks } from '../../observe/cluster/missing-disks.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { listed } from '../../util/text.ts';
+import { configText, listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
 import { lostDisksAdvice, planArchive, type Replacement } from './original-facts.ts';
@@ -249,7 +249,7 @@ async function replicationAdvice(context: ActContext, { view, original }: Replac
 function detachedDiskAdvice({ original, config, successor }: Replacement): string[] {
   const disks = config.mounts
     .filter(({ kind, key }) => kind === 'volume' && survivesOverwrite(original, key, successor))
-    .map(({ key, source }) => `${key} (${source})`);
+    .map(({ key, source }) => `${key} (${configText(source)})`);
   return disks.length === 0
     ? []
     : [

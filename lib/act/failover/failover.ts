@@ -15,7 +15,7 @@ import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { type Operation, dataOf } from '../../model/operation.ts';
+import type { Operation } from '../../model/operation.ts';
 import { hasBegun, isPastSafeRollback, hasTakenOver, phaseOf } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { StepNote } from '../../model/step-note.ts';
@@ -182,12 +182,11 @@ export async function runFailover(
     };
   // The final steps may have taken hours, or followed an interruption.
   const isDown = action.stopped === undefined && (await readStatus(context, copy))?.status !== 'running';
-  const prefix = dataOf(op, 'failover')?.failback === true ? 'failback complete, ' : '';
   return {
     status: 'done',
     ...(isDown ? { isDown } : {}),
     text: [
-      `${prefix}${op.container} ${whereaboutsText(copy, action, isDown)}`,
+      `${op.container} ${whereaboutsText(copy, action, isDown)}`,
       ...warnings,
       ...vmidAdvice(context, action, copy),
     ].join('; '),

@@ -4,7 +4,7 @@ import type { RestorePlan } from '../../act/copy/restore/plan-manual-restore.ts'
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { CommonArgs } from '../directories.ts';
 import type { Session } from '../session.ts';
-import { printResult } from '../terminal/print.ts';
+import { printOutcome, printResult } from '../terminal/print.ts';
 
 export interface RestoreArgs extends CommonArgs {
   readonly dryRun: boolean;
@@ -34,10 +34,10 @@ export async function printRestore(
   result: string | null,
 ): Promise<void> {
   await reporter.end();
-  printResult(invocation.io, {
+  const { io } = invocation;
+  if (result !== null && io.json !== true) return printOutcome(io, result);
+  printResult(io, {
     json: { container: guest.name, volid: backup.volid, ...to, vmid, started: start && !dryRun, dryRun },
-    text:
-      result ??
-      `would restore ${backup.volid} on ${to.node} as ${guestLabel({ ...backup, vmid })}${start ? ', and start it' : ''}`,
+    text: `would restore ${backup.volid} on ${to.node} as ${guestLabel({ ...backup, vmid })}${start ? ', and start it' : ''}`,
   });
 }

@@ -43,6 +43,8 @@ export interface HousekeepingTask {
   readonly needs: readonly Condition[];
   /** The task also runs on a node without quorum, while that waits for an operator's confirmation. */
   readonly takesConfirmations?: true;
+  /** The task also runs on a node that has quorum, but waits in its boot hold. */
+  readonly runsInBootHold?: true;
   /** May return errors that did not stop the task. */
   readonly run: (session: Session, run: FinishedRun) => Promise<readonly string[] | void> | void;
 }

@@ -38,7 +38,9 @@ export async function runIsolated(
   // Only an alert that asks for a confirmation may be followed by further questions.
   const isAsking = alert.action !== undefined && state.read().needs[alert.key]?.toldAt != null;
   const waiting = { ...result, decisions: isAsking ? decisions : [] };
-  const own = tasks.filter(({ takesConfirmations }) => takesConfirmations === true);
+  const own = tasks.filter(
+    (task) => task.takesConfirmations === true || (task.runsInBootHold === true && isolation === 'boot-hold'),
+  );
   const { turn } = options;
   turn.markActed();
   errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true, turn })));

@@ -10,6 +10,7 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { configText } from '../../util/text.ts';
 import { fail, pass } from '../gate.ts';
 import { parseCopyKey } from './names.ts';
 
@@ -116,7 +117,7 @@ function sharedVolumes(
       ({ kind, source }) =>
         kind === 'volume' && storages.some((s) => s.storage === storageOf(source) && s.shared),
     )
-    .map(({ key, source }) => `${key} (${source})`);
+    .map(({ key, source }) => `${key} (${configText(source)})`);
 }
 
 /** The gate that keeps the original stopped: without its config nothing can start it. */

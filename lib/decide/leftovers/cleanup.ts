@@ -15,6 +15,7 @@ import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
+import { configText } from '../../util/text.ts';
 import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
 import { summarizeRejections } from '../backups/choose.ts';
@@ -250,5 +251,7 @@ export function volumeUseBy(
     ...devices.map(({ key, path }) => ({ key, source: path })),
     ...raw.map(({ key, value }) => ({ key, source: value })),
   ].find(({ source }) => ownerOfVolume(source) === owner && !isOutOfReach(source));
-  return used === undefined ? null : `${copyName(user)} uses its disk ${used.source} (${used.key})`;
+  return used === undefined
+    ? null
+    : `${copyName(user)} uses its disk ${configText(used.source)} (${used.key})`;
 }

@@ -8,7 +8,7 @@ import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { ownerOfVolume } from '../../model/cluster/volid.ts';
 import { isShortened } from '../../model/copies/lineage.ts';
-import { listed, shellWord } from '../../util/text.ts';
+import { configText, listed, shellWord } from '../../util/text.ts';
 import { mayChangeData, type CopyHistory } from './copy-history.ts';
 
 /** Something that is lost with a copy. An operator accepts the loss by its name. */
@@ -51,7 +51,7 @@ export function uniqueData(input: UniqueDataInput): UniqueData[] {
     ...uniqueVolumes(input),
     ...(isUntouched(input) ? [] : (copy.config.excluded ?? [])).map(({ path }) => ({
       name: 'exclude-path',
-      what: `the data of exclude-path (${path})`,
+      what: `the data of exclude-path (${configText(path)})`,
       isArchivable: false,
     })),
     ...(hasLongerNotes && !isUntouched(input)
@@ -93,7 +93,7 @@ function uniqueVolumes(input: UniqueDataInput): UniqueData[] {
     })
     .map(({ key, source, backup }) => ({
       name: key,
-      what: `the data of ${key} (${source})`,
+      what: `the data of ${key} (${configText(source)})`,
       isArchivable: backup,
     }));
 }

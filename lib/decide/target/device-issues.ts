@@ -13,7 +13,7 @@ import {
 } from '../../model/cluster/resource-mappings.ts';
 import { isGranted } from '../../model/cluster/roles.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
-import { listed } from '../../util/text.ts';
+import { configText, listed } from '../../util/text.ts';
 import {
   blockingIssue,
   issueOfSource,
@@ -40,7 +40,7 @@ export function deviceIssues(
     ...devices.flatMap((device) => deviceIssue(device, acceptLoss) ?? []),
     ...[...new Set(denied)].map((path) =>
       blockingIssue(
-        `the restore needs Mapping.Use on ${path}, which the token lacks`,
+        `the restore needs Mapping.Use on ${configText(path)}, which the token lacks`,
         'run `proxwarden init --rights`',
       ),
     ),
@@ -50,10 +50,10 @@ export function deviceIssues(
 function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssue | null {
   const { key, path } = device;
   if (isDeletedFromCopy(device, acceptLoss))
-    return lossIssue(`${key} (${path}) is removed from the copy`, null);
+    return lossIssue(`${key} (${configText(path)}) is removed from the copy`, null);
   if (path === RANDOM_DEVICE)
     return lossIssue(
-      `${key} uses its node's random number generator (${path}), so the copy starts only on a node that also has one`,
+      `${key} uses its node's random number generator (${configText(path)}), so the copy starts only on a node that also has one`,
       null,
     );
   const mapping = mappingOf(device);
@@ -66,10 +66,10 @@ function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssu
     );
   if (keyRule('qemu', key)?.removal === undefined)
     return lossIssue(
-      `${key} is a port of its node (${path}), so the copy starts only on a node that also has one`,
+      `${key} is a port of its node (${configText(path)}), so the copy starts only on a node that also has one`,
       null,
     );
-  const what = `${key} is a device of its node (${path}), which only root can restore`;
+  const what = `${key} is a device of its node (${configText(path)}), which only root can restore`;
   const map =
     'use a resource mapping (Datacenter → Resource Mappings) with a device on each node, then create a new backup';
   return acceptLoss.includes(key)
@@ -89,18 +89,20 @@ export function mappingIssues(
     if (mapping === null || mappings === undefined || isDeletedFromCopy(device, acceptLoss)) return [];
     const { key } = device;
     const orAccept = isDeletedFromCopy(device, [key]) ? `; or ${acceptLossHint(key)}` : '';
-    const fix = `add ${mapping.type === 'dir' ? 'a directory' : 'a device'} of ${node} to ${mapping.id} (Datacenter → ${mapping.type === 'dir' ? 'Directory' : 'Resource'} Mappings)${orAccept}`;
+    const fix = `add ${mapping.type === 'dir' ? 'a directory' : 'a device'} of ${node} to ${configText(mapping.id)} (Datacenter → ${mapping.type === 'dir' ? 'Directory' : 'Resource'} Mappings)${orAccept}`;
     const entry = mappings.find(({ path }) => path === mappingPath(device));
     if (entry === undefined)
-      return [blockingIssue(`the mapping ${mapping.id} of ${key} has no entry for this node`, fix)];
+      return [
+        blockingIssue(`the mapping ${configText(mapping.id)} of ${key} has no entry for this node`, fix),
+      ];
     const users = listed(entry.takenBy.map((vmid) => `VM ${vmid}`));
     if (entry.takenBy.length > 0)
-      return [blockingIssue(`the mapping ${mapping.id} of ${key} is in use by ${users}`, fix)];
+      return [blockingIssue(`the mapping ${configText(mapping.id)} of ${key} is in use by ${users}`, fix)];
     const needed = exclusive.filter((path) => path === entry.path).length;
     const reserved = reservedDevices?.(entry.path) ?? 0;
     if (needed === 0 || needed + reserved <= (entry.free ?? Infinity)) return [];
     const why = reserved > 0 ? 'is reserved for another failover' : 'has too few free devices';
-    return [blockingIssue(`the mapping ${mapping.id} of ${key} ${why}`, fix)];
+    return [blockingIssue(`the mapping ${configText(mapping.id)} of ${key} ${why}`, fix)];
   });
 }
 
@@ -117,7 +119,7 @@ export function snippetIssues(
     );
     if (isShared || snippets.includes(volid)) return [];
     return issueOfSource(
-      `the cloud-init snippet ${volid} is not on a shared storage of this node, and the copy does not start without it`,
+      `the cloud-init snippet ${configText(volid)} is not on a shared storage of this node, and the copy does not start without it`,
       'move the snippet to a shared storage, change cicustom and create a new backup',
       `copy the snippet to ${node} and set failover.acceptLoss: [cicustom]`,
     );
@@ -136,7 +138,7 @@ export function hookscriptIssues(
   return peers.some((peer) => peer.snippets?.includes(hookscript) === true)
     ? [
         blockingIssue(
-          `the node lacks the hookscript ${hookscript}`,
+          `the node lacks the hookscript ${configText(hookscript)}`,
           `copy the script to ${node}, or move it to a shared storage`,
         ),
       ]

@@ -4,6 +4,7 @@ import type { HostPath, HostPaths, HostSetting } from '../../model/cluster/host-
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { getOwn } from '../../util/lists.ts';
+import { configText } from '../../util/text.ts';
 import { needsRootRestore, settingLabel } from './host-settings.ts';
 import { blockingIssue, lossIssue, type RestoreIssue, USE_ROOT_SHELL } from './issue.ts';
 
@@ -76,7 +77,7 @@ function fateOf(setting: HostSetting, rules: Rules, place: FitPlace): Fate {
   if (mayLack || isTolerated) return without(setting, 'which the node lacks');
   return blocked(
     problem,
-    `${kind === 'mount' ? 'mount' : 'provide'} it on that node, or set failover.runWithout: [${setting.name}] for a copy without it`,
+    `${kind === 'mount' ? 'mount' : 'provide'} it on that node, or set failover.runWithout: [${configText(setting.name)}] for a copy without it`,
   );
 }
 
@@ -144,7 +145,7 @@ function pathProblem(setting: HostSetting, rules: Rules, place: FitPlace, isOwnN
   for (const path of setting.paths) {
     const found = lookUp(place, path);
     if (found === undefined) continue;
-    const what = path === setting.name ? path : `${path} (${setting.name})`;
+    const what = `${configText(path)}${path === setting.name ? '' : ` (${setting.name})`}`;
     if (found.state === 'unresponsive') return `${what} does not respond on the node`;
     if (share !== undefined && found.share !== share)
       return found.share === undefined

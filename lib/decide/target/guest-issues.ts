@@ -9,7 +9,7 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { shellWord } from '../../util/text.ts';
+import { configText, shellWord } from '../../util/text.ts';
 import { restoresAsRoot } from './host-settings.ts';
 import {
   blockingIssue,
@@ -165,11 +165,13 @@ function mountIssues({ vmid }: RestoredGuest, mount: Mount): RestoreIssue[] {
 }
 
 function mountName({ key, path }: Mount): string {
-  return key === 'rootfs' ? key : `${key} (${path})`;
+  return key === 'rootfs' ? key : `${key} (${configText(path)})`;
 }
 
 function hostMountText({ kind, source }: Mount): string {
-  return kind === 'device' ? `the node's device ${source}` : `a bind mount of the node's ${source}`;
+  return kind === 'device'
+    ? `the node's device ${configText(source)}`
+    : `a bind mount of the node's ${configText(source)}`;
 }
 
 /** What a copy has in place of data that no backup contains; null: it lacks nothing that the original uses. */
@@ -186,7 +188,7 @@ function dataIssue(
   // These are checked on each target (fit.ts).
   if (restoreVia !== 'api' && (isDropped || (isHostPath && Object.hasOwn(shares, source)))) return null;
   if (isDropped && kind !== 'device')
-    return lossIssue(`the copy runs without the node's ${source} (${key})`, null);
+    return lossIssue(`the copy runs without the node's ${configText(source)} (${key})`, null);
   // `shared=1` declares that every node has the directory, and a restore by root shell keeps the bind mount.
   const isShared = mounts.some(
     (each) => each.key === key && each.kind === 'bind' && each.options['shared'] === '1',
@@ -194,32 +196,32 @@ function dataIssue(
   if (restoreVia === 'auto' && isHostPath && !isShared && !acceptLoss.includes(omission.name))
     return {
       ...blockingIssue(
-        `${key} uses the node's ${source}, which is not backed up`,
-        `if it is a network share, add it to failover.shares (\`proxwarden init --keep-shares\`); for a copy without it, set failover.runWithout: [${name}]`,
+        `${key} uses the node's ${configText(source)}, which is not backed up`,
+        `if it is a network share, add it to failover.shares (\`proxwarden init --keep-shares\`); for a copy without it, set failover.runWithout: [${configText(name)}]`,
       ),
-      fixWithoutNode: `if it is a network share, add it to failover.shares; for a copy without it, set failover.runWithout: [${name}]`,
+      fixWithoutNode: `if it is a network share, add it to failover.shares; for a copy without it, set failover.runWithout: [${configText(name)}]`,
       omits: omission.name,
     };
   const issue = (what: string, fix: string): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
   const mount = mounts.find((each) => each.key === key);
   if (kind === 'path')
     return issue(
-      `${by} excludes ${source} from every backup, so the copy lacks that data`,
+      `${by} excludes ${configText(source)} from every backup, so the copy lacks that data`,
       'remove the path from exclude-path there and create a new backup',
     );
   if (kind === 'device')
     return issue(
-      `${key} is the node's disk ${source}, which is not backed up; ${hostPathText(source)}`,
-      `provide the same data at ${source} on every target node`,
+      `${key} is the node's disk ${configText(source)}, which is not backed up; ${hostPathText(source)}`,
+      `provide the same data at ${configText(source)} on every target node`,
     );
   if (kind === 'raw-mount')
     return restoreVia === 'api'
       ? issue(
-          `the raw line ${key} mounts ${source}, which is not backed up and which a token cannot restore, so the copy starts without it`,
+          `the raw line ${key} mounts ${configText(source)}, which is not backed up and which a token cannot restore, so the copy starts without it`,
           USE_ROOT_SHELL,
         )
       : issue(
-          `the raw line ${key} mounts ${source}, which is not backed up; ${hostPathText(source)}`,
+          `the raw line ${key} mounts ${configText(source)}, which is not backed up; ${hostPathText(source)}`,
           'provide the same data at that path on every target node',
         );
   if (mount === undefined || key === 'rootfs') return null;
@@ -229,7 +231,7 @@ function dataIssue(
       `set backup=1 on ${key} and create a new backup`,
     );
   const marked = mountValue({ ...mount, options: { ...mount.options, shared: '1' } }, '');
-  const share = `if every target node has the same data at ${source}, as with a NAS share, run \`pct set ${guest.vmid} --${key} ${shellWord(marked)}\` on its node`;
+  const share = `if every target node has the same data at ${configText(source)}, as with a NAS share, run \`pct set ${guest.vmid} --${key} ${shellWord(marked)}\` on its node`;
   const what = `${mountName(mount)} is ${hostMountText(mount)}, which is not backed up`;
   if (restoreVia === 'api')
     return {
@@ -245,7 +247,7 @@ function dataIssue(
         : { fixWithoutNode: `for a copy without it, set failover.acceptLoss: [${key}], and ${GRANT_DISKS}` }),
     };
   if (isShared) return null;
-  const provide = `provide the same data at ${source} on every target node`;
+  const provide = `provide the same data at ${configText(source)} on every target node`;
   return {
     ...issue(
       `${what}; ${hostPathText(source)}`,

@@ -5,6 +5,7 @@ import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { HostSetting } from '../../model/cluster/host-settings.ts';
 import { mappingPath } from '../../model/cluster/resource-mappings.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { configText } from '../../util/text.ts';
 import { mountValue } from './mounts.ts';
 import { isDiskDevice, mountEntryDataSource, mountEntrySource } from './omissions.ts';
 
@@ -86,7 +87,9 @@ export function keysDroppedByToken({ mounts, raw, vm }: ArchivedConfig): string[
 export function settingLabel({ kind, name, paths, lowered }: HostSetting): string {
   if (lowered !== undefined) return `some of its vCPUs (${lowered} remain)`;
   if (kind === 'privileged') return 'a privileged container';
-  return paths.length === 0 || paths.includes(name) ? name : `${name} (${paths.join(', ')})`;
+  return paths.length === 0 || paths.includes(name)
+    ? configText(name)
+    : `${name} (${paths.map(configText).join(', ')})`;
 }
 
 /** Whether a token's restore drops or refuses the setting. */

@@ -4,6 +4,7 @@ import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/cluste
 import { diskContent, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { addTo } from '../../util/lists.ts';
+import { configText } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import { hookscriptIssues, mappingIssues, snippetIssues } from './device-issues.ts';
 import { requiredDiskBytes, restoredVolumes, freeSpaceReserve } from './disk-space.ts';
@@ -66,7 +67,7 @@ function hostPathIssues(
     return [];
   const needs = [
     ...archived.devices.map(({ path }) => path),
-    ...(archived.hookscript === null ? [] : [`the hookscript ${archived.hookscript}`]),
+    ...(archived.hookscript === null ? [] : [`the hookscript ${configText(archived.hookscript)}`]),
   ];
   return needs.length === 0
     ? []

@@ -8,7 +8,7 @@ import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { mappingPath } from '../../model/cluster/resource-mappings.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { printable } from '../../util/text.ts';
+import { quotedText } from '../../util/text.ts';
 import { KERNEL_DEVICES, keysDroppedByToken, restoresAsRoot } from './host-settings.ts';
 import { blockingIssue, type RestoreIssue } from './issue.ts';
 import { mountValue } from './mounts.ts';
@@ -140,5 +140,5 @@ export function unknownRootSettings(config: ArchivedConfig, known: readonly stri
 
 function lineText({ key, value }: Line): string {
   const shown = key.startsWith('lxc.environment') ? value.replace(/=.*/, '=…') : value;
-  return printable(`"${key}: ${shown}"`).replaceAll('`', String.raw`\u0060`);
+  return quotedText(`${key}: ${shown}`);
 }

@@ -7,6 +7,7 @@
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { configText } from '../../util/text.ts';
 import { deviceIssues } from './device-issues.ts';
 import {
   blockingIssue,
@@ -82,7 +83,7 @@ export function vmIssues(
       ? []
       : [
           lossIssue(
-            `the copy keeps the ${[...(hookscript === null ? [] : [`hookscript ${hookscript}`]), ...(vm?.args == null ? [] : ['args'])].join(' and ')}, which will run as root on the target node`,
+            `the copy keeps the ${[...(hookscript === null ? [] : [`hookscript ${configText(hookscript)}`]), ...(vm?.args == null ? [] : ['args'])].join(' and ')}, which will run as root on the target node`,
             'check that this works on every target node',
           ),
         ]),
@@ -102,7 +103,7 @@ function dataIssue(omission: Omission, acceptLoss: readonly string[]): RestoreIs
   if (kind === 'mount') return issue(`${key} is a passed-through disk, which stays with its node`, null);
   if (kind !== 'share' || acceptLoss.includes(key)) return null;
   const found = issue(
-    `${key} shares the directory ${source}, which is not backed up, so the copy gets the target's directory`,
+    `${key} shares the directory ${configText(source)}, which is not backed up, so the copy gets the target's directory`,
     null,
   );
   return found.fix === null

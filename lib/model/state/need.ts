@@ -25,6 +25,8 @@ export const Need = z.object({
   isAboutCopies: z.literal(true).optional(),
   /** The condition has ended, but the guest has not recovered. The entry only prevents a second notification. */
   dormant: z.literal(true).optional(),
+  /** It has been sent as an urgent alert, which its all-clear must know. */
+  wasUrgent: z.literal(true).optional(),
   /** Read it with `sentOf`, since release 0.1.0 drops it. */
   sent: z.object({ at: z.number(), parts: z.array(z.string()).optional() }).optional(),
 });

@@ -1,6 +1,7 @@
 /** Reads the lines of a guest's config, and the parts of their values: `local:101/disk.raw,mp=/data,size=8G`. */
 
 import type { Net } from '../../model/cluster/guest-config.ts';
+import { configText } from '../../util/text.ts';
 
 type Values = Readonly<Record<string, string>>;
 
@@ -38,11 +39,16 @@ export function memoryBytes(values: Values): number | null {
   return /^\d{1,9}$/.test(written) ? Number(written) * MIB : null;
 }
 
+/** A name that is only compared and shown. No valid one changes, but a backup's config may contain anything. */
+export function nameIn(written: string | undefined): string | null {
+  return written === undefined ? null : configText(written);
+}
+
 export function netOf(key: string, value: string): Net {
   const { bridge, tag, trunks, link_down: down } = parsePropertyString(value);
   return {
     key,
-    bridge: bridge ?? null,
+    bridge: nameIn(bridge),
     tag: tag === undefined || !/^\d{1,4}$/.test(tag) ? null : Number(tag),
     trunks: trunks ?? null,
     ...(down === '1' ? { isDown: true } : {}),

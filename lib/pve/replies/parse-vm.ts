@@ -4,7 +4,14 @@ import { keyPrefixes, keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
-import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
+import {
+  nameIn,
+  memoryBytes,
+  netOf,
+  numberedEntries,
+  parsePropertyString,
+  sizeBytes,
+} from './config-lines.ts';
 import type { GuestConfig } from './raw-config.ts';
 import { isOn } from './scalars.ts';
 
@@ -22,7 +29,7 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
   /** The value of an option whose name may be left out. */
   const main = (key: string, name: string): string | null => {
     const given = parsePropertyString(values[key] ?? '');
-    return given[name] ?? given['volume'] ?? null;
+    return nameIn(given[name] ?? given['volume']);
   };
   const cloudInitDrive = drives.find(({ volume }) => CLOUD_INIT.test(volume));
   const cloudInit = cloudInitDrive !== undefined;

@@ -5,7 +5,14 @@ import { isUnchecked } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { isSmbiosUuid } from '../../model/cluster/nets.ts';
-import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
+import {
+  nameIn,
+  memoryBytes,
+  netOf,
+  numberedEntries,
+  parsePropertyString,
+  sizeBytes,
+} from './config-lines.ts';
 import { vmFacts } from './parse-vm.ts';
 import type { GuestConfig } from './raw-config.ts';
 import { isOn } from './scalars.ts';
@@ -123,15 +130,15 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
   const macs = nets.flatMap((net) => Object.values(net).filter((value) => MAC.test(value)));
   const [uuid] = smbiosUuid(values);
   return {
-    hostname: values[type === 'lxc' ? 'hostname' : 'name'] ?? '',
+    hostname: nameIn(values[type === 'lxc' ? 'hostname' : 'name']) ?? '',
     onboot: isOn(values['onboot']),
-    lock: values['lock'] ?? null,
+    lock: nameIn(values['lock']),
     protection: isOn(values['protection']),
     template: isOn(values['template']),
     macs: (macs.length > 0 ? macs : smbiosUuid(values)).map((mac) => mac.toUpperCase()),
     ...(uuid === undefined ? {} : { uuid }),
     ips: addressed.flatMap((net) => [net['ip'], net['ip6']].flatMap(staticAddress)),
-    bridges: [...new Set(nets.flatMap((net) => (net['bridge'] === undefined ? [] : [net['bridge']])))],
+    bridges: [...new Set(config.nets.flatMap(({ bridge }) => bridge ?? []))],
     description: normalDescription(values['description'] ?? ''),
     tags: splitTags(values['tags']),
     memMax: memoryBytes(values),
@@ -222,7 +229,7 @@ function restoreFacts({ values, raw }: GuestConfig): ArchivedConfig {
     privileged: !isOn(values['unprivileged']),
     protection: isOn(values['protection']),
     template: isOn(values['template']),
-    arch: values['arch'] ?? null,
+    arch: nameIn(values['arch']),
     memory: memoryBytes(values),
     features: features
       .filter(([, value]) => !/^(?:0|off|no|false)$/i.test(value))

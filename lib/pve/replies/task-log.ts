@@ -23,6 +23,9 @@ export function failureLine(log: readonly string[]): string | null {
 const UNINFORMATIVE =
   /failed: (?:exit code|got signal|received signal) \d+|^(?:exit code \d+|job errors|startup for container '\d+' failed)$/;
 
+/** QEMU starts its messages with its name, and marks only those that are no errors. */
+const QEMU_ERROR = /^(?:kvm|qemu[\w-]*): (?!(?:.*: )?(?:warning|info): )/;
+
 const ERROR_WORDS =
   /\b(?:error|cannot|can't|could not|unable|denied|fail(?:ed|ure)?|not allowed|refused|no such|invalid|timed out|timeout|exceeded|read-only|not found|does not exist)\b/i;
 
@@ -38,13 +41,15 @@ const SECONDARY_ERRORS =
  * the guest that failed. Null: the decisive line gives the reason itself, or there is none.
  */
 export function rootCauseLine(decisive: string, log: readonly string[]): string | null {
-  if (!UNINFORMATIVE.test(decisive)) return null;
+  const isQemu = /QEMU exited with code \d+$/.test(decisive);
+  if (!isQemu && !UNINFORMATIVE.test(decisive)) return null;
   const begin = log.findLastIndex((line) => line.startsWith('INFO: Starting Backup of VM'));
   const lines = log
     .slice(begin + 1)
     .filter((line) => !/^(?:TASK ERROR|ERROR|WARN)/.test(line))
     .map((line) => line.replace(/^INFO:\s*/, '').trim());
-  return lines.find((line) => ERROR_WORDS.test(line) && !SECONDARY_ERRORS.test(line)) ?? null;
+  const ofQemu = isQemu ? lines.find((line) => QEMU_ERROR.test(line)) : undefined;
+  return ofQemu ?? lines.find((line) => ERROR_WORDS.test(line) && !SECONDARY_ERRORS.test(line)) ?? null;
 }
 
 /**

@@ -13,6 +13,7 @@ import type { State } from '../../model/state/state.ts';
 import { operationLabel, stepLabel } from '../../model/step-names.ts';
 import { listed } from '../../util/text.ts';
 import type { Kind } from './catalogue.ts';
+import { withLastingOutages } from './flapping.ts';
 import type { Alert } from './notices.ts';
 import { isQuorumUnknown, QUORUM_ALERT_DELAY_MS, UNKNOWN_QUORUM_DELAY_MS } from './visibility-alerts.ts';
 
@@ -28,7 +29,7 @@ export function withDowntime(
   { decisions, state, observation, problems }: RunResult,
   { inventory, running, now }: { inventory: Inventory; running: readonly Operation[]; now: number },
 ): Alert[] {
-  if (state.paused !== null) return [...alerts];
+  if (state.paused !== null) return withLastingOutages(alerts, state, now);
   const sight = alerts.find(({ key }) => key === 'sight');
   const unseen = new Map<string, boolean>();
   const own = decisions.flatMap((decision): Alert[] => {
@@ -86,10 +87,11 @@ export function withDowntime(
   // Nodes are slow while they restore guests, so one poll that misses them is no reason for an alert.
   const busyMs = running.some(({ kind }) => kind === 'failover') ? QUORUM_ALERT_DELAY_MS : 0;
   const earlyMs = isQuorumUnknown({ problems }) ? UNKNOWN_QUORUM_DELAY_MS : busyMs;
-  return [
+  const all = [
     ...alerts.map((alert) => (alert === sight ? namingGuests(alert, unseen, state, earlyMs) : alert)),
     ...own,
   ];
+  return withLastingOutages(all, state, now);
 }
 
 /** The reboot of a node can take the quorum away, and so make the checks of its guests inconclusive. */

@@ -17,6 +17,8 @@ export interface Message {
   readonly at: number;
   /** The status page that the message links to. */
   readonly url?: string | undefined;
+  /** Only for Proxmox VE, whose matchers choose the targets by it. Default: from `urgency`. */
+  readonly severity?: 'info' | 'warning' | 'error';
   /** Only ntfy shows them. */
   readonly buttons?: readonly Button[];
 }

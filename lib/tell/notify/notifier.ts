@@ -1,5 +1,6 @@
 /** Queues notices in the outbox and delivers them. */
 
+import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
@@ -14,10 +15,11 @@ import { isEventOpen, type Progress } from './bundling.ts';
 import { CLUSTER_LOG, logTitle } from './cluster-log.ts';
 import { composeMessage } from './compose.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
+import { unlessFlapping } from './flapping.ts';
 import { withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
 import type { OutboxEntry, OutboxStore } from './outbox.ts';
-import { isMailQueued, MailQueuedError } from './proxmox.ts';
+import { isMailQueued, isResendDue, MailQueuedError, severityOf } from './proxmox.ts';
 
 const TEXT_MAX = 2000;
 
@@ -84,13 +86,15 @@ export function createNotifier({
 
   function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
     const present = tolerate(() => progress?.());
-    const busy = new Set(present?.running.map(({ container }) => container));
+    const queued = present === undefined ? [] : expectedArrivals(present.running, present.state).keys();
+    const busy = new Set([...(present?.running.map(({ container }) => container) ?? []), ...queued]);
     const open = present === undefined ? [] : openAlerts(present.state, busy);
     const message = withHost(
       composeMessage(notices, runtime.clock.now(), open),
       host ?? ownHost(),
       runsOnAllNodes,
     );
+    if (target.via.kind === 'proxmox') return { ...message, severity: severityOf(notices) };
     const buttons = tolerate(() => buttonsFor(target, notices)) ?? [];
     return buttons.length === 0 ? message : { ...message, buttons };
   }
@@ -127,13 +131,14 @@ export function createNotifier({
     );
   }
 
-  /** A message that waits in this node's mail queue is only looked for there. */
+  /** A message that waits in this node's mail queue is only looked for there, unless another target has failed. */
   async function send(
     target: NotifyTarget,
     entries: readonly OutboxEntry[],
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const mailedAt = entries[0]?.mailedAt?.[ownHost()];
+    const [first] = entries;
+    const mailedAt = entries.some(isResendDue) ? undefined : first?.mailedAt?.[ownHost()];
     try {
       if (target === CLUSTER_LOG)
         failures.push(
@@ -144,12 +149,16 @@ export function createNotifier({
           `${target.name} to accept a notification`,
           deliver(target, messageFor(target, asOfNow(entries)), runtime, signal),
         );
-      else if (await isMailQueued(mailedAt, runtime, signal)) throw new MailQueuedError(mailedAt);
+      else if (await isMailQueued(mailedAt, runtime, signal))
+        throw new MailQueuedError(mailedAt, first?.failedBesideMail);
       outbox.settle(entries, null);
     } catch (error) {
       const why = messageOf(error);
       failures.push(why);
-      const mailed = error instanceof MailQueuedError ? { [ownHost()]: error.sentAt } : undefined;
+      const mailed =
+        error instanceof MailQueuedError
+          ? { mailedAt: { [ownHost()]: error.sentAt }, failedBesideMail: error.failure }
+          : undefined;
       for (const { notice } of outbox.settle(entries, why, mailed))
         failures.push(`gave up notifying ${target.name} of "${notice.title}"`);
     }
@@ -157,7 +166,9 @@ export function createNotifier({
 
   function put(notices: readonly Notice[], recipients: () => readonly NotifyTarget[]): void {
     if (targets.length === 0 || notices.length === 0) return;
-    const clean = notices.map(sanitize);
+    const clean = notices.map((notice) =>
+      sanitize(unlessFlapping(notice, () => tolerate(() => progress?.().state))),
+    );
     try {
       outbox.add(clean, recipients());
     } catch (error) {

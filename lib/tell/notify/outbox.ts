@@ -37,6 +37,8 @@ const Entry = z.object({
   failure: z.string().nullable(),
   /** By host: when its Postfix accepted the message, which it has yet to deliver. */
   mailedAt: z.record(z.string(), z.number()).optional(),
+  /** Why another target of Proxmox VE did not get the message that waits there. */
+  failedBesideMail: z.string().optional(),
 });
 export type OutboxEntry = z.infer<typeof Entry>;
 
@@ -69,7 +71,7 @@ export interface OutboxStore {
   settle(
     taken: readonly OutboxEntry[],
     failure: string | null,
-    mailedAt?: OutboxEntry['mailedAt'],
+    mail?: Pick<OutboxEntry, 'mailedAt' | 'failedBesideMail'>,
   ): readonly OutboxEntry[];
 }
 
@@ -145,7 +147,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         });
       });
     },
-    settle(taken, failure, mailedAt) {
+    settle(taken, failure, mail) {
       if (taken.length === 0) return [];
       const now = clock.now();
       return change((outbox) => {
@@ -154,7 +156,8 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           if (!taken.some(same(entry))) return true;
           if (failure === null) return false;
           entry.failure = failure;
-          if (mailedAt !== undefined) entry.mailedAt = { ...entry.mailedAt, ...mailedAt };
+          if (mail !== undefined)
+            Object.assign(entry, mail, { mailedAt: { ...entry.mailedAt, ...mail.mailedAt } });
           entry.notBefore = now + (RETRY_DELAYS_MS[entry.attempts] ?? RETRY_DELAYS_MS.at(-1) ?? 0);
           entry.attempts += 1;
           if (now - entry.notice.at < EXPIRY_MS) return true;

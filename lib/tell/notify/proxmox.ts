@@ -4,8 +4,11 @@ import type { ExecResult, Runtime } from '../../model/runtime.ts';
 import { withDeadline } from '../../util/clock.ts';
 import { FailedError } from '../../util/errors.ts';
 import { foreignText } from '../../util/text.ts';
+import type { Kind } from './catalogue.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
+import type { Notice } from './notices.ts';
+import type { OutboxEntry } from './outbox.ts';
 
 type ProxmoxRuntime = Pick<Runtime, 'clock' | 'exec' | 'mail'>;
 
@@ -14,14 +17,19 @@ const CALL_MS = 30_000;
 const LOCAL_MS = 5_000;
 const QUEUE_WAITS_MS = [500, 1500, 3000];
 const SEVERITY = { info: 'info', warning: 'warning', urgent: 'error' } as const;
+const END_OF_OUTAGE: ReadonlySet<string | undefined> = new Set<Kind>(['up', 'up-again', 'node-back']);
 
 /** In the service's sandbox, sendmail would wait forever to write there. */
 const MAILDROP = '/var/spool/postfix/maildrop';
-const FAILED = /(could not notify via|skipping disabled) target .*/;
+const FAILED = /could not notify via target .*/;
+const DISABLED = /skipping disabled target .*/;
 const NO_TEMPLATE =
   /`: (failed to render notification|could not render notification|could not load) template/;
 
-/** Prints the names of the targets that only pass mail to Postfix. Proxmox logs each target's result to stderr. */
+/**
+ * Prints the names of the targets that only pass mail to Postfix. `send` delivers at once, and logs each target's result
+ * to stderr. From 9.3 on, `notify` may only queue the message for a worker that neither reports nor retries a failure.
+ */
 const NOTIFY = String.raw`
 use filetest 'access'; use JSON::PP; use PVE::Cluster; use PVE::INotify; use PVE::Notify;
 my $given = decode_json(do { local $/; <STDIN> });
@@ -31,7 +39,8 @@ my $config = PVE::Notify::read_config();
 $| = 1;
 print "$_->{name}\n" for @{ $config->get_sendmail_endpoints() };
 my $fields = { type => 'proxwarden', hostname => PVE::INotify::nodename() };
-PVE::Notify::notify($given->{severity}, 'proxwarden', $given->{data}, $fields, $config);
+my @message = ($given->{severity}, 'proxwarden', $given->{data}, $fields);
+$config->can('send') ? $config->send(@message) : PVE::Notify::notify(@message, $config);
 `;
 
 /** Filters the list, which may be longer than the output that `exec` keeps. */
@@ -47,13 +56,30 @@ const ROOT_MAIL = {
   to: ['root@localhost'],
 } as const;
 
-/** Postfix has the message and keeps trying, so it must not be sent again. */
+/** Postfix has the message and keeps trying, so it is sent again only for a target that has failed (`failure`). */
 export class MailQueuedError extends FailedError {
   readonly sentAt: number;
-  constructor(sentAt: number) {
-    super('the mail of Proxmox VE is queued, but not delivered; run `postqueue -p` on the node to see why');
+  readonly failure: string | undefined;
+  constructor(sentAt: number, failure: string | undefined) {
+    super(
+      `${failure === undefined ? '' : `${failure}; `}the mail of Proxmox VE is queued, but not delivered; run \`postqueue -p\` on the node to see why`,
+    );
     this.sentAt = sentAt;
+    this.failure = failure;
   }
+}
+
+/**
+ * Owners filter by severity, to hide successful backups. So the end of an alarm gets the severity of that alarm, and a
+ * request for action at least that of a warning.
+ */
+export function severityOf(notices: readonly Notice[]): NonNullable<Message['severity']> {
+  const all = notices.flatMap(({ urgency, topic, about, next }) => {
+    if (about?.wasUrgent === true || END_OF_OUTAGE.has(about?.kind)) return 'urgent';
+    const isAllClear = topic === 'needs-person' && (about?.state === 'resolved' || about?.state === 'ended');
+    return isAllClear || next !== undefined ? [urgency, 'warning'] : urgency;
+  });
+  return SEVERITY[(['urgent', 'warning'] as const).find((urgency) => all.includes(urgency)) ?? 'info'];
 }
 
 /** Resolves also if no matcher applies, which Proxmox does not report. Only an operator's test can show that. */
@@ -65,7 +91,7 @@ export async function sendThroughProxmox(
   const sentAt = runtime.clock.now();
   const mail = mailOf(ROOT_MAIL, message, null);
   // A test must take the way of an urgent alert.
-  const severity = SEVERITY[message.topic === 'test' ? 'urgent' : message.urgency];
+  const severity = message.severity ?? SEVERITY[message.topic === 'test' ? 'urgent' : message.urgency];
   const stdin = JSON.stringify({ severity, data: { title: mail.subject, text: mail.text } });
   const { exitCode, stdout, stderr, failure, notFound } = await perl(
     [NOTIFY, MAILDROP],
@@ -77,17 +103,30 @@ export async function sendThroughProxmox(
   if (notified.length === 0) {
     // The call needs root, the package's templates, a running pmxcfs, and an interface that is internal.
     const isBroken = notFound === true || (exitCode ?? 0) !== 0 || NO_TEMPLATE.test(stderr);
-    // The URL of a webhook may be a secret.
-    const why = FAILED.exec(stderr)?.[0].replaceAll(/\w+:\/\/\S+/g, 'URL') ?? failure;
+    const why = logged(FAILED, stderr) ?? logged(DISABLED, stderr) ?? failure;
     if (isBroken)
       await withDeadline(runtime.clock, LOCAL_MS, signal, (inner) => runtime.mail(mail, LOCAL_MS, inner));
-    else if (why !== undefined) throw new Error(foreignText(why));
+    else if (why !== undefined) throw new Error(why);
   }
   for (const waitMs of QUEUE_WAITS_MS) {
     await runtime.clock.sleep(waitMs, signal);
     if (!(await isMailQueued(sentAt, runtime, signal))) return;
   }
-  throw new MailQueuedError(sentAt);
+  throw new MailQueuedError(sentAt, notified.length === 0 ? undefined : logged(FAILED, stderr));
+}
+
+function logged(pattern: RegExp, log: string): string | undefined {
+  const [line] = pattern.exec(log) ?? [];
+  // The URL of a webhook may be a secret.
+  return line && foreignText(line.replaceAll(/\w+:\/\/\S+/g, 'URL'));
+}
+
+/**
+ * Whether this attempt sends the message again, for a target that has failed. That also queues another mail, so after
+ * the first half hour the intervals double.
+ */
+export function isResendDue({ attempts, failedBesideMail }: OutboxEntry): boolean {
+  return failedBesideMail !== undefined && (attempts < 8 || Number.isInteger(Math.log2(attempts)));
 }
 
 /** Goes by the time, since a mail's queue ID changes. False also if this user may not list the queue. */

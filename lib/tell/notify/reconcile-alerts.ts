@@ -70,7 +70,8 @@ export function reconcileAlerts(
     const resolution = resolutionOf(key, entry, present);
     if (resolution === null) continue;
     const claims = claimsOf({ key }, 'resolved');
-    notices.push(alertNotice(`${key} over ${now}`, now, 'info', { ...resolution, claims }));
+    const about = resolution.about && { ...resolution.about, wasUrgent: entry.wasUrgent };
+    notices.push(alertNotice(`${key} over ${now}`, now, 'info', { ...resolution, about, claims }));
   }
   return { ledger, notices };
 }
@@ -110,8 +111,9 @@ function reconcileOpenAlert(
   const lasting = sent?.parts?.filter(
     (part) => !isAnother && !up.has(part) && !up.has(content.container ?? part),
   );
+  const wasUrgent = earlier?.wasUrgent === true || (due && !isHarmless);
   const entry = inheritSent(
-    { since, toldAt: due ? now : toldAt, ...stored },
+    { since, toldAt: due ? now : toldAt, ...stored, ...(wasUrgent ? { wasUrgent } : {}) },
     sent && { ...sent, parts: lasting },
   );
   if (!due) return { entry, notice: null };

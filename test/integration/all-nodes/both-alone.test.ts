@@ -160,6 +160,13 @@ for (const [name, steps, node] of [
     assertSettled(play);
   });
 
+test('a node in its boot hold writes the block in the datacenter notes', async (t) => {
+  const play = await clusterOf(t, 2);
+  writeFileSync(join(play.stage.folder, 'inventory/status.yaml'), 'notify: { showInProxmox: true }');
+  await play(...FAILED_OVER, 'revive pve1', ...only('pve1', 5));
+  assert.match(readFileSync(fileOn(play, 'pve1', '/etc/pve/datacenter.cfg'), 'latin1'), /--end-hold/);
+});
+
 test('after an ordinary failover, both nodes boot without waiting for a poll', async (t) => {
   const play = await clusterOf(t, 2);
   await play('kill pve1', ...alone('pve2'), ...failOver('web', 'pve2'));

@@ -304,3 +304,28 @@ test('a healthy source with a superseded original is left alone', () => {
   assert.equal(w.decides().kind, 'none');
   assert.deepEqual(failedGates(w.decides()), []);
 });
+
+test('with automatic failover off, a failover that would be refused anyway names its real obstacle', () => {
+  const advised = (change: (w: World) => void): string => {
+    const { why, gates } = dueWorld()
+      .entry('dns', { failover: { auto: false } })
+      .but(change)
+      .decides();
+    return `${why} → ${gates.find(({ ok }) => !ok)?.flip}`;
+  };
+  const backup = backupOf();
+  const archived = backup.archived ?? assert.fail();
+  const template = { ...backup, archived: { ...archived, config: { ...archived.config, template: true } } };
+  assert.match(
+    advised(() => undefined),
+    /is off → set failover.auto: true/,
+  );
+  for (const [backups, obstacle] of [
+    [[template], /is a template/],
+    [[], /backup/],
+  ] as const) {
+    const text = advised((w) => void (w.observation.backups = [...backups]));
+    assert.match(text, obstacle);
+    assert.doesNotMatch(text, /failover.auto/);
+  }
+});

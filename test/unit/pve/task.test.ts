@@ -282,6 +282,23 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
     ],
   ],
   [
+    'QEMU gives its reason after a warning',
+    /failed: kvm: Host doesn't support requested features$/,
+    [
+      'swtpm_setup: Not overwriting existing state file.',
+      "kvm: warning: host doesn't support requested feature: CPUID.01H:ECX.aes [bit 25]",
+      "kvm: Host doesn't support requested features",
+      'stopping swtpm instance (pid 2310) due to QEMU startup error',
+      'TASK ERROR: start failed: QEMU exited with code 1',
+    ],
+  ],
+  [
+    'a helper of QEMU gives the reason',
+    /failed: could not open .dev.net.tun$/,
+    ['could not open /dev/net/tun', 'TASK ERROR: start failed: QEMU exited with code 1'],
+  ],
+  ['QEMU gives no reason', /QEMU exited with code 1$/, ['TASK ERROR: start failed: QEMU exited with code 1']],
+  [
     'no other line gives a cause',
     /failed: exit code 2$/,
     ['INFO: creating archive', `TASK ERROR: unable to restore CT 101 - ${failed(2)}`],

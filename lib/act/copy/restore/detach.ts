@@ -6,6 +6,7 @@ import { isDeletedFromCopy } from '../../../model/cluster/resource-mappings.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { FailedError } from '../../../util/errors.ts';
+import { configText } from '../../../util/text.ts';
 import { setConfig } from '../../operation/read-back.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 
@@ -52,6 +53,6 @@ async function ejectMedia(context: OperationContext, api: PveApi, copy: GuestDet
     kind: 'note',
     level: 'info',
     container: context.op.container,
-    text: `${guestLabel(copy)} gets an empty CD-ROM drive because ${copy.node} may not have ${local.map(({ source }) => source).join(', ')}`,
+    text: `${guestLabel(copy)} gets an empty CD-ROM drive because ${copy.node} may not have ${local.map(({ source }) => configText(source)).join(', ')}`,
   });
 }

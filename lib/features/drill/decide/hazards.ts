@@ -10,6 +10,7 @@ import {
 } from '../../../decide/target/issue.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
+import { configText } from '../../../util/text.ts';
 
 /** Devices that several guests may use at once, and that store nothing: tunnels, FUSE, random numbers, graphics. */
 const SHAREABLE_DEVICES = /^\/dev\/(net\/tun|fuse|hwrng|kfd|dri\/\w+|nvidia[\w-]*)$/;
@@ -19,8 +20,8 @@ export function rootHookSetting({
   hookscript,
   vm,
 }: Pick<ArchivedConfig, 'hookscript' | 'vm'>): string | null {
-  if (hookscript !== null) return `hookscript ${hookscript}`;
-  return vm?.args == null ? null : `args ${vm.args}`;
+  if (hookscript !== null) return `hookscript ${configText(hookscript)}`;
+  return vm?.args == null ? null : `args ${configText(vm.args)}`;
 }
 
 /** `it`: the name of the copy, `a test copy`. It is restored with a token, whatever a failover uses. */
@@ -46,7 +47,7 @@ export function hazardsOf(
       .filter(({ path }) => !SHAREABLE_DEVICES.test(path))
       .map(({ key, path }) =>
         blockingIssue(
-          `${key} would give ${it} access to the node's ${path}, which the original may be using`,
+          `${key} would give ${it} access to the node's ${configText(path)}, which the original may be using`,
           null,
         ),
       ),

@@ -15,7 +15,7 @@ import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import { listed } from '../../../util/text.ts';
+import { configText, listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
 import { hazardsOf } from './hazards.ts';
 
@@ -57,11 +57,13 @@ export function testCopyOf(
     without: [
       ...mounts
         .filter(({ backup, dumped }) => !backup && !dumped)
-        .map(({ key, path, kind }) => `${kind === 'volume' ? 'the data of ' : ''}${key} (${path})`),
+        .map(
+          ({ key, path, kind }) => `${kind === 'volume' ? 'the data of ' : ''}${key} (${configText(path)})`,
+        ),
       ...devices
         .filter((device) => isUsbKey(device) || isDeletedFromCopy(device, acceptLoss))
         .map(({ key }) => key),
-      ...(config.excluded ?? []).map(({ path }) => `the data of ${path}`),
+      ...(config.excluded ?? []).map(({ path }) => `the data of ${configText(path)}`),
       ...(lines.length === 0 ? [] : [`the raw LXC settings ${lines.join(', ')}`]),
     ],
   };

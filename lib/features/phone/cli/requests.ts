@@ -26,7 +26,7 @@ import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { approveFailover } from '../act/approve-failover.ts';
 import { approveStart } from '../act/approve-start.ts';
 import { powerCycle } from '../act/power-cycle.ts';
-import { decideFresh, guestsOn } from '../act/situation.ts';
+import { guestsAffectedBy, decideFresh, guestsOn } from '../act/situation.ts';
 import { reviewNode } from '../decide/choices.ts';
 import { phoneTargets } from '../model/channel.ts';
 import type { Offer, PhoneRequest } from '../model/questions.ts';
@@ -101,7 +101,10 @@ export async function carryOutRequest(
       target: parseNodeKey(request.place),
       since: request.acceptedAt,
     };
-    const asksAgain = request.outage === outageOf(state, request.place);
+    // A guest in the error state has its own alert, and no button helps it.
+    const asksAgain =
+      request.outage === outageOf(state, request.place) &&
+      guestsAffectedBy(session, request.place).some(({ name }) => state.containers[name]?.error == null);
     announce(session, request, {
       title: 'request not completed',
       text: `${error.message}.`,

@@ -73,7 +73,8 @@ async function renewIfDue(session: Session, run: FinishedRun, wait: LockWait): P
   // `init` starts the first node before the others, and until then its guests would appear unprotected.
   const isInstalling = installedNodes(run.state).length === 1 && readMembership().online.length > 1;
   // The requests for backups and predictions must not compete with a failover.
-  const mayInspect = !isInstalling && run.busy.size === 0 && isSettled(run, clock.now());
+  const mayInspect =
+    session.isolation === null && !isInstalling && run.busy.size === 0 && isSettled(run, clock.now());
   const digest = digestOf(session, run, mayInspect);
   // The stamp is in the file, because a save in the web interface can bring an old block back.
   const stamp = stampOf(readBlock());

@@ -39,11 +39,10 @@ export function notesBlock(report: Report, digest: string, maxBytes: number): st
     const shown = actions
       .filter(({ text }) => text.length < maxBytes / 4)
       .slice(0, Math.min(limit, MAX_ACTIONS));
-    const { text } = html`<h2>ProxWarden: ${headline(report)}</h2>
+    const { text } = html`<h2>ProxWarden at ${minuteOf(at)}: ${headline(report)}</h2>
       <p>
-        <b>Outdated after ${minuteOf(at + EXPIRY_MS)} ${zoneOf(at + EXPIRY_MS)}.</b> Written at
-        ${minuteOf(at)}. This text freezes without quorum; <code>proxwarden status</code> shows the present
-        state.
+        <b>Outdated after ${minuteOf(at + EXPIRY_MS)} ${zoneOf(at + EXPIRY_MS)}.</b> ${freezeText(report)};
+        <code>proxwarden status</code> shows the present state.
       </p>
       ${shown}
       ${shown.length === actions.length ? null : html`<p><b>Not listed: ${counted(actions.length - shown.length, 'alert')}.</b></p>`}
@@ -53,6 +52,12 @@ export function notesBlock(report: Report, digest: string, maxBytes: number): st
     const block = encodeBlock(lines, { at, digest });
     if (block.length <= maxBytes || limit === 0) return block;
   }
+}
+
+function freezeText({ nodes }: Report): string {
+  return nodes.length === 2
+    ? 'Without a QDevice, the outage of one of two nodes cannot appear here'
+    : 'This text freezes without quorum';
 }
 
 function minuteOf(at: number): string {

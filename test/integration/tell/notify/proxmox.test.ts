@@ -9,6 +9,8 @@ import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
 import { openOutbox } from '../../../../lib/tell/notify/outbox.ts';
+import { severityOf } from '../../../../lib/tell/notify/proxmox.ts';
+import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
 import { folder } from '../../../unit/inventory/folder.ts';
 import { tempFolder } from '../../observe/probe-helpers.ts';
 import { about, NOW } from './about.ts';
@@ -16,8 +18,9 @@ import { about, NOW } from './about.ts';
 const NOTIFY = String.raw`package PVE::Notify;
 sub read_config { die "permission denied" if $ENV{LOG} eq 'die'; bless {} }
 sub get_sendmail_endpoints { [{ name => 'mail-to-root' }] }
-sub notify {
-  my ($severity, $template, $data, $fields) = @_;
+sub notify { die "a worker would deliver this" }
+sub send {
+  my ($config, $severity, $template, $data, $fields) = @_;
   open my $calls, '>>:utf8', "$ENV{PERL5LIB}/calls";
   print $calls "$severity $template $fields->{type} $fields->{hostname} $data->{title}\n";
   print STDERR $ENV{LOG};
@@ -73,7 +76,14 @@ function node(t: TestContext, log: string, queuedAt: number, maildrop?: string) 
   });
   notifier.add([about(TITLE, { urgency: 'urgent' })]);
   const flush = (): Promise<void> => notifier.flush().then(() => void (now += 300_000));
-  return { notifier, mails, flush, setQueue, calls: () => readFileSync(join(dir, 'calls'), 'utf8') };
+  return {
+    notifier,
+    mails,
+    now: () => now,
+    flush,
+    setQueue,
+    calls: () => readFileSync(join(dir, 'calls'), 'utf8'),
+  };
 }
 
 for (const [name, log, queuedAt, isStuck, mails] of [
@@ -137,4 +147,36 @@ test('a queued mail is undelivered until it leaves the queue, and is not sent ag
   await pve.flush();
   assert.deepEqual(pve.notifier.undelivered(), []);
   assert.equal(pve.calls(), `error proxwarden proxwarden pve2 [ProxWarden] ${TITLE}\n`);
+});
+
+test('a target that has failed beside a queued mail gets the message again, at growing intervals', async (t) => {
+  const pve = node(t, MAILED + REFUSED, NOW);
+  const sent: number[] = [];
+  for (let attempt = 0; attempt <= 16; attempt += 1) {
+    const before = pve.calls();
+    if (attempt <= 8 || attempt === 16) pve.setQueue(pve.now());
+    await pve.flush();
+    if (pve.calls() !== before) sent.push(attempt);
+    assert.match(pve.notifier.failures().join(), /connection refused; the mail .* is queued/);
+  }
+  assert.deepEqual(sent, [0, 1, 2, 3, 4, 5, 6, 7, 8, 16]);
+});
+
+for (const [severity, more] of [
+  ['error', {}],
+  ['warning', { isHarmless: true }],
+] as const)
+  test(`an all-clear has the severity of its alarm: ${severity}`, () => {
+    const present = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
+    const alarm = reconcileAlerts({}, [{ key: 'sight', container: null, text: '', ...more }], present);
+    const end = reconcileAlerts(alarm.ledger, [], present);
+    assert.deepEqual([severityOf(alarm.notices), severityOf(end.notices)], [severity, severity]);
+  });
+
+test('the end of an outage and a request for action pass a matcher that hides information', () => {
+  const events = [{ about: { kind: 'up-again' } }, { about: { kind: 'node-back' } }, { next: 'act' }, {}];
+  assert.deepEqual(
+    events.map((more) => severityOf([about('', { urgency: 'info', ...more })])),
+    ['error', 'error', 'warning', 'info'],
+  );
 });

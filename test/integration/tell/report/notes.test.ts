@@ -63,3 +63,14 @@ for (const maxBytes of [1024, 4096, 16_384])
     assert.deepEqual(names.slice(0, 3), maxBytes === 1024 ? [] : ['git', 'web', 'mail']);
     assert.match(block, new RegExp(` ${500 - names.length} guests, `));
   });
+
+test('the heading has the time, and a block for two nodes says that it cannot show their outage', () => {
+  const [node = assert.fail()] = report.nodes;
+  const textFor = (length: number): string =>
+    decodeURIComponent(notesBlock({ ...report, nodes: Array.from({ length }, () => node) }, 'a', 16_384));
+  assert.match(textFor(2), /<h2>ProxWarden at \d{4}-\d\d-\d\d \d\d:\d\d: /);
+  assert.deepEqual(
+    [2, 3].map((length) => textFor(length).includes('cannot appear here')),
+    [true, false],
+  );
+});

@@ -60,7 +60,8 @@ async function offerFixes(
     const [first] = group;
     if (first === undefined) continue;
     if (commands.length === 0 || !commands.every((command) => SAFE_FIX_COMMANDS.test(command))) {
-      unfixed.push(`  ${FINDINGS[first.id][1]}: ${listed([...new Set(group.map(({ name }) => name))])}`);
+      const names = [...new Set(group.flatMap(({ name, kind }) => (name === kind ? [] : name)))];
+      unfixed.push(`  ${FINDINGS[first.id][1]}${names.length === 0 ? '' : `: ${listed(names)}`}`);
       continue;
     }
     log(`\n${findingBlock(group, invocation.io.columns)}`);

@@ -1,0 +1,19 @@
+/** What the operator is offered when a guest cannot be recovered. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TaskFailure, Tasks } from '../../../lib/lab/tasks.ts';
+import { clusterOf, PHONE } from './cluster.ts';
+
+test('a request whose copy starts on no node ends without another button', async (t) => {
+  const play = await clusterOf(t, 3, { to: PHONE });
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its object below
+  const { spawn } = Tasks.prototype;
+  t.mock.method(Tasks.prototype, 'spawn', function (this: Tasks, ...args: Parameters<Tasks['spawn']>) {
+    if (args[1] === 'vzstart') args[4] = () => Promise.reject(new TaskFailure('no start'));
+    return spawn.apply(this, args);
+  });
+  await play('kill pve1', 5, 'press /Review/', 1, 'press /cord is pulled/', 2);
+  const result = play.stage.ntfy.received.find(({ message }) => message.includes('no start'));
+  assert.deepEqual(result?.actions, []);
+});
