@@ -145,7 +145,9 @@ function withReboot(
   if (lrms?.disarm !== undefined) return rest;
   if (seconds === null) return record;
   const bootedAt = at - seconds * 1000;
-  if (uptime !== undefined && seconds < uptime.seconds && bootedAt > uptime.at - POLL_OVERLAP_MS)
+  // A late poll also shows a smaller uptime, but the same boot.
+  const isNewBoot = uptime !== undefined && bootedAt > uptime.at - uptime.seconds * 1000 + POLL_OVERLAP_MS;
+  if (isNewBoot && seconds < uptime.seconds && bootedAt > uptime.at - POLL_OVERLAP_MS)
     return bootedAt - uptime.at <= BOOTS_WITHIN_MS ? { ...rest, rebootedAt: bootedAt } : rest;
   return record.armedAt === 0 ? record : { ...rest, uptime: { at, seconds } };
 }

@@ -101,6 +101,14 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
         [deed({ kind: 'fail-over', subject: 'pve1' })],
       ),
   },
+  twice: {
+    'an event that two nodes report': (isWrong) =>
+      outage(
+        tell(3),
+        news(4, 'News\nDetails: one', EVENT),
+        news(4.5, `Other\nAlso: 00:04 News\n  ${isWrong ? 'one' : 'two'}`, EVENT),
+      ),
+  },
   needless: {
     'an alarm during a failback': (isWrong) =>
       trace([[20, 'moving?', 'down web'], [1]], [tell(9, {}, { urgency: isWrong ? 'urgent' : 'warning' })]),

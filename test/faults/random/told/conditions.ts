@@ -30,7 +30,11 @@ const NO_RUN = 'disk token state outbox record inventory';
 const CONDITIONS: Readonly<Record<string, Meaning>> = {
   // With a wrong vmid or check in its entry, a guest cannot be told from one that is down.
   'guest-down': { holds: own('down entry'), persists: own('down'), isUrgent: true },
-  'action-required': { holds: own('down entry identity'), persists: own('down'), isUrgent: true },
+  'action-required': {
+    holds: own('down entry identity cluster-name'),
+    persists: own('down'),
+    isUrgent: true,
+  },
   'node-down': { holds: own(ABSENT), persists: own('off cut') },
   'monitoring-impaired': {
     holds: any(`${UNREADABLE} ${NO_RUN}`),

@@ -52,13 +52,15 @@ export function sectionsOf({ at, text }: Told): Section[] {
 /** `others`: the guests that are meant if neither the line nor its headline names them. */
 export function figuresIn({ headline, lines }: Section, others: readonly string[]): Figure[] {
   const kinds = Object.keys(FIGURES).filter((key): key is Figure['kind'] => key in FIGURES);
-  return lines.flatMap((line) =>
-    kinds.flatMap((kind) => {
-      const match = new RegExp(FIGURES[kind].source + DURATION).exec(line);
-      if (match === null) return [];
-      const titled = /\d more/.test(headline) ? [] : guestsIn(headline);
-      const guests = [guestsIn(line.slice(0, match.index)), titled].find(({ length }) => length > 0);
-      return { kind, ms: msOf(match[1] ?? ''), guests: guests ?? others };
-    }),
-  );
+  return lines
+    .map((line) => line.replace(/Still to come[^.]*\./, ''))
+    .flatMap((line) =>
+      kinds.flatMap((kind) => {
+        const match = new RegExp(FIGURES[kind].source + DURATION).exec(line);
+        if (match === null) return [];
+        const titled = /\d more/.test(headline) ? [] : guestsIn(headline);
+        const guests = [guestsIn(line.slice(0, match.index)), titled].find(({ length }) => length > 0);
+        return { kind, ms: msOf(match[1] ?? ''), guests: guests ?? others };
+      }),
+    );
 }
