@@ -167,10 +167,11 @@ function claimsOfMove(kind: string, guests: readonly string[]): NonNullable<Noti
 /** For a text that contains its step, as the terminal shows it. A message has the step on a line of its own. */
 export function splitOffStep({ text, next }: Pick<Notice, 'text' | 'next'>): { text: string; next?: string } {
   if (next === undefined) return { text };
-  const start = text.toLowerCase().indexOf(next.toLowerCase());
+  const step = next.replace(/\.$/, '');
+  const start = text.indexOf(step);
   if (start === -1) return { text, next };
   return {
-    text: `${text.slice(0, start).replace(/[;.,]? (→ )?$/, '')}${text.slice(start + next.length)}`,
+    text: `${text.slice(0, start).replace(/[;.,]? (→ )?$/, '')}${text.slice(start + step.length)}`,
     next,
   };
 }

@@ -26,7 +26,7 @@ const NOTIFIED: Readonly<Record<string, readonly [string, RegExp, (readonly stri
     ['cron', 'kill pve1', 'after /POST .nodes.pve2.lxc /: plugs silent', 'cron 10 --detach', 'join'],
   ],
   'a plug that does not respond': ['node-dies', /pve1: .*(fence|plug)/, ['plugs silent', ...DAILY_CHECK]],
-  'a last node whose configs may be outdated': ['two-nodes-stale-survivor', /power off pve1/],
+  'a last node whose configs may be outdated': ['two-nodes-stale-survivor', /power off pve1/i],
   'a last node whose peer may have had power': ['two-nodes-last-one-not-alone', /does not run this command/],
   'an original that started after its delay': ['pair-return-too-late', /split-brain/],
   'a lost config': ['outdated-qdevice-config-lost', /ssh .*1000101\.conf/],

@@ -85,3 +85,16 @@ test('the message about a recovered node names failback', async (t) => {
     'expect mail /`proxwarden failback web`/',
   ]);
 });
+
+test('a node that has never left is not reported as back', async (t) => {
+  await play(t, [
+    'cron',
+    'run failover web --planned --yes',
+    'expect running web on pve2',
+    // Like a rollback, this leaves the old copy without its marks.
+    'api PUT /nodes/pve1/lxc/101/config onboot=1 delete=tags,description',
+    'cron 2',
+    'expect 1 mails of /old copy .* stays stopped/',
+    'expect 0 mails of /back online/',
+  ]);
+});

@@ -39,7 +39,7 @@ function outcome(kind: GuestKind, network: string, isOldFirst: boolean, hasState
     return [expectRunning(OLD, NEWER), 'expect said /proxwarden adopt web/'];
   // Without the state the newer copy's MAC address is the known one, so the old copy is not a proven copy.
   if (kind === 'lxc' && network === 'new MAC' && !hasState)
-    return [expectRunning(OLD, NEWER), 'expect mail /split-brain[^]*pct shutdown 101/'];
+    return [expectRunning(OLD, NEWER), 'expect mail /(?=.*split-brain).*pct shutdown 101/'];
   if (!isOldFirst) return [expectRunning(NEWER)];
   return kind === 'lxc' && network === 'new MAC'
     ? [expectRunning(OLD, NEWER), 'expect mail /pct shutdown 1000101/']

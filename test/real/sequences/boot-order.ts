@@ -46,7 +46,7 @@ export const [advisedOnThree, advisedOnTwo] = onBothTopologies('boot-order-advis
   await step('the alert names the node to power off', async () => {
     await untilBooted(context, home);
     await cluster.untilTask(home, 'startall');
-    const alert = () => proxwarden.notifications.find(({ title }) => title.includes(`power off ${home}`));
+    const alert = () => proxwarden.notifications.find(({ text }) => text.startsWith(`→ Power off ${home}`));
     await proxwarden.pollUntil('the alert is sent', alert, { seconds: 60 });
     const [, first = '', last] = /Then power on (.*?), wait .* (\S+) last\./.exec(alert()?.text ?? '') ?? [];
     // A cluster lists its nodes in no fixed order.

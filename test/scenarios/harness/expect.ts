@@ -144,7 +144,10 @@ const checks: readonly (readonly [RegExp, Check])[] = [
   [
     /^(\d+) mails of \/(.+)\/$/,
     ({ mails }, n, pattern = '') =>
-      assert.equal(mails.filter(({ text }) => new RegExp(pattern).test(text)).length, Number(n)),
+      assert.equal(
+        mails.filter(({ subject, text }) => new RegExp(pattern).test(`${subject}\n${text}`)).length,
+        Number(n),
+      ),
   ],
   [
     /^restored BACKUP\((\d+),(\d+)\)$/,

@@ -71,7 +71,9 @@ for (const [name, state, expected] of [
 test('of a condition that has returned, only the newest alert is delivered', () => {
   const queued = play(RAISED, {}, RAISED);
   assert.equal(queued.length, 3);
-  assert.deepEqual(deliver(queued, stored()), [{ ...queued.at(-1), remedies: undefined }]);
+  assert.deepEqual(deliver(queued, stored()), [
+    { ...queued.at(-1), about: { kind: 'container', since: undefined }, remedies: undefined },
+  ]);
 });
 
 test('a quorum that has returned does not end the outage of a guest', () => {

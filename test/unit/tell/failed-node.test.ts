@@ -76,7 +76,7 @@ test('with automatic failover, the alarm says what happens next, and when', () =
     ...draftOperation('op-1', 'dns', now),
     lease: { ...elsewhere, heartbeatAt: now },
   });
-  op.data.expected = { ms: 180_000, answers: true };
+  op.data.outlook = { upInMs: 180_000, downMs: 180_000, isLong: false, behind: [] };
   assert.match(textWith({ running: [op] }), /^Nothing to do\.\n.*failing it over now.*back at about \d\d:03/);
 
   const waiting = stopAt(w.decides(), 'wait', waitGate('proof', 'its watchdog expires in 40 s', 'wait'));

@@ -98,7 +98,7 @@ test('an alert that a node without quorum could not send arrives as past, with i
   await home.step('revive pve1', 'wait 3m', 'ntfy answers 200');
   const late = await poll(4);
   const all = late.map(({ title, text }) => `${title} ${text}`).join('\n');
-  assert.match(all, /Earlier: pve1 is down[^]*Resolved/);
+  assert.match(all, /pve1 is back online[^]*Earlier: pve1 is down/);
   assert.doesNotMatch(all, /unplug|proxwarden failover/);
   assert.deepEqual(
     late.flatMap(({ buttons }) => buttons),

@@ -80,7 +80,7 @@ test('each target gets its topics once, in one message', async (t) => {
   notifier.add([about('web is down')]);
   await notifier.flush();
   await notifier.flush();
-  assert.deepEqual(b.told, ['phone: web is down', 'log: web is down, is up']);
+  assert.deepEqual(b.told, ['phone: web is down', 'log: web is down (+1)']);
   assert.deepEqual([notifier.failures(), b.outbox.waiting()], [[], []]);
 });
 
@@ -115,7 +115,7 @@ test("a target's retries go together", async (t) => {
   const run = b.notifier([PHONE]);
   b.broken.add('phone');
   for (const container of ['web', 'db']) {
-    run.add([about(`${container} is down`, { container })]);
+    run.add([about(`${container} is down`, { container, about: { kind: 'down' } })]);
     await run.flush();
   }
   b.broken.clear();
