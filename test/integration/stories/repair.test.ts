@@ -205,7 +205,8 @@ test('an alert and doctor lead from the rejected certificate to init', async (t)
   };
   await play(
     'cron',
-    'expect 1 mails of /`proxwarden init`/',
+    // One about the node's return, and one about its certificate.
+    'expect 2 mails of /`proxwarden init`/',
     'run doctor',
     'expect said /tls-mismatch[^]*`proxwarden init`/',
   );
