@@ -23,6 +23,7 @@ import {
   offerAllNodes,
   sharedContext,
 } from './init/all-nodes.ts';
+import { offerBackupCopies } from './init/backups/copies.ts';
 import { isRootIn } from './init/connect/local-root.ts';
 import { initDirectories } from './init/directories.ts';
 import { readinessLines } from './init/guided/readiness.ts';
@@ -127,8 +128,9 @@ async function extendInstallation(
   const shared = sharedContext(context);
   const single = await runSingleStep(args, shared);
   if (single !== null) return single;
-  const text = readinessLines(await diagnoseSetup(shared, undefined), false).join('\n');
-  tellDone(context.invocation.io, text);
+  let diagnosed = await diagnoseSetup(shared, undefined);
+  if (await offerBackupCopies(diagnosed, shared)) diagnosed = await diagnoseSetup(shared, undefined);
+  tellDone(context.invocation.io, readinessLines(diagnosed, false).join('\n'));
   return EXIT.ok;
 }
 

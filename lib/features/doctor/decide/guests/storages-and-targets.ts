@@ -129,13 +129,17 @@ function checkStorages(cluster: ClusterContext, context: DoctorContext): DoctorF
     );
     const local = protectedUses.filter((use) => seen(use.node)?.shared === false);
     const isMarked = cluster.facts.storages?.some(({ storage, shared }) => storage === id && shared) === true;
+    const copying =
+      isMarked || online.size < 2
+        ? ''
+        : "run `proxwarden init --all-nodes` on a node to let the nodes keep each other's backups, or ";
     if (local.length > 0)
       found.push(
         finding(
           'backup-storage-local',
           about,
           `the storage is ${isMarked ? 'marked as shared, but each node lists different files' : 'local to each node'}, so the backups of ${guestNames(local)} would be unavailable if their node failed`,
-          `store backups on a NAS or Proxmox Backup Server that all nodes can reach (if this is a shared mount, ${isMarked ? 'mount it on every node' : 'mark the storage as shared'})`,
+          `${copying}store backups on a NAS or Proxmox Backup Server that all nodes can reach (if this is a shared mount, ${isMarked ? 'mount it on every node' : 'mark the storage as shared'})`,
         ),
       );
   }
