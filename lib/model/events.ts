@@ -59,6 +59,8 @@ export type Event =
       readonly lastedMs: number | null;
       /** The service has been up since a failover whose end was already reported. */
       readonly failedOver?: boolean;
+      /** The announcement of a long recovery has named the guest before it counted as down. */
+      readonly isAnnounced?: true;
     }
   | {
       readonly kind: 'decision';

@@ -1,5 +1,6 @@
 /** Reports changes in a guest's status after a counted run. */
 
+import { isAnnounced } from '../../decide/times/forecast.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -27,7 +28,7 @@ function hasMoved({ current }: GuestState, since: number | null): boolean {
 
 /** Reports what this run changed in a guest's health and failure count. */
 export function reportGuestChanges(
-  { reporter, inventory }: ActContext,
+  { reporter, inventory, operations }: ActContext,
   name: string,
   before: GuestState | undefined,
   after: GuestState,
@@ -55,6 +56,7 @@ export function reportGuestChanges(
       down: after.down,
       reason: after.verdict.reason,
       ...outageOf(before, after, now),
+      ...(after.down && isAnnounced(operations.running(), name) ? { isAnnounced: true } : {}),
     });
   if (isCounted)
     reporter.report({

@@ -75,6 +75,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
           ...createNotice(at, 'down', 'urgent', container, { kind: 'down' }, reason),
           claims: [{ condition: 'guest-down', subject: container, state: 'present' }],
           joins: 'outage',
+          ...(event.isAnnounced === true ? { unless: 'failover' } : {}),
         };
       const from = since === null ? '' : ` (from ${formatMoment(since, at)})`;
       const text = lastedMs === null ? '' : `Downtime: ${formatDuration(lastedMs)}${from}.`;

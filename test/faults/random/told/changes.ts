@@ -88,15 +88,16 @@ const GUESTS: Readonly<Record<string, Fault>> = {
   ),
 };
 
-function jobChanged(fields: string, reverted: string): Fault {
+function jobChanged(fields: string, reverted: string, harm: Partial<Fault> = { trouble: 'schedule' }): Fault {
   const path = 'api PUT /cluster/backup/nightly';
-  return fault('job', `${path} ${fields}`, [`${path} ${reverted}`, '$ backup'], { trouble: 'schedule' });
+  return fault('job', `${path} ${fields}`, [`${path} ${reverted}`, '$ backup'], harm);
 }
 
 const DATACENTER: Readonly<Record<string, Fault>> = {
   'job-local': jobChanged('storage=local', 'storage=nas'),
   'job-weekly': jobChanged('schedule=sat', 'schedule=21:00'),
-  'job-excludes': jobChanged('exclude=VMID', 'delete=exclude'),
+  // The excluded copy may be replaced. If it is not, the lab shows its old backup.
+  'job-excludes': jobChanged('exclude=VMID', 'delete=exclude', { risk: 'schedule' }),
   'token-deleted': fault(
     'token',
     'api DELETE /access/users/proxwarden@pve/token/cli',

@@ -24,7 +24,7 @@ const own =
     has(truth, kinds, subject);
 const exactly = (test: Test): Meaning => ({ holds: test, persists: test });
 
-const UNREADABLE = `${ABSENT} silent token reads gateway`;
+const UNREADABLE = `${ABSENT} quorum-lost silent token reads gateway`;
 const NO_RUN = 'disk token state outbox record inventory';
 
 const CONDITIONS: Readonly<Record<string, Meaning>> = {
