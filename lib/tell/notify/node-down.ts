@@ -86,6 +86,7 @@ export function withFailedNode<T extends Blocked>(
   const first = advice`${next}${why.next === undefined ? '' : `. If it stays down, ${why.next}`}`;
   return {
     ...why,
+    replacesDown: true,
     about: { ...about, ...(isAboutNode ? {} : { obstacle: stoppingGate(decision)?.gate }) },
     ...(isOff || (isAboutNode && about.kind === 'node-down') || first === null ? {} : { next: first.text }),
   };

@@ -14,14 +14,16 @@ import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 import { draftOperation, elsewhere } from '../../integration/state/fixtures.ts';
 import { dueWorld, world, type World } from '../decide/world.ts';
 
-/** The message of one run, whose alerts are stored. */
+/** The message of the run in which dns counts as down. Its alerts are stored. */
 function sent(w: World): Message {
   const { observation, state, inventory, now } = w;
   const result = { observation, state, decisions: w.decisions(), problems: [], outcomes: [], findings: [] };
   const fold = { now, repeatMs: null, unsettled: new Set<string>() };
   const { ledger, notices } = reconcileAlerts(state.needs, alertsOf(result, inventory, now), fold);
   state.needs = ledger;
-  return composeMessage(notices, now);
+  const event = { kind: 'availability', container: 'dns', down: true, reason: '' } as const;
+  const down = noticeOf({ ...event, since: null, lastedMs: null }, now) ?? assert.fail('no notice');
+  return composeMessage([down, ...notices], now);
 }
 
 const outage = (auto = false): World =>
@@ -46,7 +48,7 @@ test('the return of the backups is reported, with the failover that it allows', 
   w.observation.backups.push(...backups);
   const { text, items } = sent(w);
   assert.match(text, /the backup storage is back/);
-  assert.equal(items?.[0]?.remedies[0]?.kind, 'fail-over');
+  assert.equal(items?.flatMap(({ remedies }) => remedies)[0]?.kind, 'fail-over');
 });
 
 test('a clean shutdown is called that, unless a fence has caused it', () => {
