@@ -111,7 +111,10 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
   },
   needless: {
     'an alarm after the announcement': (isWrong) =>
-      outage(tell(isWrong ? 2 : 4, { condition: 'failover-started', state: 'event' }), tell(3)),
+      outage(
+        tell(2, { condition: 'failover-started', state: 'event', subject: isWrong ? 'web' : 'db' }),
+        tell(3),
+      ),
     'an alarm during a failback': (isWrong) =>
       trace([[20, 'moving?', 'down web'], [1]], [tell(9, {}, { urgency: isWrong ? 'urgent' : 'warning' })]),
   },
