@@ -5,6 +5,7 @@ import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { EARLIER } from '../progress/group-messages.ts';
 import type { Progress } from './bundling.ts';
 import type { Kind } from './catalogue.ts';
@@ -117,16 +118,24 @@ function supersedes(newer: Notice, older: Notice): boolean {
 }
 
 /** Whether the question about a failed node is settled, because the node has returned or the failover has begun. */
-function isAnswered({ action, container, at }: Notice, { state, running }: Progress): boolean {
+function isAnswered(notice: Notice, { state, running }: Progress): boolean {
+  const { action, container, at } = notice;
   if (action === undefined) return false;
   const moves = [
     ...running.flatMap((op) => (op.kind === 'failover' ? [[op.container, op.createdAt] as const] : [])),
     ...Object.entries(state.containers).map(([name, guest]) => [name, guest.lastFailoverAt ?? 0] as const),
   ];
   return (
-    (state.lastSeenOnline[action.place] ?? 0) > at ||
+    ((state.lastSeenOnline[action.place] ?? 0) > at && !isDownAgain(notice, action.place, state)) ||
     moves.some(([name, movedAt]) => movedAt > at && name === (container ?? name))
   );
+}
+
+/** A node that responded only briefly has not ended its alert, so no other one will be sent. */
+function isDownAgain(notice: Notice, place: string, state: Progress['state']): boolean {
+  const need = getOwn(state.needs, needKeyOf(notice) ?? '');
+  const awayMs = (state.lastRunAt ?? 0) - (state.lastSeenOnline[place] ?? 0);
+  return need?.dormant !== true && need?.parts?.includes(place) === true && awayMs >= MINUTE_MS;
 }
 
 /** Null: the condition has ended. */

@@ -7,6 +7,7 @@ import { clusterOf, PHONE } from './cluster.ts';
 const BUTTONLESS = PHONE.replace('true', 'false');
 
 for (const [name, meanwhile] of Object.entries({
+  'after it has responded to one poll': [1, 'wait 30s', 'kill pve1'],
   'before the alert reaches the shared outbox': ['wait 55s', 'kill pve1'],
   'while the alert waits in the shared outbox': [
     'wait 55s',
