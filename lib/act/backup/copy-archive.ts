@@ -8,7 +8,7 @@ import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.
 import type { FailoverAction } from '../../model/decision.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
 import { parseCopyingStatus, type CopyingStatus } from '../../shell/copy-archive.ts';
-import { FailedError, messageOf, PveError } from '../../util/errors.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration, formatSize, HOUR_MS } from '../../util/units.ts';
@@ -139,7 +139,7 @@ async function transferNow(context: GuestContext, { volid, from, to }: NewBackup
         missed = 0;
         return result;
       } catch (error) {
-        if (!(error instanceof PveError)) throw error;
+        rethrowUnlessRequestFailed(error, signal);
         missed += 1;
         if (missed > MAX_MISSED_POLLS) throw failure(messageOf(error));
         return false;

@@ -33,6 +33,7 @@ test('the action for a failed, fenced node lists everything that will be done', 
       memory: GIB,
       disks: { local: 8 * GIB },
       backups: 'nas',
+      bytes: GIB,
       // The data, and ext4's overhead for a disk of 8 GiB.
       needs: { local: { bytes: Math.ceil(1.2 * GIB), node: 'pve2', usedBefore: 0 } },
     },

@@ -233,6 +233,7 @@ test('operations that create no copy, or have ended, reserve nothing', () => {
       memory: GIB,
       disks: { local: 8 * GIB },
       backups: 'nas',
+      bytes: GIB,
       // The data, and ext4's overhead for a disk of 8 GiB.
       needs: { local: { bytes: Math.ceil(1.2 * GIB), node: 'pve2', usedBefore: 0 } },
     },
