@@ -84,7 +84,10 @@ async function refresh(
       isForAction ? prefetchDetails(d, observation.clusters[name]?.details ?? []) : d,
     ]),
   );
-  const reuse = { names: input.focus ?? new Set<string>(), isPlain: isPlainStart(input, observation) };
+  const reuse = {
+    names: input.focus ?? new Set<string>(),
+    isPlain: isPlainStart(input, observation, troubled),
+  };
   const [probes, { clusters }] = await Promise.all([
     isForAction && stale.size > 0
       ? repeatUnansweredChecks(observation.probes, inventory.guests, { runtime, signal, timeouts })

@@ -40,7 +40,9 @@ export async function withDetails(
   const plan = planDetailReads(input, polled);
   const { due, targets } = plan;
   const observation = await mapViews(polled, deps, (view, d) =>
-    isPlainStart(input, polled) ? withPlannedGuests(view, plan, d) : withPlannedReads(view, plan, input, d),
+    isPlainStart(input, polled, plan.troubled)
+      ? withPlannedGuests(view, plan, d)
+      : withPlannedReads(view, plan, input, d),
   );
   // Guests that turn out to be stopped manually, or inconclusive, need no backups, but reading them does no harm.
   if (input.backups === false || due.length === 0) return observation;
@@ -70,13 +72,19 @@ export async function withDetails(
   });
 }
 
-/** If every node responds, a start depends only on what they report of the copies. */
-export function isPlainStart({ before }: ObserveInput, { clusters }: Observation): boolean {
+/** If every node responds, a start depends only on what they report of the copies. A removed node is in no list. */
+export function isPlainStart(
+  { before }: ObserveInput,
+  { clusters }: Observation,
+  troubled: DetailPlan['troubled'],
+): boolean {
   return (
     before !== undefined &&
     Object.values(clusters).every(
-      ({ quorate, nodes }) =>
-        quorate && nodes.every(({ online, apiAnswers }) => online && apiAnswers === true),
+      (view) =>
+        view.quorate &&
+        view.nodes.every(({ online, apiAnswers }) => online && apiAnswers === true) &&
+        unresponsiveNodesOf(view, troubled).length === 0,
     )
   );
 }
