@@ -13,8 +13,9 @@ import { observeGuestsFresh } from '../operation/observe-fresh.ts';
 import { recordNewerCopies } from './newer-copies.ts';
 
 /**
- * First turns onboot off for each guest of this node that responds, runs on the peer, or has a backup of a newer copy.
- * Returns the lines to print. Throws BlockedError and PveError; the hold then continues.
+ * First turns onboot off for each guest of this node that runs on the peer, has a backup of a newer copy, or responds
+ * although it is stopped. Returns the lines to print.
+ * Throws BlockedError and PveError; the hold then continues.
  */
 export async function endHold(
   context: ActContext,
@@ -40,14 +41,15 @@ export async function endHold(
     unlisted.length === 0 ? [] : [`the backups on ${listed(unlisted)} could not be checked for newer copies`];
   for (const guest of guests) {
     const isCopy = (vmid: number): boolean => mayHaveVmid(guest, cluster, vmid);
-    const isElsewhere =
-      onPeer.some(isCopy) ||
-      probes[guest.name]?.some(({ ok }) => ok) === true ||
-      state.read().containers[guest.name]?.current?.node === other;
-    for (const own of isElsewhere ? view.guests.filter((g) => g.node === node && isCopy(g.vmid)) : []) {
-      if (!(await api.guestDetail(node, own.vmid, { signal })).onboot) continue;
+    const isOnPeer = onPeer.some(isCopy) || state.read().containers[guest.name]?.current?.node === other;
+    if (!isOnPeer && probes[guest.name]?.some(({ ok }) => ok) !== true) continue;
+    for (const own of view.guests.filter((g) => g.node === node && isCopy(g.vmid))) {
+      const { onboot, status } = await api.guestDetail(node, own.vmid, { signal });
+      // An operator may have started the guest during the hold, and then the response is its own.
+      if (!onboot || (!isOnPeer && status === 'running')) continue;
+      const why = isOnPeer ? `${other} has another copy` : 'something else passes its checks';
       await api.setConfig(node, own.vmid, { onboot: false }, { signal });
-      lines.push(`${guest.name}: ${guestLabel(own)} now has onboot=0, because ${other} has another copy`);
+      lines.push(`${guest.name}: ${guestLabel(own)} now has onboot=0, because ${why}`);
     }
   }
   removeMarker(node);
