@@ -1,5 +1,6 @@
 /** Creates API clients with the credentials that the inventory names. */
 
+import { movedEndpoints } from '../decide/nodes/moved-endpoints.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
@@ -7,6 +8,7 @@ import { withPresentNames } from '../observe/present-names.ts';
 import type { PveApi } from '../pve/api.ts';
 import { createPveClient } from '../pve/client.ts';
 import { identityOf, type PveCredentials } from '../pve/http/login.ts';
+import { readMembersIfNode } from '../state/directory/members.ts';
 import { InputError } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 
@@ -21,7 +23,7 @@ export async function connectClusters(
 ): Promise<Map<string, PveApi>> {
   const apis = new Map<string, PveApi>();
   const unreadable: { readonly cluster: Cluster; readonly why: InputError }[] = [];
-  for (const cluster of Object.values(inventory.clusters)) {
+  for (const cluster of withMovedEndpoints(inventory)) {
     try {
       apis.set(cluster.name, withPresentNames((await connectCluster(cluster, { runtime })).api, inventory));
     } catch (error) {
@@ -37,6 +39,16 @@ export async function connectClusters(
     apis.set(name, createPveClient({ cluster: name, endpoints, credentials, tls, timeoutMs, runtime }));
   }
   return apis;
+}
+
+/** The clusters with the present addresses of this host's fellow nodes, to which `api.tls` applies as to any endpoint. */
+function withMovedEndpoints(inventory: Inventory): Cluster[] {
+  const { cluster: own, nodelist = {} } = readMembersIfNode() ?? {};
+  const nodes = Object.entries(nodelist).map(([name, { ip }]) => ({ name, ip }));
+  return Object.values(inventory.clusters).map((cluster) => ({
+    ...cluster,
+    endpoints: [...cluster.endpoints, ...movedEndpoints(inventory, cluster, { name: own?.name, nodes })],
+  }));
 }
 
 /**

@@ -4,7 +4,7 @@ import { lstatSync } from 'node:fs';
 import * as z from 'zod';
 import { nodeOfHost } from '../../model/cluster/node-key.ts';
 import { NO_QUORUM_HINT, CLUSTER_FS } from '../../util/cluster-files.ts';
-import { FailedError, ReadOnlyStateError } from '../../util/errors.ts';
+import { FailedError, ReadOnlyStateError, rethrowUnlessExpected } from '../../util/errors.ts';
 import { readText } from '../durable.ts';
 
 const FILE = `${CLUSTER_FS}/.members`;
@@ -16,7 +16,9 @@ const Members = z.object({
   nodelist: z.record(z.string(), z.object({ online: z.number(), ip: z.string().optional() })).optional(),
 });
 
-export function readMembers(): z.infer<typeof Members> {
+export type Members = z.infer<typeof Members>;
+
+export function readMembers(): Members {
   try {
     return Members.parse(JSON.parse(readText(FILE) ?? ''));
   } catch (error) {
@@ -24,6 +26,16 @@ export function readMembers(): z.infer<typeof Members> {
     throw new FailedError(`cannot parse ${FILE}; run \`systemctl status pve-cluster\` on this node`, {
       cause: error,
     });
+  }
+}
+
+/** Null: this host is not a node, or the list cannot be read, as without root's privileges. */
+export function readMembersIfNode(): Members | null {
+  try {
+    return readMembers();
+  } catch (error) {
+    rethrowUnlessExpected(error, undefined);
+    return null;
   }
 }
 

@@ -73,8 +73,10 @@ async function acceptedCertificates({ session: { runtime, signal }, view }: Surv
 
 /** Gives a node that no endpoint reaches the place of the one endpoint that leads nowhere. */
 export function endpointChanges(survey: Survey, newNodes: ReadonlySet<string>): Change[] {
-  const { nodes, endpoints } = survey.view;
+  const { nodes } = survey.view;
   const { file, tls, endpoints: listedEndpoints } = survey.cluster;
+  // On a node, the view also has the addresses that the cluster reports.
+  const endpoints = survey.view.endpoints.filter(({ endpoint }) => listedEndpoints.includes(endpoint));
   const [dead, another] = endpoints.filter(
     ({ endpoint, failure }) =>
       failure === 'network' && !nodes.some((node) => isEndpointOfNode(node, endpoint)),
