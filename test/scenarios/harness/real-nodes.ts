@@ -4,7 +4,9 @@
  */
 
 import assert from 'node:assert/strict';
+import { ChildProcess } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -24,6 +26,13 @@ import type { Stage } from './stage.ts';
 const Nodes = z.object({ data: z.array(z.object({ node: z.string(), ssl_fingerprint: z.string() })) });
 const Login = z.object({ data: z.object({ ticket: z.string() }) });
 
+const Spawned = z.object({ process: z.instanceof(ChildProcess) });
+
+/** A test's context, or a script's substitute for it. */
+export interface Mocks extends Pick<TestContext, 'mock'> {
+  after(end: () => void): void;
+}
+
 export interface RealNodes {
   /** The fingerprints of the members' present certificates. */
   readonly pins: ReadonlyMap<string, string>;
@@ -32,7 +41,7 @@ export interface RealNodes {
 }
 
 /** Call it after any other replacement of `stage.program`. The world needs `onNodes` and `rootLogin`. */
-export async function asRealNodes(t: TestContext, stage: Stage): Promise<RealNodes> {
+export async function asRealNodes(t: Mocks, stage: Stage): Promise<RealNodes> {
   const { lab, clock, folder, program } = stage;
   const pins = new Map<string, string>();
   const nodes: RealNodes = { pins, installations: 0 };
@@ -41,6 +50,15 @@ export async function asRealNodes(t: TestContext, stage: Stage): Promise<RealNod
   writeFileSync(join(folder, 'pve', 'local', 'pve-ssl.pem'), (await identity()).cert);
   // The lab has only fingerprints, so each node reads its own from that one file.
   t.mock.getter(X509Certificate.prototype, 'fingerprint256', () => pins.get(runners.getStore()?.node ?? ''));
+
+  // `init` runs the real `id`, for which the virtual clock must wait.
+  const waitForChild = (message: unknown): void => {
+    if (runners.getStore() === undefined) return;
+    const release = clock.hold();
+    Spawned.parse(message).process.once('close', release);
+  };
+  subscribe('child_process', waitForChild);
+  t.after(() => void unsubscribe('child_process', waitForChild));
 
   const install = defineCommand({
     flags: (yargs) => yargs.strict(false),
