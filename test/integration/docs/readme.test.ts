@@ -67,7 +67,8 @@ test('the inventory in the README is valid, and has automatic failover off', () 
   assert.ok(yaml !== undefined);
   const dir = mkdtempSync(join(tmpdir(), 'proxwarden-readme-'));
   try {
-    writeFileSync(join(dir, 'home.yaml'), yaml);
+    // The README abbreviates the fingerprints.
+    writeFileSync(join(dir, 'home.yaml'), yaml.replaceAll(':…', ':00'.repeat(29)));
     const inventory = loadInventory(dir, { env: {} });
     assert.deepEqual(Object.keys(inventory.guests), ['dns']);
     assert.equal(inventory.guests['dns']?.failover.auto, false);
@@ -75,6 +76,11 @@ test('the inventory in the README is valid, and has automatic failover off', () 
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
+});
+
+test('the alert in the README is that of the walkthrough, which is generated', () => {
+  const [, alert] = /```text\n(.*?)```/s.exec(readFileSync('README.md', 'utf8')) ?? [];
+  assert.ok(readFileSync('docs/walkthrough.md', 'utf8').includes(`(phone) ${alert}\`\`\``), alert);
 });
 
 test('the command reference lists every exit code', () => {

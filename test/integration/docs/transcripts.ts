@@ -121,24 +121,6 @@ function onThePhone({ ntfy }: Stage): Shown {
   return { title: `(phone) ${last.title}`, lines: [...last.message.split('\n'), ...buttons] };
 }
 
-/** The heading and the table of the status block. */
-function inProxmox({ machines, who }: Stage): Shown {
-  const file =
-    machines.clusterFs?.real(who, '/etc/pve/datacenter.cfg') ?? assert.fail('ProxWarden runs on no node');
-  const markup = decodeURIComponent(readFileSync(file, 'utf8'));
-  const [[heading] = [], ...rows] = (markup.match(/<(h2|tr)>.*?<\/\1>/g) ?? []).map((element) =>
-    element.split(/\s*<[^>]*>\s*/).filter((text) => text !== ''),
-  );
-  const width = (column: number): number => Math.max(...rows.map((row) => row[column]?.length ?? 0));
-  const table = rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(width(column)))
-      .join('  ')
-      .trimEnd(),
-  );
-  return { title: heading ?? assert.fail('the notes have no status block'), lines: ['…', ...table] };
-}
-
 /** `poll 3` runs the service on all nodes for three minutes. Any other step is that of a scenario. */
 async function perform(stage: Stage, step: string): Promise<void> {
   const [, minutes] = POLL.exec(step) ?? [];
@@ -149,7 +131,7 @@ async function perform(stage: Stage, step: string): Promise<void> {
   stage.who = who;
 }
 
-/** Executes the steps of one comment, and returns what its `run`, `phone` and `notes` steps show. */
+/** Executes the steps of one comment, and returns what its `run` and `phone` steps show. */
 export async function transcriptOf(
   steps: readonly string[],
   { stage, shown, replies }: OpenStage,
@@ -164,7 +146,6 @@ export async function transcriptOf(
       transcript.push({ title, lines: trimmed(lines, new RegExp(only), end) });
     } else if (question !== undefined) replies.push([new RegExp(question), answer]);
     else if (step === 'phone') transcript.push(onThePhone(stage));
-    else if (step === 'notes') transcript.push(inProxmox(stage));
     else {
       shown.length = 0;
       await perform(stage, step).catch((error: unknown) => {

@@ -7,19 +7,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
-import { asRealNodes } from '../../scenarios/harness/real-nodes.ts';
-import { assertCurrent, executed, transcriptOf, type OpenStage } from './transcripts.ts';
+import { assertCurrent, executed, type OpenStage } from './transcripts.ts';
+import { setUpHome, WALKTHROUGH_LAB } from './walkthrough-lab.ts';
 
 const FILE = 'docs/walkthrough.md';
 const PAGE = readFileSync(FILE, 'utf8');
 
-const INIT = [
-  'as pve1',
-  'reply /Where should alerts/ ntfy',
-  'reply /ntfy server/ SERVER',
-  'reply /Enable the buttons/ yes',
-  'run init',
-];
 const QUESTION = /[?)] [[(]|\(not shown\):$|^Address of|^Press Enter|^Your ntfy/;
 
 /** The page must have every question, and only lines that `init` prints. */
@@ -36,10 +29,6 @@ function assertSameDialogue(printed: readonly string[]): void {
 }
 
 test('the walkthrough shows the real output of its commands, and the real notifications', async (t) => {
-  const setUp = async (lab: OpenStage): Promise<void> => {
-    await asRealNodes(t, lab.stage);
-    const [init] = await transcriptOf(INIT, lab);
-    assertSameDialogue(init?.lines ?? []);
-  };
-  assertCurrent(FILE, await executed(PAGE, 'test/integration/docs/walkthrough', setUp));
+  const setUp = async (lab: OpenStage): Promise<void> => assertSameDialogue(await setUpHome(t, lab));
+  assertCurrent(FILE, await executed(PAGE, WALKTHROUGH_LAB, setUp));
 });
