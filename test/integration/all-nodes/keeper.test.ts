@@ -72,15 +72,9 @@ for (const node of ['pve1', 'pve2'])
   test(`a power cut of ${node} in mid-copy leaves no archive, and the copy is repeated`, async (t) => {
     const play = await keepers(t);
     await play('wait 20s', 'expect a partial file on proxwarden-pve2 of pve2', `kill ${node}`, 'wait 1m');
-    await play(
-      'expect 0 archives on proxwarden-pve2',
-      `revive ${node}`,
-      'wait 1m',
-      2,
-      'wait 5m',
-      1,
-      'wait 2m',
-    );
+    await play('expect 0 archives on proxwarden-pve2', `revive ${node}`, 'wait 1m', 1);
+    // Another new archive must not postpone the next attempt.
+    await play('back up 102 on proxwarden-pve2', 2, 'wait 2m');
     await play(`expect ${COPIED}`, CLEAN);
   });
 

@@ -15,7 +15,7 @@ import { getOwn } from '../../../util/lists.ts';
 import {
   afterFailure,
   dueCopy,
-  RETRY_MS,
+  msUntilRetry,
   withJobStorage,
   type DueCopy,
   type KeptGuest,
@@ -45,7 +45,7 @@ export async function pullNext(
     const { guest, current, keeper } = kept;
     const before = getOwn(record.problems, guest.name);
     const now = context.runtime.clock.now();
-    const isWaiting = before !== undefined && Math.abs(now - before.at) < RETRY_MS;
+    const isWaiting = before !== undefined && msUntilRetry(before, now) > 0;
     if (before !== undefined) problems[guest.name] = before;
     if (started !== undefined || isWaiting) continue;
     let due: DueCopy | null = null;

@@ -24,7 +24,7 @@ import { groupBy } from '../../../util/lists.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import { pruneArchives } from '../act/prune.ts';
 import { pullNext } from '../act/pull.ts';
-import { RETRY_MS, type KeptGuest } from '../decide/due.ts';
+import { msUntilRetry, RETRY_MS, type KeptGuest } from '../decide/due.ts';
 import { listArchives } from '../observe/listings.ts';
 
 /** A little less than a minute, so that a run in each minute lists them. */
@@ -118,7 +118,8 @@ async function serve(
   );
   const waits = [
     RECHECK_MS,
-    ...(errors.length + Object.keys(problems).length > 0 || !crowded.every(mayPrune) ? [RETRY_MS] : []),
+    ...(errors.length > 0 || !crowded.every(mayPrune) ? [RETRY_MS] : []),
+    ...Object.values(problems).map((problem) => msUntilRetry(problem, runtime.clock.now())),
     ...(reachable.every(isIdle) ? [] : [LIST_MS]),
     ...(started === undefined ? [] : [0]),
   ];

@@ -74,6 +74,11 @@ export function dueCopy(
     : { archive, expiresAt: createdAtByHostClock(kept) + guest.backup.maxAgeMs };
 }
 
+/** The time until the next attempt; 0: it is due. */
+export function msUntilRetry({ at, failures }: CopyProblem, now: number): number {
+  return Math.max((failures === 1 ? MINUTE_MS : RETRY_MS) - Math.abs(now - at), 0);
+}
+
 /** The problem after one more failed attempt. `isLasting`: another attempt would fail too. */
 export function afterFailure(
   before: CopyProblem | undefined,
