@@ -65,7 +65,7 @@ for (const fault of ['broken', 'stuck'])
       'expect 2 archives of 101 on proxwarden-pve2',
       CLEAN,
     );
-    assert.equal(play.stage.mails.length, 2, 'one alert, and its all-clear');
+    await play('expect subjects backup of web is copied');
   });
 
 for (const node of ['pve1', 'pve2'])
