@@ -55,13 +55,15 @@ export function probesFail(guest: Pick<ProtectedGuest, 'require'>, probes: reado
 
 /**
  * Whether a node is known to be offline: a quorate view or the surviving node of two reports so, or it is an
- * unreachable stand-alone node.
+ * unreachable stand-alone node. A node that was removed from its cluster counts too, unless its own API responds.
  */
 export function knownOffline(observation: Observation, cluster: string, node: string): boolean {
   const view = observation.clusters[cluster];
   if (isUnreachableStandalone(view) || view?.leftAlone?.other === node) return true;
   if (view === undefined || !view.quorate || view.standalone) return false;
-  return view.nodes.find((n) => n.name === node)?.online === false;
+  const listed = view.nodes.find((n) => n.name === node);
+  if (listed !== undefined) return !listed.online;
+  return view.nodes.length > 0 && !view.endpoints.some((e) => e.ok && e.node === node);
 }
 
 export function isStopped(observation: Observation, at: Copy): boolean {

@@ -86,7 +86,10 @@ export function readWatchdog(input: WatchdogInput, name: string): WatchdogRead {
   if (node?.online === true)
     return obstacle === null ? readOnline(input, record) : { power: 'on', detail: obstacle };
   if (obstacle !== null) return unknown(obstacle);
-  if (record.offline?.hasExpired !== true) return readUnexpired(input, record);
+  if (record.offline?.hasExpired !== true)
+    return node === undefined
+      ? unknown('it was removed from the cluster before its watchdog had expired')
+      : readUnexpired(input, record);
   const passedMs = offlineMs(record.offline, view);
   const apiLeftMs = FENCED_AFTER_MS + API_WAIT_MS - passedMs;
   return {

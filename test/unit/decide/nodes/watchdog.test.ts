@@ -85,6 +85,11 @@ const TABLE: readonly (readonly [string, RegExp, readonly Poll[]])[] = [
   ['armed, then offline for three minutes', FENCED, [on(0), ...outage(60)]],
   ['a second less', /^unknown: .* fenced in 1 s$/, [on(0), off(60), off(239)]],
   ['the last status was written after the last poll', FENCED, [on(0), ...outage(60, { wrote: 40 })]],
+  [
+    'removed from the cluster meanwhile',
+    /^unknown: it was removed/,
+    [on(0), off(60), off(240, { but: (w) => w.view.nodes.shift() })],
+  ],
   ['never seen online', NOT_ARMED, outage(60)],
   ['seen only without quorum', NOT_ARMED, [on(0, { but: (w) => (w.view.quorate = false) }), ...outage(60)]],
   ...[
