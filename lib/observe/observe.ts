@@ -10,6 +10,7 @@ import { withViews } from '../model/cluster/reading.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { withBackupFacts } from './backups/backup-facts.ts';
 import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './checks/timeout-cache.ts';
+import { withAddressConflicts } from './cluster/address-conflicts.ts';
 import { withDetails } from './cluster/detail-reads.ts';
 import { withOperatorChanges } from './cluster/operator-changes.ts';
 import { withConfirmedOutdated, withSuspectedOutdated } from './cluster/outdated.ts';
@@ -99,6 +100,7 @@ async function observeWith(input: ResolvedInput, startedAt: number): Promise<Obs
   observation = await withConfirmedOutdated(input, observation, deps);
   observation = await withOperatorChanges(input, observation, deps);
   observation = await withOtherNode(input, observation, deps);
+  observation = await withAddressConflicts(input, observation);
   observation = withBackupFacts(observation, state);
   observation = withViews(observation, ...Object.values(observation.clusters).map(withStandbys));
   // An aborted read resembles a timeout, and timeouts count as evidence, so an aborted poll must not be used.

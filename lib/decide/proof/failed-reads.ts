@@ -8,6 +8,7 @@ import type { GateName } from '../../model/gate-rules.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { State } from '../../model/state/state.ts';
+import { isFromOtherGuest, otherResponderText } from '../nodes/address-conflicts.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { isFresh } from './evidence.ts';
@@ -64,7 +65,10 @@ export interface StandingRequest extends Target {
   readonly since: number;
 }
 
-/** What has responded of a failed node or its originals; null: nothing. `started`: guests whose copies may respond. */
+/**
+ * What has responded of a failed node or its originals, and so speaks against a confirmation; null: nothing. `started`:
+ * guests whose copies may respond.
+ */
 export function responseFrom(
   { cluster, node }: Target,
   { inventory, observation: { clusters, probes }, state: { containers } }: Omit<Situation, 'now'>,
@@ -81,10 +85,11 @@ export function responseFrom(
     const guest = inventory.guests[name];
     // A proxy in front of the guest responds without it.
     const answered = results.find(
-      (p) => p.answered && guest !== undefined && !isForeign(guest, containers[name], p),
+      (p) =>
+        p.answered && guest !== undefined && !isForeign(guest, containers[name], p) && !isFromOtherGuest(p),
     );
     if (answered !== undefined && current?.cluster === cluster && current.node === node && !started.has(name))
-      return `${name} on ${node} has responded (${answered.probe})`;
+      return `${answered.otherGuests === undefined ? '' : 'the address of '}${name} on ${node} has responded (${answered.probe}); ${otherResponderText(answered)}`;
   }
   return null;
 }

@@ -7,6 +7,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { advice, type Advice, type AdvicePart } from '../../model/remedy.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
+import { otherResponderText } from '../nodes/address-conflicts.ts';
 import { poweredNodeAdvice } from '../nodes/prove-off.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import {
@@ -103,8 +104,11 @@ export const TRUTH_TABLE: readonly Row[] = [
     row: 'silent, but one of its addresses answers',
     level: 0,
     when: (e) => e.answering !== null,
-    rests: ({ node, answering }) => [
+    rests: ({ node, answering, off }) => [
       `node ${node} appears to be down, but ${answering?.probe ?? ''} responds (${answering?.reason ?? ''})`,
+      ...(answering !== null && (answering.otherGuests !== undefined || off?.driver === 'manual')
+        ? [otherResponderText(answering)]
+        : []),
     ],
     raise: ({ answering }) => [`find out what responds at ${answering?.probe ?? ''}`],
   },

@@ -50,6 +50,21 @@ export const ProbeResult = z.object({
    * The address that the check's host name resolved to; absent: the check uses an address, or no name server responded.
    */
   address: z.string().optional(),
+  /**
+   * Unrelated guests whose config has the address that has responded, or whose MAC address has (`isResponder`). Read
+   * only if nothing else of the guest's node responds; absent: none, or not read.
+   */
+  otherGuests: z
+    .array(
+      z.object({
+        node: z.string(),
+        vmid: z.number().int(),
+        type: GuestKind,
+        name: z.string(),
+        isResponder: z.boolean(),
+      }),
+    )
+    .optional(),
   /** The check was not due, and this is its last result. */
   reused: z.literal(true).optional(),
   /** For a UPS: it has no mains power. */
