@@ -7,12 +7,25 @@ import { ciNotes, mayWriteNewKey } from '../../../lib/features/setup/cli/init/ne
 import { openState } from '../../../lib/state/store.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 
-const releases = { pve2: { polledAt: 1, version: '0.2.0', hasCurrentHold: true } };
+const on = (version: string): object => ({ pve2: { polledAt: 1, version, hasCurrentHold: true } });
+const releases = on('0.3.0');
 
 for (const { name, stored = {}, hasRemote = false, may, said } of [
   { name: 'only this host has polled', stored: { runners: { [hostname()]: 1 } }, may: true, said: /^$/ },
   { name: 'the other is upgraded', stored: { runners: { pve2: 1 }, releases }, may: true, said: /^$/ },
   { name: 'the other is older', stored: { runners: { pve2: 1 } }, may: false, said: /on pve2 may be older/ },
+  {
+    name: 'the other is newer',
+    stored: { runners: { pve2: 1 }, releases: on('0.10.0') },
+    may: true,
+    said: /^$/,
+  },
+  {
+    name: 'the other is one release behind',
+    stored: { runners: { pve2: 1 }, releases: on('0.2.0') },
+    may: false,
+    said: /older than 0\.3\.0/,
+  },
   { name: 'the other was downgraded', stored: { runners: { pve2: 2 }, releases }, may: false, said: /pve2/ },
   { name: 'the inventory is in git', hasRemote: true, may: true, said: /also in CI/ },
 ])
@@ -23,7 +36,10 @@ for (const { name, stored = {}, hasRemote = false, may, said } of [
       execFileSync('git', words.split(' '), { cwd: dir });
     const lines: string[] = [];
     const log = (line: string): void => void lines.push(line);
-    assert.equal(mayWriteNewKey('notes', {}, { dir, stateDir: dir, invocation: { runtime }, log }), may);
+    assert.equal(
+      mayWriteNewKey('backup.copy', {}, { dir, stateDir: dir, invocation: { runtime }, log }),
+      may,
+    );
     assert.match(lines.join(''), said);
   });
 

@@ -1,4 +1,4 @@
-/** Release 0.1.0 rejects an inventory with a key that it does not know, and then stops following that inventory. */
+/** An older release rejects an inventory with a key that it does not know, and then stops following that inventory. */
 
 import { existsSync } from 'node:fs';
 import { isSharedInventory } from '../../../../inventory/read/shared-inventory.ts';
@@ -10,9 +10,13 @@ import { remoteOf } from '../../install/git.ts';
 import { localHostName } from './connect/local-node.ts';
 import type { InitContext } from './types.ts';
 
+/** The release that introduced each key. */
+const SINCE = { proxmox: '0.2.0', 'notify.showInProxmox': '0.2.0', 'backup.copy': '0.3.0' } as const;
+type NewKey = keyof typeof SINCE;
+
 /** Whether every host that shares the inventory is known to accept such a key. Prints what has to be upgraded. */
 export function mayWriteNewKey(
-  key: string,
+  key: NewKey,
   { mutual }: Pick<Inventory, 'mutual'>,
   {
     dir,
@@ -24,10 +28,10 @@ export function mayWriteNewKey(
   },
 ): boolean {
   const state = existsSync(stateDir) ? openState(stateDir, runtime).read() : { runners: {} };
+  const accepts = (node: string): boolean =>
+    (releaseOn(state, node)?.version ?? '').localeCompare(SINCE[key], 'en', { numeric: true }) >= 0;
   const unknown = [
-    ...installedNodes(state).filter(
-      (node) => node !== localHostName(runtime) && releaseOn(state, node) === undefined,
-    ),
+    ...installedNodes(state).filter((node) => node !== localHostName(runtime) && !accepts(node)),
     // The nodes of a pair share no state.
     ...(mutual === undefined ? [] : ['the other node']),
   ];
@@ -36,7 +40,7 @@ export function mayWriteNewKey(
     : 'Install this version there, then add the key manually.';
   if (unknown.length > 0)
     log(
-      `\`${key}\` was not added, because ProxWarden on ${listed(unknown)} may be older than 0.2.0. ${upgrade}`,
+      `\`${key}\` was not added, because ProxWarden on ${listed(unknown)} may be older than ${SINCE[key]}. ${upgrade}`,
     );
   else if (remoteOf(dir) !== null) log(ciNote(key));
   return unknown.length === 0;
@@ -45,11 +49,11 @@ export function mayWriteNewKey(
 /** For an inventory that got such keys before it had a repository. */
 export function ciNotes({ to, showInProxmox }: Inventory['notify']): string[] {
   return [
-    ...(to.some(({ via }) => via.kind === 'proxmox') ? ['proxmox'] : []),
-    ...(showInProxmox === undefined ? [] : ['notify.showInProxmox']),
+    ...(to.some(({ via }) => via.kind === 'proxmox') ? (['proxmox'] as const) : []),
+    ...(showInProxmox === undefined ? [] : (['notify.showInProxmox'] as const)),
   ].map(ciNote);
 }
 
-function ciNote(key: string): string {
-  return `\`${key}\` needs ProxWarden 0.2.0, also in CI. Upgrade it there if it is older.`;
+function ciNote(key: NewKey): string {
+  return `\`${key}\` needs ProxWarden ${SINCE[key]}, also in CI. Upgrade it there if it is older.`;
 }
