@@ -62,6 +62,10 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 
 const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/backup/backup-queue.ts': poll('three hours without progress', SCENARIOS),
+  'lib/act/backup/copy-archive.ts': poll(
+    'an hour, and a second for each MB',
+    'integration/all-nodes/keeper.test.ts',
+  ),
   'lib/act/failover/original-returns.ts': poll('the restore', 'integration/stories/watchdog-outages.test.ts'),
   'lib/act/fence/wait-for-ha.ts': poll('three minutes', 'faults/random/watchdog.test.ts'),
   'lib/act/run/await-starts.ts': poll('three minutes', 'integration/all-nodes/remaining-node.test.ts'),
@@ -259,7 +263,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
     tests: ['integration/cli/first-poll.test.ts'],
   },
   'lib/features/setup/install/managed-files.ts': regular,
-  'lib/features/setup/cli/init/all-nodes.ts': regular,
+  'lib/features/setup/cli/init/later/node-storages.ts': regular,
+  'lib/features/setup/cli/init/backups/copies.ts': poll(
+    'a minute',
+    'integration/cli/init-without-nas.test.ts',
+  ),
   'lib/features/setup/install/nodes/manual-cron.ts': regular,
   'lib/features/setup/install/nodes/move.ts': regular,
   'lib/features/setup/install/nodes/own-cluster.ts': regular,

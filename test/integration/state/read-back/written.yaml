@@ -161,3 +161,4 @@
 'reconcile: stop copy': current-copy-boots-beside-its-rival
 'HA: ProxWarden sentinel of pve*: the owner accepts watchdog resets, and the node has the boot hold': watchdog-qdevice
 'failover: unblock original': kept-copy-makes-room
+'failover: transfer backup': lib/act/backup/copy-archive.ts

@@ -103,7 +103,7 @@ export function storageAccessChanges(known: KnownCluster, wanted: readonly strin
     withRootClient(cluster, context, async (root) => {
       const existing = await readAccessConfig(root, context.invocation.signal);
       const plan = planPrivileges({ user, token, storages, zones: [] }, existing);
-      const grants = plan.grants.filter(({ path }) => path.startsWith('/storage/'));
+      const grants = plan.grants.filter(({ path }) => path.split('/')[1] === 'storage');
       const roles = plan.roles.filter(
         ({ role, isNew }) => isNew && grants.some((each) => each.role === role),
       );
