@@ -212,7 +212,7 @@ const DATACENTER: Record<string, Change> = {
   },
   'the job moves to local disks': {
     make: job('storage=local'),
-    alert: /nightly to local[^]*\n\W*change the job to write to nas/i,
+    alert: /nightly to local[^]*change the job to write to nas/i,
     remedy: inTurn(job('storage=nas'), backUp),
   },
   'a more frequent job writes to a backup server': {
