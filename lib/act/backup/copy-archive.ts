@@ -46,10 +46,10 @@ export async function startTransfer(
   { archive, from, to }: Transfer,
   { isUrgent }: { readonly isUrgent: boolean },
 ): Promise<void> {
-  const { guest, signal } = context;
+  const { guest } = context;
   if (guest.backup.copy === undefined) throw new FailedError(`${guest.name} has no backup.copy`);
   const { total } = await assertArchiveFits(context, to, archive.size);
-  const host = await resolveNodeAddress(await quorateApi(context, guest.cluster), from, signal);
+  const host = await resolveNodeAddress(await quorateApi(context, guest.cluster), from, context);
   await runOn(context, to.node, {
     kind: 'copy-archive',
     source: { node: from, host, directory: await directoryOf(context, storageOf(archive.volid)) },
@@ -77,7 +77,7 @@ export async function readCopying(
 /** Throws PveError unless `to` can pull files from `from`. */
 export async function assertMayPull(context: GuestContext, from: string, to: string): Promise<void> {
   const api = await quorateApi(context, context.guest.cluster);
-  const host = await resolveNodeAddress(api, from, context.signal);
+  const host = await resolveNodeAddress(api, from, context);
   await runOn(context, to, { kind: 'check-copying', source: { node: from, host } });
 }
 

@@ -18,11 +18,11 @@ interface SshFenceOptions {
 
 export function createSshFence(
   { api, shell, node }: SshFenceOptions,
-  runtime: Pick<Runtime, 'shell'>,
+  runtime: Pick<Runtime, 'shell' | 'clock'>,
 ): PowerSwitch {
   async function runCommand(order: ShellCommand, signal: AbortSignal | undefined): Promise<ShellResult> {
     try {
-      const host = await resolveNodeAddress(api, node, signal);
+      const host = await resolveNodeAddress(api, node, { runtime, signal });
       return await runtime.shell({ shell, node, host, order, signal });
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);

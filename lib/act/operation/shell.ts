@@ -2,9 +2,9 @@
 
 import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import type { ShellCommand } from '../../model/runtime.ts';
+import type { Runtime, ShellCommand } from '../../model/runtime.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { firstQuorate, readQuorum } from '../../pve/quorate.ts';
+import { readQuorum } from '../../pve/quorate.ts';
 import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { hostIn } from '../../util/url.ts';
@@ -43,7 +43,7 @@ export async function runShellCommand(
   for (const node of nodes) {
     let host: string;
     try {
-      host = await resolveNodeAddress(api, node, signal);
+      host = await resolveNodeAddress(api, node, { runtime, signal });
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       reasons.push(messageOf(error));
@@ -74,12 +74,20 @@ export async function runShellCommand(
 }
 
 /** A node's address in the cluster; for a stand-alone node, that of its endpoint. Throws PveError. */
-export async function resolveNodeAddress(api: PveApi, node: string, signal?: AbortSignal): Promise<string> {
-  const viewRequests = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
-  const quorate = await firstQuorate(viewRequests);
-  // Any responding endpoint usually lists every node, so do not wait for the unresponsive ones.
-  for (const views of [quorate === undefined ? [] : [Promise.resolve(quorate)], viewRequests])
-    for (const view of await Promise.all(views)) {
+export async function resolveNodeAddress(
+  api: PveApi,
+  node: string,
+  {
+    runtime,
+    signal,
+  }: { readonly runtime: Pick<Runtime, 'clock'>; readonly signal?: AbortSignal | undefined },
+): Promise<string> {
+  // Any quorate endpoint usually lists every node, so do not wait for the unresponsive ones. A slow read is repeated.
+  for (const read of [
+    () => readQuorum(api, runtime.clock, signal),
+    () => Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }))),
+  ])
+    for (const view of await read()) {
       const ip = view.nodes.find(({ name }) => name === node)?.ip ?? null;
       if (ip !== null) return ip;
       if (view.node === node) return hostIn(view.endpoint);

@@ -76,7 +76,7 @@ export async function restoreByPct(
   const result = await runtime.shell({
     shell,
     node,
-    host: await resolveNodeAddress(api, node, signal),
+    host: await resolveNodeAddress(api, node, context),
     order: { kind: 'pct', args: pctArguments(request), paths },
     signal,
   });

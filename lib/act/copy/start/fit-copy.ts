@@ -102,7 +102,7 @@ async function readPlace(
     paths: usesShell
       ? await readHostPaths(
           { ...context, cluster },
-          { node, host: await resolveNodeAddress(api, node, signal) },
+          { node, host: await resolveNodeAddress(api, node, context) },
           paths,
         )
       : undefined,

@@ -91,7 +91,7 @@ async function shellSender(context: OperationContext, copy: AttemptCopy): Promis
   const { inventory, runtime, signal } = context;
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
   if (shell === null) return `no root shell is configured for cluster ${copy.cluster}`;
-  const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
+  const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, context);
   return async (order, question) => {
     const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
     if (result.kind === 'not-sent') return { unable: result.why };
@@ -127,7 +127,7 @@ export function removeTestNetworkSteps(
   const name = `pw${copy.vmid}`;
   const run = async (context: OperationContext): Promise<StepNote> => {
     const { runtime, signal } = context;
-    const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
+    const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, context);
     const order = { kind: 'forget-vm', vmid: copy.vmid } as const;
     const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
     if (result.kind === 'ended' && result.exitCode === 0) return `test network removed from ${copy.node}`;
