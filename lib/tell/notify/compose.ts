@@ -76,7 +76,9 @@ export function composeMessage(
     urgency: top.first.urgency,
     containers: [...new Set(shown.flatMap(({ container }) => container ?? []))],
     items: all.flatMap((notice) =>
-      noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
+      hasEnded(notice, all)
+        ? noticeItems(notice, undefined).map((item) => ({ ...item, remedies: [] }))
+        : noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
     ),
     at: Math.max(...shown.map((notice) => notice.at)),
   };
