@@ -189,7 +189,10 @@ for (const [what, result, power, detail] of SSH)
     const api = b.context.apis.get('home');
     assert.ok(api !== undefined);
     const shell = { kind: 'local' } as const;
-    const fence = createSshFence({ api, shell, node: 'pve1' }, { clock: b.clock, shell: () => Promise.resolve(result) });
+    const fence = createSshFence(
+      { api, shell, node: 'pve1' },
+      { clock: b.clock, shell: () => Promise.resolve(result) },
+    );
     const read = await b.run(fence.status());
     assert.equal(read.power, power);
     assert.match(read.detail, detail);
