@@ -22,7 +22,7 @@ const DAILY_CHECK = ['cron', 'wait 24h', 'cron'];
 const NOTIFIED: Readonly<Record<string, readonly [string, RegExp, (readonly string[])?]>> = {
   'a plug that fails just before the start': [
     'start-waits-for-an-answer',
-    /waiting for \d+ min.*fence confirm/s,
+    /fence confirm.*waiting for \d+ min/s,
     ['cron', 'kill pve1', 'after /POST .nodes.pve2.lxc /: plugs silent', 'cron 10 --detach', 'join'],
   ],
   'a plug that does not respond': ['node-dies', /pve1: .*(fence|plug)/, ['plugs silent', ...DAILY_CHECK]],
