@@ -16,6 +16,7 @@ import { choosePlacement } from '../../decide/target/placement.ts';
 import { approvalCode } from '../../decide/target/root-settings.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { vmidOfVolid, archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
@@ -38,6 +39,8 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /** A queued failover keeps its place for this long while a storage, a node or the network does not respond. */
 const DISTURBANCE_MS = 5 * MINUTE_MS;
+/** For a requested failover, which no run would decide again. The unknown quorum has its own alert meanwhile. */
+const UNKNOWN_QUORUM_MS = 60 * MINUTE_MS;
 export const DISTURBANCE_RETRY_MS = 15_000;
 
 /**
@@ -49,7 +52,7 @@ export async function preflight(context: OperationContext, action: FailoverActio
   const { clock } = context.runtime;
   let disturbedAt: number | null = null;
   for (;;) {
-    const last = { isDisturbed: false };
+    const last = { isDisturbed: false, isQuorumUnknown: false };
     try {
       return await repeatFailedReads(context, (c) => decideAgain(c, action, last));
     } catch (error) {
@@ -57,7 +60,8 @@ export async function preflight(context: OperationContext, action: FailoverActio
       if (!last.isDisturbed || error instanceof RequestEndedError) throw error;
       if (disturbedAt === null && !isQueuedBehindOthers(context, action)) throw error;
       disturbedAt ??= clock.now();
-      if (Math.abs(clock.now() - disturbedAt) >= DISTURBANCE_MS) throw error;
+      if (Math.abs(clock.now() - disturbedAt) >= (last.isQuorumUnknown ? UNKNOWN_QUORUM_MS : DISTURBANCE_MS))
+        throw error;
     }
     await waitingFor('the cluster to respond', clock.sleep(DISTURBANCE_RETRY_MS, context.signal));
   }
@@ -97,12 +101,15 @@ async function waitForEndOfGrace(context: OperationContext, action: FailoverActi
 async function decideAgain(
   context: OperationContext,
   action: FailoverAction,
-  last: { isDisturbed: boolean },
+  last: { isDisturbed: boolean; isQuorumUnknown: boolean },
 ): Promise<StepNote> {
   const { op, guest, runtime, state } = context;
   last.isDisturbed = false;
   startChecksEarly(context, action);
   const observation = await observeGuestFresh(context, guest, { requestedBackup: action.volid ?? undefined });
+  last.isQuorumUnknown =
+    action.mode !== 'automatic' &&
+    unknownQuorumAt(observation.clusters[action.from.cluster]?.endpoints ?? []) !== undefined;
   const inventory = withGuests(context.inventory, [guest]);
   const now = runtime.clock.now();
   const { pendingCopies } = busyGuests(context);

@@ -59,6 +59,20 @@ test('a quorum that is unknown for three minutes causes no alert, and keeps the 
     NO_QUORUM,
   ]));
 
+test('a requested recovery keeps its queue while the quorum is unknown for eight minutes', () =>
+  playHome(homeWith(['dns'], 2), [
+    ...ALONE,
+    `${REQUEST} &`,
+    'wait 1m',
+    QUORUM_TIMES_OUT,
+    'cron 8',
+    'no faults',
+    'cron 3',
+    'join',
+    ...['web', 'dns'].map((name) => `expect running ${name} on pve2`),
+    'expect 0 mails of /cancelled/',
+  ]));
+
 test('an automatic recovery waits for an unknown quorum, which is reported after five minutes', () =>
   playHome(automatic(homeWith(['dns'], 3)), [
     'cron',
@@ -78,7 +92,8 @@ test('an automatic recovery waits for an unknown quorum, which is reported after
     'join',
     'expect running web on pve2',
     'expect running dns on pve2',
-    'expect 0 mails of /pvecm|has no quorum|cancelled/',
+    // The failure counts have restarted meanwhile, so a failover that had not begun its restore is decided again.
+    'expect 0 mails of /pvecm|has no quorum/',
   ]));
 
 test('an unknown quorum is no news for the alert about a failed node', () =>

@@ -89,7 +89,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     SCENARIOS,
   ),
   'lib/act/failover/preflight.ts': poll(
-    'the end of a grace period; five minutes of a disturbance',
+    'the end of a grace period; five minutes of a disturbance; an hour of an unknown quorum',
     'integration/stories/long-recoveries.test.ts',
   ),
   'lib/cli/move/move-several.ts': poll(
