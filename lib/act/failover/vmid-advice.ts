@@ -32,6 +32,6 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
     ...(action.ownVmid?.advice ?? []),
     archive === undefined
       ? cleanup
-      : `the original's data is in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}; once you have recovered what you need, ${cleanup} and release that archive`,
+      : `any data that the failover lost is only in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}; once you have recovered what you need, ${cleanup} and release that archive`,
   ];
 }

@@ -121,15 +121,16 @@ function expiredConfirmationError(
 }
 
 /** Advice that ends with a command, so that a request never ends without one. */
-export function withRetryCommand(advice: string | null | undefined, guest: string): string {
+export function withRetryCommand(advice: string | null | undefined, guest: string, when = ''): string {
   if (advice?.includes('`proxwarden ') === true) return advice;
-  const retry = `if ${guest} is still down, run \`proxwarden failover ${guest}\``;
+  const retry = `if ${guest} is still down${when}, run \`proxwarden failover ${guest}\``;
   return advice == null || advice === '' ? retry : `${advice}; ${retry}`;
 }
 
 /** Adds the next step to a confirmed failover that has not moved its guest. An error state has its own advice. */
 export function withNextStep(op: Operation, outcome: OperationOutcome): OperationOutcome {
-  return isConfirmedFailover(op) && (outcome.status === 'cancelled' || outcome.status === 'failed')
-    ? { ...outcome, next: withRetryCommand(outcome.next, op.container) }
-    : outcome;
+  if (!isConfirmedFailover(op) || (outcome.status !== 'cancelled' && outcome.status !== 'failed')) return outcome;
+  // The return of a node cancels failovers while its guests, which have the newer data, are still booting.
+  const when = outcome.status === 'cancelled' ? ' in 5 min' : '';
+  return { ...outcome, next: withRetryCommand(outcome.next, op.container, when) };
 }

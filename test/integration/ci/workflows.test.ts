@@ -48,7 +48,7 @@ test('the workflows are valid, pinned by SHA, and have only the permissions that
     assert.deepEqual(found, []);
     for (const [, use] of text.matchAll(/uses: (.*)/g))
       assert.match(use ?? '', /^[\w-]+\/[\w-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$/);
-    assert.doesNotMatch(text, /secrets\.\w/);
+    assert.deepEqual(text.match(/secrets\.\w+/g), name === 'release' ? ['secrets.APT_SIGNING_KEY'] : null);
     if (name !== 'audit') assert.doesNotMatch(text, /pull_request_target/);
     // A job that reaches the cluster runs the installed program and nothing else.
     if (text.includes('self-hosted'))

@@ -49,7 +49,7 @@ async function unparsable(text: string): Promise<string[]> {
 
 /** Steps that change nothing for the next attempt. */
 const NO_REMEDY =
-  /check the network cable of \S+|if it is connected|make sure that \S+ is powered off|if \S+ is still down|\b(then|run|or|again)\b/g;
+  /check the network cable of \S+|if it is connected|make sure that \S+ is powered off|if \S+ is still down( in 5 min)?|\b(then|run|or|again)\b/g;
 
 /** Whether the advice has nothing but the refused command, with all or some of its arguments. */
 function isCircular(advice: string, refused: string): boolean {
