@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { ProbeResult } from '../model/cluster/observation.ts';
 import { readCacheFile, writeCacheFile } from '../util/cache-file.ts';
+import type { Immutable } from '../util/immutable.ts';
 
 const CheckResults = z.object({
   /** The digest of the inventory that has these checks. */
@@ -18,6 +19,6 @@ export function readCheckResults(dir: string, inventory: string): CheckResults['
   return data?.inventory === inventory ? data.results : {};
 }
 
-export function writeCheckResults(dir: string, results: CheckResults): void {
+export function writeCheckResults(dir: string, results: Immutable<CheckResults>): void {
   writeCacheFile(join(dir, 'checks.json'), results);
 }

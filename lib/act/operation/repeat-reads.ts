@@ -129,7 +129,8 @@ export function withRetryCommand(advice: string | null | undefined, guest: strin
 
 /** Adds the next step to a confirmed failover that has not moved its guest. An error state has its own advice. */
 export function withNextStep(op: Operation, outcome: OperationOutcome): OperationOutcome {
-  if (!isConfirmedFailover(op) || (outcome.status !== 'cancelled' && outcome.status !== 'failed')) return outcome;
+  if (!isConfirmedFailover(op) || (outcome.status !== 'cancelled' && outcome.status !== 'failed'))
+    return outcome;
   // The return of a node cancels failovers while its guests, which have the newer data, are still booting.
   const when = outcome.status === 'cancelled' ? ' in 5 min' : '';
   return { ...outcome, next: withRetryCommand(outcome.next, op.container, when) };

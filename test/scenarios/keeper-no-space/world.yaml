@@ -6,7 +6,15 @@ storages:
   - { id: proxwarden-pve1, path: /var/lib/local/proxwarden, content: [backup], nodes: [pve1], sizeMiB: 12288 }
   - { id: proxwarden-pve2, path: /var/lib/local/proxwarden, content: [backup], nodes: [pve2], sizeMiB: 12288 }
 containers:
-  - { vmid: 101, name: web, node: pve1, storage: local-lvm, serves: ['http 10.0.0.101:80'], diskMiB: 4000, usedMiB: 4000 }
+  - {
+      vmid: 101,
+      name: web,
+      node: pve1,
+      storage: local-lvm,
+      serves: ['http 10.0.0.101:80'],
+      diskMiB: 4000,
+      usedMiB: 4000,
+    }
   - { vmid: 102, name: db, node: pve2, storage: local-lvm, serves: ['tcp 10.0.0.102:5432'] }
   # Its archives fill pve2.
   - { vmid: 103, name: media, node: pve2, storage: local-lvm, diskMiB: 1000, usedMiB: 1000 }
