@@ -233,7 +233,7 @@ function failoverCost({ lostMs, obstacle, n }: Facts): string {
 }
 
 function arrival(facts: Facts, now: number): string {
-  return `${stillToCome(facts, now)} ${outageCost(facts)}`;
+  return `${outageCost(facts)} ${stillToCome(facts, now)}`;
 }
 
 function stillToCome({ pending = [], dueAt }: Facts, now: number): string {

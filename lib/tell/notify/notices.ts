@@ -178,7 +178,7 @@ export function splitOffStep({ text, next }: Pick<Notice, 'text' | 'next'>): { t
 }
 
 export function failbackAdvice(guest: string): string {
-  return `when a short downtime suits you, run \`proxwarden failback ${guest}\` to move back`;
+  return `when some downtime suits you, run \`proxwarden failback ${guest}\` to move back`;
 }
 
 function reconciledNotice(

@@ -7,7 +7,7 @@
 - cron 5 --detach
 - expect subjects are down
 - cron --detach
-- 'expect mail /web and wiki are up again[^]*\nStill to come, by about 12:1\d: cloud\./'
+- 'expect mail /web and wiki are up again[^]*Still to come, by about 12:1\d: cloud\./'
 - cron 7 --detach
 - expect mail /cloud is up again/
 - expect 0 mails of /Expect web/
