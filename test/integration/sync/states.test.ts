@@ -68,7 +68,7 @@ test('an emptied repository gets its branch back, and a new default branch is re
     [file]: readFileSync(join(clone, file), 'utf8').replace(/(?<="remoteHead"[^}]*"at": )\d+/, '0'),
   });
   await sync();
-  assert.match(titles()?.at(-1) ?? '', /default branch .* has changed/);
+  assert.match(titles()?.at(-1) ?? '', /default branch has changed/);
 });
 
 test('a clone that was left on the branch of a pull request is reported once', async (t) => {
