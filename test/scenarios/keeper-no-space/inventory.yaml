@@ -2,7 +2,8 @@ cluster: home
 api: $two-nodes
 shell: local
 notify:
-  to: [? { to: b@example.org }]
+  to:
+    - email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes: { pve1: { fence: [manual] }, pve2: { fence: [manual] } }
 defaults:
