@@ -68,7 +68,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     });
   const restMs = Math.min(Math.max(RECHECK_MS, REST_FACTOR * (runtime.clock.now() - at)), RETRY_MS);
   const marks = setupMarks(inventory, result.observation, result.state);
-  const after = await state.update((s) => {
+  await state.update((s) => {
     s.ahead = { at, found, ifNodeDies: hasRun ? outcomesOf(examined) : undefined, marks };
     s.dailyCheck = isComplete && found.length === 0 ? undefined : { recheckMs: restMs, incompleteSince };
     if (!isComplete) return;
@@ -76,7 +76,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
   });
   await announceNewGuests(session, result);
-  if (isComplete) await reportTrialWeek(session, after, examined.facts);
+  await reportTrialWeek(session, before, isComplete ? examined.facts : null);
 }
 
 /** The diagnosis, or why there is none. */

@@ -40,11 +40,14 @@ export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: str
   );
 }
 
-/** Checks once a day whether the report is due. Throws StateError and LockedError. */
+/**
+ * Checks once a day whether the report is due. `before`: the state before this daily check. `facts`: null if the check
+ * was incomplete. Throws StateError and LockedError.
+ */
 export async function reportTrialWeek(
   { inventory, runtime, state, reporter }: TrialContext,
   before: State,
-  facts: Pick<DoctorFacts, 'clusters' | 'journals'>,
+  facts: Pick<DoctorFacts, 'clusters' | 'journals'> | null,
 ): Promise<void> {
   // In a mutual pair, each instance has recorded the outages of its own guests.
   const guests = manualFailoverGuests(inventory).filter(
@@ -54,10 +57,15 @@ export async function reportTrialWeek(
   if (since === REPORTED || guests.length === 0) return;
   const now = runtime.clock.now();
   if (since === undefined) {
-    await state.update((s) => void (s.told[TRIAL_KEY] = String(now)));
+    // Before the first daily check, this is the time of the first run.
+    await state.update((s) => void (s.told[TRIAL_KEY] = String(before.ahead?.at ?? now)));
     return;
   }
-  if (now - Number(since) < WEEK_MS) return;
+  // An outage is counted only when it has ended, and its alerts are all that the owner needs until then.
+  const isInOutage =
+    Object.values(before.containers).some(({ down }) => down) ||
+    Object.values(before.needs).some(({ wasUrgent }) => wasUrgent === true);
+  if (now - Number(since) < WEEK_MS || facts === null || isInOutage) return;
   const unattended = Object.values(inventory.clusters).filter((cluster) => {
     const { standalone = false, nodes = [] } = before.clusters[cluster.name] ?? {};
     const layout = { ...facts.clusters[cluster.name], standalone, nodes: nodes.map(({ name }) => name) };
@@ -74,7 +82,7 @@ export async function reportTrialWeek(
       unattended: new Set(unattended.map(({ name }) => name)),
       guests,
       tested: eligibleForAuto(guests, state.dir),
-      ifNodeDies: before.ahead?.ifNodeDies ?? {},
+      ifNodeDies: state.read().ahead?.ifNodeDies ?? {},
       since: Number(since),
     }),
   });
