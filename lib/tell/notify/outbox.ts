@@ -16,6 +16,7 @@ import { StateError } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { bundle } from './bundling.ts';
 import { Notice } from './notices.ts';
+import { isRationed, SentTitles, withSent } from './rationing.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
@@ -48,6 +49,7 @@ const Outbox = z.object({
   waiting: z.array(z.unknown()).max(MAX_ENTRIES).pipe(z.array(Entry)),
   /** Keys of the notices that were added, newest last. */
   known: z.array(z.string()),
+  sent: SentTitles.optional(),
 });
 type Outbox = z.infer<typeof Outbox>;
 
@@ -136,6 +138,10 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
             isOpen,
           );
           outbox.waiting = outbox.waiting.filter((entry) => !drop.includes(entry));
+          if (send.length > 0 && target.via.kind === 'ntfy') {
+            if (isRationed(outbox.sent ?? {}, send, now)) return [];
+            outbox.sent = withSent(outbox.sent ?? {}, send, now);
+          }
           // A target's retries go together, so that no resolution arrives before its alert.
           const taken = outbox.waiting.filter(
             (entry) =>

@@ -218,3 +218,22 @@ test('removes control characters from text that nodes supply', async (t) => {
   await run.flush();
   assert.deepEqual(b.told, ['phone: web is down now']);
 });
+
+test('a fault that returns all day leaves most of the quota of ntfy.sh, and delays no news', (t) => {
+  const { outbox, wait } = bench(t);
+  const via = { kind: 'ntfy', url: { kind: 'url', url: 'https://ntfy.invalid/home' } } as const;
+  const targets = [{ name: 'phone', topics: ['down'], via }] satisfies NotifyTarget[];
+  const send = (title: string, key: number): string[] => {
+    outbox.add([about(title, { key: `${title} ${key}` })], targets);
+    const taken = outbox.take(targets);
+    outbox.settle(taken, null);
+    return taken.map(({ notice }) => notice.title);
+  };
+  const messages = Array.from({ length: 288 }, (_, n) => {
+    wait(5 * MINUTE);
+    return send(n % 2 === 0 ? 'pve1 is down' : 'pve1 is back online', n);
+  });
+  assert.ok(messages.slice(0, 16).every(({ length }) => length === 1));
+  assert.equal(messages.filter(({ length }) => length > 0).length, 61);
+  assert.equal(messages.flat().length + send('pve2 is down', 0).length, 289);
+});
