@@ -8,10 +8,11 @@ import type { Decision } from '../model/decision.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 import { type Remedy } from '../model/remedy.ts';
 import type { State } from '../model/state/state.ts';
+import { listed } from '../util/text.ts';
 import { DAY_MS } from '../util/units.ts';
 import { outdatedText } from './copies/outdated-view.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
-import { clusterDownAlert, type ClusterDownInput } from './nodes/cluster-down.ts';
+import { clusterDownAlert, stalledNodes, type ClusterDownInput } from './nodes/cluster-down.ts';
 
 const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their network';
 /** A two-node cluster can continue without the failed node. Conditions apply, so this refers to the runbook. */
@@ -62,7 +63,7 @@ export function viewProblems(known: VisibilityInput): string[] {
 
 export function visibilityProblems(known: VisibilityInput, decisions: readonly Decision[]): PollProblem[] {
   return incompleteViews(known.observation, decisions).flatMap((view) => {
-    const unknown = unknownQuorumProblem(view);
+    const unknown = unknownQuorumProblem(view) ?? stalledApiProblem(known, view);
     if (unknown !== null) return [unknown];
     const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
@@ -92,6 +93,19 @@ function unknownQuorumProblem(view: ClusterView): PollProblem | null {
     text: withClusterPrefix(view, view.problems.join('; ')),
     next: `check the load of ${at.node ?? at.endpoint}; failovers wait, and then continue automatically`,
     isQuorumUnknown: true,
+  };
+}
+
+/** A node on which ProxWarden runs has power, so it needs no advice about power. */
+function stalledApiProblem(known: VisibilityInput, view: ClusterView): PollProblem | null {
+  const nodes = listed(stalledNodes(known, view));
+  if (nodes === '') return null;
+  return {
+    kind: 'sight',
+    cluster: view.cluster,
+    text: withClusterPrefix(view, `no API responds, although ProxWarden is running on ${nodes}`),
+    next: `run \`systemctl restart pveproxy pvedaemon\` on ${nodes}`,
+    ...(isOutageExpected(known, view) ? {} : { urgent: true }),
   };
 }
 

@@ -249,7 +249,10 @@ function recoverNodeAdvice(
   since: number,
 ): AdvicePart {
   const fence = fenceForOperation({ inventory, state: state.read(), target, since });
-  return advice`bring ${target.node} back online, or ${fence}` ?? `keep ${target.node} online`;
+  return (
+    advice`bring ${target.node} back online, or ${fence}` ??
+    `make sure that ${target.node} is online and its API responds`
+  );
 }
 
 /** `todo`: the operator's next step. */

@@ -8,15 +8,28 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import { lastPollOn } from '../../state/installed-nodes.ts';
 import { listed } from '../../util/text.ts';
-import { formatAgo } from '../../util/units.ts';
+import { formatAgo, MINUTE_MS } from '../../util/units.ts';
 import { canaryShortfall } from '../canaries.ts';
 import { powerOnAdvice, poweredOffTime } from './switched-off.ts';
 
 export interface ClusterDownInput {
   readonly inventory: Pick<Inventory, 'clusters'>;
   readonly observation: Observation;
-  readonly state: Pick<State, 'fenced' | 'lastSeenOnline' | 'containers' | 'outside' | 'namesOutside'>;
+  readonly state: Pick<
+    State,
+    'fenced' | 'lastSeenOnline' | 'containers' | 'outside' | 'namesOutside' | 'runners'
+  >;
+}
+
+/** The nodes whose API does not respond, although ProxWarden has just polled on them. */
+export function stalledNodes({ state, observation }: ClusterDownInput, view: ClusterView): string[] {
+  return view.remembered === undefined || view.standalone
+    ? []
+    : view.nodes.flatMap(({ name }) =>
+        (lastPollOn(state, name) ?? 0) > observation.at - MINUTE_MS ? name : [],
+      );
 }
 
 /** Null: something in the cluster responds, or this host's network may be at fault. */

@@ -6,6 +6,7 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { advice, joinAdvice, type Advice, type AdvicePart, type Remedy } from '../../model/remedy.ts';
+import { unlessLastNode } from './last-node.ts';
 
 export type Clusters = Pick<Inventory, 'clusters'>;
 
@@ -23,25 +24,14 @@ export function isWorking(view: ClusterView | undefined, node: string): boolean 
   );
 }
 
-/** Whether the cluster lists no other node as online. Its API may be stalled, but no guest could move anywhere. */
-function runsAlone(view: ClusterView | undefined, node: string): boolean {
-  return (
-    view?.standalone === false &&
-    view.nodes.length > 0 &&
-    view.nodes.every(({ name, online }) => online === (name === node))
-  );
-}
-
 function unlessWorking(
-  { observation }: Pick<Observed, 'observation'>,
+  seen: Pick<Observed, 'observation'>,
   target: Target,
   text: string,
   remedy: Omit<Remedy, 'subject'>,
 ): Advice | null {
-  const view = observation.clusters[target.cluster];
-  return isWorking(view, target.node) || runsAlone(view, target.node)
-    ? null
-    : { text, remedies: [{ ...remedy, subject: nodeKey(target) }] };
+  const view = seen.observation.clusters[target.cluster];
+  return isWorking(view, target.node) ? null : unlessLastNode(seen, target, text, remedy);
 }
 
 export function failoverNodeCommand(

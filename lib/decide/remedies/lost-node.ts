@@ -16,6 +16,7 @@ import {
   ifFailed,
   type Clusters,
 } from './failed-node.ts';
+import { unlessLastNode } from './last-node.ts';
 
 export interface Loss {
   readonly inventory: Clusters;
@@ -30,10 +31,9 @@ function unlessBack(
   text: string,
   remedy: Omit<Remedy, 'subject'>,
 ): Advice | null {
-  const subject = nodeKey(target);
-  return (state.lastSeenOnline[subject] ?? 0) > since + MEMBERSHIP_LAG_MS
+  return (state.lastSeenOnline[nodeKey(target)] ?? 0) > since + MEMBERSHIP_LAG_MS
     ? null
-    : { text, remedies: [{ ...remedy, subject }] };
+    : unlessLastNode({ state }, target, text, remedy);
 }
 
 function quoted(loss: Loss, kind: Remedy['kind'], command: string): Advice | null {

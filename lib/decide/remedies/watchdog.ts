@@ -21,7 +21,7 @@ export function disarmWithoutSpareVote(state: Pick<State, 'neededVoters'>, clust
   if (hasSpareVote(state, cluster)) return null;
   const command = disarmCommand(cluster);
   return {
-    text: `run \`${command}\`. That freezes Proxmox HA, which then starts and recovers none of its guests until you arm it again`,
+    text: `run \`${command}\`. Until you arm the watchdogs again, a failover that relies on them needs your confirmation, and Proxmox HA starts and recovers no guest`,
     remedies: [{ kind: 'disarm', subject: cluster, command }],
   };
 }

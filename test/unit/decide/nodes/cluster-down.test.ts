@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterDownAlert } from '../../../../lib/decide/nodes/cluster-down.ts';
+import { viewProblems } from '../../../../lib/decide/view-problems.ts';
 import { MINUTE, NOW, probeOf } from '../parts.ts';
 import { world, type World } from '../world.ts';
 
@@ -32,6 +33,15 @@ test('of two nodes, the alert starts with the one that continued alone', () => {
   assert.match(
     clusterDownAlert(w, w.view)?.next ?? '',
     /^check the power and the network switch of pve2; after the boot has finished, power pve1 on/,
+  );
+});
+
+test('a node on which ProxWarden has just polled is not taken for one without power', () => {
+  const w = dead(['pve1', 'pve2']);
+  w.state.runners = { pve1: NOW - 5 * MINUTE, pve2: NOW };
+  assert.match(
+    viewProblems(w).join(),
+    /running on pve2 → run `systemctl restart pveproxy pvedaemon` on pve2$/,
   );
 });
 

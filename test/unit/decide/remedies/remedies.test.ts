@@ -30,7 +30,10 @@ const NODES = { node: 'pve2', other: 'pve1' };
 
 /** An operation lost pve1 at the time 0. */
 function lost({ inventory, view }: World): Loss {
-  const lastSeenOnline = { 'home/pve1': isWorking(view, 'pve1') ? 60_000 : 5000 };
+  const lastSeenOnline = {
+    'home/pve1': isWorking(view, 'pve1') ? 60_000 : 5000,
+    'home/pve2': view.nodes[1]?.online === true ? 60_000 : -60_000,
+  };
   return { inventory, state: { lastSeenOnline }, target: PVE1, since: 0 };
 }
 
@@ -72,11 +75,23 @@ test('the only node that runs is not to be powered off, even if its API is stall
       w.node('pve1').apiAnswers = false;
       for (const endpoint of view.endpoints) endpoint.quorate = false;
     });
-  for (const name of ['ensureOff', 'unplug', 'switchOff', 'failOver', 'confirmOff', 'hungNodeAdvice']) {
-    const [advise] = REMEDIES[name] ?? assert.fail(name);
+  for (const [name, [advise]] of Object.entries(REMEDIES)) {
     assert.notEqual(advise(stalled(world())), null, name);
     assert.equal(advise(stalled(world().dies('pve2').dies('pve3'))), null, name);
   }
+});
+
+test('a poll that reaches no node still knows which one ran alone', () => {
+  const blind = (othersSeenAt: number): World =>
+    world()
+      .dies('pve1')
+      .dies('pve2')
+      .dies('pve3')
+      .but(({ state }) => {
+        state.lastSeenOnline = { 'home/pve1': 60_000, 'home/pve2': othersSeenAt, 'home/pve3': 0 };
+      });
+  assert.notEqual(allOffAdvice(blind(60_000), [PVE1]), null);
+  assert.equal(allOffAdvice(blind(0), [PVE1]), null);
 });
 
 test('an autostart block is not removed manually while it keeps its guest stopped', () => {

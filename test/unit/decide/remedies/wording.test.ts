@@ -53,6 +53,14 @@ test('no other file words dangerous advice', () => {
   assert.deepEqual(found.toSorted(), Object.values(OTHER_USES).flat().toSorted());
 });
 
+test('a step against a node is created only where the last running node is spared, or where that is the purpose', () => {
+  const dir = 'lib/decide/remedies';
+  const creators = readdirSync(dir).filter((name) =>
+    /subject: nodeKey/.test(readFileSync(`${dir}/${name}`, 'utf8')),
+  );
+  assert.deepEqual(creators, ['last-node.ts', 'running-node.ts']);
+});
+
 test('the search finds each kind of advice', () => {
   for (const text of [
     'unplug pve2',
