@@ -49,6 +49,8 @@ export interface DecidedPoll extends Poll {
 
 export interface RunResult extends Pick<DecidedPoll, 'observation' | 'decisions' | 'findings'> {
   readonly state: State;
+  /** The guests that an operation kept from being examined; absent: none. */
+  readonly busy?: DecidedPoll['busy'];
   readonly outcomes: RunOperations['outcomes'];
   readonly problems: readonly PollProblem[];
 }
@@ -129,7 +131,7 @@ export async function actOnDecisions(
 /** The result of a run whose operations have ended, or are ready to be handed over. */
 export function resultOf(
   context: ActContext,
-  { observation, decisions, findings, problems: unreadable }: DecidedPoll,
+  { observation, decisions, findings, busy, problems: unreadable }: DecidedPoll,
   { outcomes, failures }: Pick<RunOperations, 'outcomes' | 'failures'>,
 ): RunResult {
   const { inventory } = context;
@@ -141,7 +143,7 @@ export function resultOf(
     ...visibilityProblems({ inventory, observation, state }, decisions),
     ...(stranger === null ? [] : [internalProblem(stranger)]),
   ];
-  return { observation, decisions, findings, state, outcomes, problems };
+  return { observation, decisions, findings, busy, state, outcomes, problems };
 }
 
 /** The gate that keeps a run from cleaning up after a guest; null if there is none. */

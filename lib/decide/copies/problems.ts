@@ -9,10 +9,11 @@ import {
   guestsAt,
   guestsInVmidFamily,
   lineAt,
+  listedAt,
 } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import type { ClusterView, GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import { isRetired, lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
@@ -29,6 +30,7 @@ import {
   identifyGuest,
   matchesIdentifiers,
   isDismissed,
+  type Place,
   type Subject,
 } from './identity.ts';
 import { copyOfKey } from './names.ts';
@@ -184,13 +186,7 @@ export function missingLineageProblems(
     const known = identifiersOf(subject);
     if (known.macs.length === 0 ? vmid === guest.vmid : !matchesIdentifiers(detail, known)) return [];
     if (isDismissed(subject, { cluster, vmid })) return [];
-    const [newest] = found.filter(({ phase }) => phase !== 'restored').toSorted((a, b) => b.epoch - a.epoch);
-    const next =
-      newest !== undefined &&
-      detailOfCopy(observation, newest)?.status === 'running' &&
-      identifyGuest(subject, newest, true) !== 'unrelated'
-        ? `delete it, or run ${adoptCommand(guest, newest)} to have it left alone`
-        : `if it is the current copy, run ${adoptCommand(guest, { cluster, vmid })}`;
+    const next = strayCopyAdvice(subject, found, { ...detail, cluster });
     const what = home
       ? `has a vmid that is reserved for copies of ${guest.name}`
       : `in cluster ${cluster} may be a copy of ${guest.name}`;
@@ -206,6 +202,19 @@ export function missingLineageProblems(
       `${guestLabel({ vmid, type })} on ${node} ${what}, but its notes have no valid lineage line; ${next}`,
     ];
   });
+}
+
+/** Adopting a guest discards the data of all other copies, so that is never advised for one that was superseded. */
+function strayCopyAdvice(subject: Subject, found: readonly Copy[], stray: GuestDetail & Place): string {
+  const { guest, observation } = subject;
+  const [newest] = found.filter(({ phase }) => phase !== 'restored').toSorted((a, b) => b.epoch - a.epoch);
+  const isRunning = (copy: Copy): boolean =>
+    (detailOfCopy(observation, copy)?.status ?? listedAt(observation.clusters[copy.cluster], copy)?.status) === 'running';
+  if (newest !== undefined && isRunning(newest) && identifyGuest(subject, newest, true) !== 'unrelated')
+    return `delete it, or run ${adoptCommand(guest, newest)} to have it left alone`;
+  return isRetired(stray) && stray.status !== 'running'
+    ? 'keep it stopped, because a newer copy has replaced it'
+    : `if it is the current copy, run ${adoptCommand(guest, stray)}`;
 }
 
 /**

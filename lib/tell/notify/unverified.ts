@@ -13,6 +13,7 @@ import type { Alert } from './notices.ts';
 interface Poll {
   readonly state: Pick<State, 'needs' | 'containers'>;
   readonly observation: Observation;
+  readonly busy?: ReadonlyMap<string, string>;
 }
 
 const UNSEEN = 'no node with quorum responds';
@@ -62,7 +63,7 @@ export function unverifiedAlert(
 function whyUnknown(
   { seenIn, name: subject }: Condition,
   need: Need,
-  { state, observation }: Poll,
+  { state, observation, busy }: Poll,
 ): string | null {
   const [name = '', place = ''] = subject.split('/');
   const inCluster = (cluster: string, why: (view: ClusterView) => string | null): string | null => {
@@ -87,6 +88,7 @@ function whyUnknown(
       const { current, verdict } = state.containers[name] ?? {};
       // The alert of a guest that is not healthy stays anyway.
       if (need.isAboutCopies !== true || current == null || verdict?.kind !== 'healthy') return null;
+      if (busy?.has(name) === true) return 'an operation is working on the guest';
       return inCluster(current.cluster, whyCopiesUnread);
     }
   }

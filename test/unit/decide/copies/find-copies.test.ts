@@ -287,6 +287,15 @@ for (const [what, why, make] of unlined)
   test(`a guest on a vmid of the pool ${what} may be a copy, and is reported`, () =>
     assert.match(of(make()).problems.join('; '), why));
 
+test('the adoption of a superseded copy is never advised', () => {
+  const stray = (): World => world().copy({ cluster: 'house' }, 'stopped', false);
+  const advice = (w: World): string => of(w).problems.join('; ');
+  assert.match(advice(stray().changeDetail('pve1', 101, { status: null })), /adopt dns 101`/);
+  const down = (): World => stray().changeDetail('pve1', 101, { status: 'stopped' });
+  assert.match(advice(down()), /adopt dns 1000101`/);
+  assert.doesNotMatch(advice(down().changeDetail('pve2', 1_000_101, { tags: ['proxwarden-retired'] })), /adopt/);
+});
+
 test('with two alternating vmids, the one for the next epoch may hold a later copy', () => {
   const two = { failover: { vmids: [1_000_101, 2_000_101] } };
   const base = () => world().entry('dns', two).copy({ epoch: 2, node: 'pve3', supersedes: 'pve2/2000101@1' });
