@@ -35,17 +35,18 @@ import { printWarnings } from '../terminal/print.ts';
 
 type Changes = ReturnType<typeof reconcileAlerts>;
 
-/** Call this after a full run has thrown `error`, which the caller reports. */
+/** Call this after a full run has thrown `error`, which the caller reports. `isShared`: all hosts have this error. */
 export async function afterFailedRun(
   error: unknown,
   args: CommonArgs,
   invocation: Invocation,
+  isShared = error instanceof InputError,
 ): Promise<void> {
   const { io, signal } = invocation;
   // An operator at a terminal sees the error, and the inventory has separate alerts.
   if (io.tty || signal.aborted || error instanceof InventoryError) return;
   try {
-    await sendAlert(error, args, invocation);
+    await sendAlert(error, isShared, args, invocation);
   } catch (why) {
     if (!(why instanceof ProxwardenError)) throw why;
     printWarnings(io, [`cannot alert about the failed run: ${why.message}`]);
@@ -55,13 +56,15 @@ export async function afterFailedRun(
 /** Call this after a full run has finished. It may have done without a damaged file that an outage would need. */
 export async function afterFinishedRun(session: Session): Promise<void> {
   const { state, runtime, args, invocation, inventory } = session;
+  let isOutboxRead = false;
   try {
     openOutbox(state.dir, runtime).waiting();
+    isOutboxRead = true;
     if (isSharedByNodes(state)) openState(recordDir(state.local), runtime).read();
   } catch (error) {
     if (!(error instanceof StateError)) throw error;
     printWarnings(invocation.io, [error.message]);
-    return afterFailedRun(error, args, invocation);
+    return afterFailedRun(error, args, invocation, !isOutboxRead);
   }
   const host = hostOf(runtime);
   const [own, copy] = [readFailedRun(state.local), state.read().failedRuns?.[host]];
@@ -74,7 +77,12 @@ export async function afterFinishedRun(session: Session): Promise<void> {
     forgetFailedRun(state.local);
 }
 
-async function sendAlert(error: unknown, args: CommonArgs, invocation: Invocation): Promise<void> {
+async function sendAlert(
+  error: unknown,
+  isShared: boolean,
+  args: CommonArgs,
+  invocation: Invocation,
+): Promise<void> {
   const { runtime } = invocation;
   const place = stateLocation(stateDir(args, invocation));
   // If no run has ever finished here, the command line or the user is wrong, and nothing has broken.
@@ -94,7 +102,7 @@ async function sendAlert(error: unknown, args: CommonArgs, invocation: Invocatio
   // Failing checks take seconds, which must not delay the next poll after a passing error.
   const isDue = now - (earlier?.since ?? now) >= failedRunDelayMs(error);
   const failing = isDue ? await failingGuests(inventory, state, invocation) : [];
-  const alert = failedRunAlert(host, error, { offline, failing });
+  const alert = failedRunAlert(host, error, { offline, failing, isShared });
   const present = { now, repeatMs: inventory.notify.repeatMs, unsettled: new Set<string>(), up };
   const compare = ({ failedRuns = {} }: State): Changes => {
     const isLeftToOther = Object.entries(failedRuns).some(

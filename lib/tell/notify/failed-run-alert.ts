@@ -16,11 +16,19 @@ export function failedRunKey(host: string): ConditionKey {
   return `run ${host}`;
 }
 
-/** `offline`: nodes; `failing`: guests. */
+interface Circumstances {
+  /** Nodes. */
+  readonly offline: readonly string[];
+  /** Guests. */
+  readonly failing: readonly string[];
+  /** The error is the same on all hosts, so one of them alerts. */
+  readonly isShared?: boolean;
+}
+
 export function failedRunAlert(
   host: string,
   error: unknown,
-  { offline, failing }: { readonly offline: readonly string[]; readonly failing: readonly string[] },
+  { offline, failing, isShared = false }: Circumstances,
 ): Alert {
   const cause = redact(messageOf(error));
   const hint = error instanceof ProxwardenError ? error.hint : undefined;
@@ -38,8 +46,7 @@ export function failedRunAlert(
     next: redact(hint ?? `fix the error below on ${host}; the next run then continues automatically`),
     parts: [fingerprint, ...offline, ...failing],
     delayMs: failedRunDelayMs(error),
-    // A wrong setup is the same on all nodes that share it, so one of them alerts.
-    ...(error instanceof InputError ? { fingerprint } : {}),
+    ...(isShared ? { fingerprint } : {}),
   };
 }
 

@@ -43,7 +43,7 @@ for (const [cause, hosts, begin] of [
   ['no space left', BOTH, fillDisks],
   ['home.token', ['pve1'], () => damage(token, () => rmSync(token))],
   ['record.state.json is corrupt', ['pve2'], () => damage(join(stage.folder, 'pve2/var/record/state.json'))],
-  ['outbox.json.gz is corrupt', BOTH, () => damage(shared('outbox.json.gz'))],
+  ['outbox.json.gz is corrupt', ['pve1'], () => damage(shared('outbox.json.gz'))],
   ['state.json.gz is corrupt', BOTH, () => damage(shared('state.json.gz'))],
 ] satisfies [string, string[], () => () => void][])
   test(`"${cause}" is alerted once, shown by status, and resolved`, async () => {
