@@ -45,7 +45,9 @@ async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Pr
   if (!isOwed && !isUnmanaged(observation, at)) refuseOtherInstance(context, guest, observation);
   refuseMismatch({ guest, observation, record }, at);
   if (!apiResponds(view, at.node))
-    throw new FailedError(`cannot back up ${guest.name} because its node ${at.node} does not respond`);
+    throw new FailedError(`cannot back up ${guest.name} because its node ${at.node} does not respond`, {
+      hint: `if ${at.node} is running, run \`systemctl restart pveproxy pvedaemon\` on ${at.node}, then repeat the command`,
+    });
   return at;
 }
 

@@ -2,11 +2,12 @@
 
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import type { Operation } from '../../model/operation.ts';
-import { hasCopy, phaseOf } from '../../model/phase.ts';
+import { hasCopy, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import type { State } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { sortForRecovery } from '../target/recovery-order.ts';
@@ -105,18 +106,31 @@ function copyingMs({ steps }: Operation, now: number): number {
     .reduce((sum, { requestedAt, endedAt = now }) => sum + Math.max(endedAt - requestedAt, 0), 0);
 }
 
-/** When each guest of the failovers in progress is expected to be up, including those that have no journal yet. */
+/**
+ * When each guest of the failovers in progress is expected to be up, including those that have no journal yet. The
+ * return of a failed node ends the failovers whose copies have not been started.
+ */
 export function expectedArrivals(
   running: readonly Operation[],
-  { containers }: Pick<State, 'containers'>,
+  { containers, lastSeenOnline }: Pick<State, 'containers' | 'lastSeenOnline'>,
 ): Map<string, number> {
   const arrivals = new Map<string, number>();
   // The journals are in the order of their creation, so the newest forecast of each guest remains.
-  for (const { container, createdAt, data } of running) {
+  for (const op of running) {
+    const { container, createdAt, action, data } = op;
     if (data.outlook === undefined || data.verifiedAt !== null || data.undoing !== null) continue;
-    for (const { container: name, upInMs } of [{ ...data.outlook, container }, ...data.outlook.behind])
-      if ((containers[name]?.current?.since ?? 0) < createdAt || name === container)
-        arrivals.set(name, createdAt + upInMs);
+    for (const { container: name, upInMs } of [{ ...data.outlook, container }, ...data.outlook.behind]) {
+      const current = containers[name]?.current ?? null;
+      const hasReturned =
+        action?.sourceAlive === false &&
+        current !== null &&
+        (lastSeenOnline[nodeKey(current)] ?? 0) > createdAt + MEMBERSHIP_LAG_MS;
+      const isAwaited =
+        name === container
+          ? !hasReturned || hasRequestedStart(op)
+          : !hasReturned && (current?.since ?? 0) < createdAt;
+      if (isAwaited) arrivals.set(name, createdAt + upInMs);
+    }
   }
   return arrivals;
 }

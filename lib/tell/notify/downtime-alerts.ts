@@ -12,6 +12,7 @@ import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
 import { operationLabel, stepLabel } from '../../model/step-names.ts';
 import { listed } from '../../util/text.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import type { Kind } from './catalogue.ts';
 import { withLastingOutages } from './flapping.ts';
 import type { Alert } from './notices.ts';
@@ -55,8 +56,8 @@ export function withDowntime(
       return [{ ...alert('stopped', text, next), delayMs: PATIENCE_MS }];
     }
     if (firstFailureAt === null) return [];
-    const isOverdue =
-      now >= graceEnd(guest, current?.cluster ?? guest.cluster, firstFailureAt, state) + PATIENCE_MS;
+    const dueAt = graceEnd(guest, current?.cluster ?? guest.cluster, firstFailureAt, state) + PATIENCE_MS;
+    const isOverdue = now >= dueAt;
     // A failover after a failure has been announced, and an operation that has to wait has its own alert.
     if (op !== undefined)
       return isOverdue && op.data.detectedAt === null && !hasAlert && !isWithinPlan(op, firstFailureAt, now)
@@ -69,19 +70,20 @@ export function withDowntime(
           ]
         : [];
     if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
-    if (sight !== undefined) unseen.set(container, isOverdue);
-    if (isOverdue && sight === undefined && current === null && isVmidMissing(guest, observation)) {
-      const next = `correct its vmid (${guest.file}:${guest.line}), or remove the entry`;
-      return hasAlert ? [] : [alert('unprotected', verdict.reason, next)];
+    if (sight !== undefined) {
+      unseen.set(container, isOverdue);
+      return [];
     }
-    return isOverdue && sight === undefined
-      ? [
-          alert(
-            'maybe-down',
-            verdict.reason,
-            'run `proxwarden check` to find the cause; ProxWarden takes no action',
-          ),
-        ]
+    if (current === null && isVmidMissing(guest, observation)) {
+      const next = `correct its vmid (${guest.file}:${guest.line}), or remove the entry`;
+      return hasAlert || !isOverdue ? [] : [alert('unprotected', verdict.reason, next)];
+    }
+    // The failure may be older than the doubt: one poll is slow, or all guests of a node are still booting.
+    const node = observation.clusters[current?.cluster ?? '']?.nodes.find(({ name }) => name === current?.node);
+    const bootedAt = now - (node?.uptimeSeconds ?? Infinity) * 1000;
+    const next = 'run `proxwarden check` to find the cause; ProxWarden takes no action';
+    return now >= Math.max(dueAt, bootedAt + PATIENCE_MS) - MINUTE_MS
+      ? [{ ...alert('maybe-down', verdict.reason, next), delayMs: QUORUM_ALERT_DELAY_MS }]
       : [];
   });
   // Nodes are slow while they restore guests, so one poll that misses them is no reason for an alert.

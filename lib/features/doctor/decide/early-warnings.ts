@@ -227,12 +227,17 @@ function backupReason(ones: readonly Obstacle[], findings: Diagnosis['findings']
   const [first] = ones;
   if (first?.gate === undefined) return '';
   const job = findings.find(({ id, name }) => name === first.container && JOB_FINDINGS.includes(id));
-  const backUp = `run \`proxwarden backup ${ones.map(({ container }) => container).join(' ')}\``;
+  // No backup can be started on a node whose API does not respond.
+  const silent = findings.find(
+    ({ id, cluster, name }) =>
+      id === 'node-offline' && ones.some((one) => one.cluster === cluster && one.node === name),
+  );
+  const backUp = `${silent === undefined ? '' : `${fixText(silent)}, then `}run \`proxwarden backup ${ones.map(({ container }) => container).join(' ')}\``;
   const rest =
     job === undefined
-      ? ` → ${backUp}, and check the backup job`
-      : `; ${job.text} → ${backUp}, and ${fixText(job)}`;
-  return `${first.gate.evidence}${rest}${detailsHint(ones)}`;
+      ? `${detailsHint(ones)} → ${backUp}, and check the backup job`
+      : `; ${job.text}${detailsHint(ones)} → ${backUp}, and ${fixText(job)}`;
+  return `${first.gate.evidence}${rest}`;
 }
 
 function reasonOf(ones: readonly Obstacle[], findings: Diagnosis['findings']): string {
@@ -247,10 +252,10 @@ function reasonOf(ones: readonly Obstacle[], findings: Diagnosis['findings']): s
       FENCE_FINDINGS.includes(f.id) && f.cluster === cluster && (f.name === node || f.kind === 'cluster'),
   );
   if (gate.gate === 'proof' && fence !== undefined)
-    return `${node}: ${fence.text} → ${fixText(fence)}${detailsHint(ones)}`;
+    return `${node}: ${fence.text}${detailsHint(ones)} → ${fixText(fence)}`;
   const supposed = { ...first, stuck: gate };
   const fix = remedy(supposed);
-  return `the obstacle after a failure of ${node} would be: ${blockReason(supposed)}${fix === null ? '' : ` → ${fix}`}${detailsHint(ones)}`;
+  return `the obstacle after a failure of ${node} would be: ${blockReason(supposed)}${detailsHint(ones)}${fix === null ? '' : ` → ${fix}`}`;
 }
 
 function detailsHint(ones: readonly Obstacle[]): string {
