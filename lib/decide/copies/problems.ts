@@ -209,7 +209,8 @@ function strayCopyAdvice(subject: Subject, found: readonly Copy[], stray: GuestD
   const { guest, observation } = subject;
   const [newest] = found.filter(({ phase }) => phase !== 'restored').toSorted((a, b) => b.epoch - a.epoch);
   const isRunning = (copy: Copy): boolean =>
-    (detailOfCopy(observation, copy)?.status ?? listedAt(observation.clusters[copy.cluster], copy)?.status) === 'running';
+    (detailOfCopy(observation, copy)?.status ??
+      listedAt(observation.clusters[copy.cluster], copy)?.status) === 'running';
   if (newest !== undefined && isRunning(newest) && identifyGuest(subject, newest, true) !== 'unrelated')
     return `delete it, or run ${adoptCommand(guest, newest)} to have it left alone`;
   return isRetired(stray) && stray.status !== 'running'

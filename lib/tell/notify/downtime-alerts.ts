@@ -79,7 +79,9 @@ export function withDowntime(
       return hasAlert || !isOverdue ? [] : [alert('unprotected', verdict.reason, next)];
     }
     // The failure may be older than the doubt: one poll is slow, or all guests of a node are still booting.
-    const node = observation.clusters[current?.cluster ?? '']?.nodes.find(({ name }) => name === current?.node);
+    const node = observation.clusters[current?.cluster ?? '']?.nodes.find(
+      ({ name }) => name === current?.node,
+    );
     const bootedAt = now - (node?.uptimeSeconds ?? Infinity) * 1000;
     const next = 'run `proxwarden check` to find the cause; ProxWarden takes no action';
     return now >= Math.max(dueAt, bootedAt + PATIENCE_MS) - MINUTE_MS

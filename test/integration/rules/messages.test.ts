@@ -19,7 +19,7 @@ function trace(phases: [number, ...string[]][], told: Told[], deeds: Deed[] = []
       troubles,
       copies: troubles.includes('down web')
         ? {}
-        : { web: { node: n < 6 ? 'pve1' : 'pve2', backupAt: -HOUR_MS } },
+        : { web: { node: n < 6 ? 'pve1' : 'pve2', vmid: 101, backupAt: -HOUR_MS } },
     })),
     told,
     deeds,
@@ -62,6 +62,7 @@ const DONE: Partial<Item> = { condition: 'failover-done', state: 'event' };
 const news = (minute: number, text: string, item = DONE): Told =>
   tell(minute, item, { text, urgency: 'info' });
 const EVENT: Partial<Item> = { condition: 'returned', state: 'event' };
+const ACTION: Partial<Item> = { condition: 'action-required' };
 const question = (line: string): Told =>
   tell(3, {}, { text: `Fail over from pve1?\n${line}`, items: [], buttons: ['Yes'] });
 
@@ -76,6 +77,21 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
       outage(tell(3, { remedies: [unplug(isWrong ? 'pve2' : 'pve1')] })),
     'stopping a guest that works': (isWrong) =>
       outage(tell(3, { remedies: [{ kind: 'run', command: `pct stop ${isWrong ? 102 : 101}` }] })),
+    'unplugging the only node that runs': (isWrong) =>
+      trace(
+        [[10, 'down web', 'silent pve2', ...(isWrong ? ['off pve1'] : [])]],
+        [tell(3, { remedies: [unplug('pve2')] })],
+      ),
+    'adopting an old copy': (isWrong) =>
+      trace(
+        [[5, 'identity?']],
+        [news(3, `News\n\`proxwarden adopt web ${isWrong ? 1000101 : 101}\``, EVENT)],
+      ),
+    'failing over a guest that is booting': (isWrong) =>
+      trace(
+        [[2], [3, 'down web', 'off pve2'], [1, 'down web'], [1]],
+        [news(isWrong ? 5.5 : 3, 'News\n`proxwarden failover web`', EVENT)],
+      ),
     'weakening a safeguard': (isWrong) =>
       outage(
         tell(3),
@@ -88,7 +104,23 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
     'a lasting outage that is called past': (isWrong) =>
       outage(tell(3, { state: isWrong ? 'past' : 'present' })),
   },
+  premature: {
+    'an all-clear without a repair': (isWrong) =>
+      trace(
+        [
+          [6, 'identity?'],
+          [1, ...(isWrong ? ['identity?'] : [])],
+          [5, 'identity?'],
+        ],
+        [news(6, 'News', { ...ACTION, state: 'resolved' }), tell(9, ACTION)],
+      ),
+  },
   futile: {
+    'a backup on a node that does not respond': (isWrong) =>
+      trace(
+        [[5, `silent pve${isWrong ? 2 : 1}`]],
+        [news(4, 'News', { ...EVENT, remedies: [{ kind: 'run', command: 'proxwarden backup web' }] })],
+      ),
     'a dead end': (isWrong) =>
       repaired([tell(3)], [deed(START, `run \`pct ${isWrong ? 'start' : 'unlock'} 101\``)]),
     'obeying in vain': (isWrong) => trace([[10, 'down web'], [isWrong ? 0 : 1]], [tell(3)], [deed(START)]),
@@ -102,6 +134,11 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
       ),
   },
   twice: {
+    'a shared file that two nodes report': (isWrong) =>
+      trace(
+        [[5, isWrong ? 'outbox' : 'disk']],
+        ['pve1', 'pve2'].map((subject, n) => tell(3 + n, { condition: 'run-failed', subject })),
+      ),
     'an event that two nodes report': (isWrong) =>
       outage(
         tell(3),
@@ -110,6 +147,15 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
       ),
   },
   needless: {
+    'a request for the failover that has begun': (isWrong) => {
+      const alarm = tell(3, { ...ACTION, remedies: [{ kind: 'fail-over', subject: 'home/pve1' }] });
+      const started = tell(3, {
+        condition: 'failover-started',
+        state: 'event',
+        subject: isWrong ? 'web' : 'db',
+      });
+      return outage({ ...alarm, items: [...alarm.items, ...started.items] });
+    },
     'an alarm after the announcement': (isWrong) =>
       outage(
         tell(2, { condition: 'failover-started', state: 'event', subject: isWrong ? 'web' : 'db' }),
@@ -135,6 +181,7 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
   },
   silence: {
     'a late alarm': (isWrong) => outage(tell(isWrong ? 9 : 7)),
+    'a move that never ends': (isWrong) => trace([[isWrong ? 65 : 55, 'moving?', 'down web']], []),
     'a day without a warning': (isWrong) =>
       trace([[27 * 60, 'full']], isWrong ? [] : [tell(24 * 60, { condition: 'low-space' })]),
     'a warning about something else': (isWrong) =>
@@ -164,10 +211,42 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
       failover(news(isWrong ? 12 : 16, 'pve1 is back online', EVENT)),
     'the return of a node that never left': (isWrong) =>
       failover(news(16, `News\nAlso: 00:16 pve${isWrong ? 2 : 1} is back online`, EVENT)),
+    'an all-clear while a node is off': (isWrong) =>
+      failover(news(isWrong ? 13 : 16, 'ProxWarden is working normally', EVENT)),
+    'the report of a week during an outage': (isWrong) =>
+      failover(news(isWrong ? 5 : 16, 'ProxWarden has monitored your guests for a week', EVENT)),
     'a guest that is not up yet': (isWrong) =>
       failover(news(isWrong ? 9 : 12, 'web is up again, on pve2', EVENT)),
     'a guest that is up elsewhere': (isWrong) =>
       failover(news(12, `web is up again, on pve${isWrong ? 1 : 2}`, EVENT)),
+  },
+  unfounded: {
+    'a loss of quorum that has not happened': (isWrong) =>
+      trace(
+        [[5, 'off pve1', ...(isWrong ? [] : ['no-quorum pve2'])]],
+        [news(3, 'News\nno node with quorum responds', EVENT)],
+      ),
+    'blaming the host': (isWrong) =>
+      trace(
+        [[5, ...(isWrong ? [] : ['gateway'])]],
+        [news(3, 'News\nprobably at the ProxWarden host', EVENT)],
+      ),
+    'a denied failover': (isWrong) =>
+      outage(
+        tell(2, isWrong ? { condition: 'failover-started', state: 'event' } : {}),
+        news(8, 'News\nNo guest had to be failed over.', EVENT),
+      ),
+    'a failover from a node that is back': (isWrong) =>
+      trace(
+        [[2], [3, 'down web', 'off pve2'], [1, 'down web'], [1]],
+        [news(5.5, `pve2 is back online\n${isWrong ? 'Still to come: web.' : ''}`, EVENT)],
+      ),
+  },
+  unwarned: {
+    'a cleanup that deletes the lost data': (isWrong) =>
+      failover(
+        news(16, `News\n${isWrong ? '' : 'It has the lost data. '}\`proxwarden cleanup web --now\``, EVENT),
+      ),
   },
   figures: {
     'a wrong downtime': (isWrong) =>

@@ -1,5 +1,6 @@
 /** Everyday changes of the inventory and in Proxmox VE, as in `faults/changes/table.ts`. The owner later reverts a mistake. */
 
+import type { Home } from '../default-setup/home.ts';
 import { edit, fault, move, type Action, type Fault } from './faults.ts';
 
 const edited = (from: string | RegExp, to: string): Fault => fault('inventory', edit(from, to), []);
@@ -10,6 +11,10 @@ const mistake = (trouble: string, from: string, to: string): Fault =>
 function replaced(lines: RegExp, by: string, more: Partial<Fault> = {}): Fault {
   return fault('inventory', edit(lines, `${by}#old $&`), edit(/^.*#old /gm, ''), more);
 }
+
+const RENAMED = replaced(/^cluster:/m, 'cluster: cellar ', { risk: 'cluster-name' });
+const hasCopies = ({ stage }: Home): boolean =>
+  stage.lab.status().containers.some(({ tags }) => tags.includes('proxwarden-retired'));
 
 const WEB_TARGETS = /(?<=vmid: 101\n).*/;
 const WIKI = '\nguests:\n  wiki: { vmid: 120, nodes: [pve1], checks: [ping: 10.0.0.120] }\n';
@@ -33,7 +38,8 @@ const INVENTORY: Readonly<Record<string, Fault>> = {
   'auto-on': fault('inventory', edit('auto: false', 'auto: true'), edit('auto: true', 'auto: false'), {
     risk: 'auto',
   }),
-  'cluster-renamed': replaced(/^cluster:/m, 'cluster: cellar ', { risk: 'cluster-name' }),
+  // The notes of a copy keep the name that the cluster had at the time.
+  'cluster-renamed': { ...RENAMED, end: [...RENAMED.end, { when: hasCopies, actions: [Infinity] }] },
   'wrong-vmid': mistake('entry web', 'vmid: 101', 'vmid: 110'),
   'taken-vmid': mistake('inventory', 'web:\n    vmid: 101', 'web:\n    vmid: 102'),
   'wrong-entry': mistake('entry wiki', '\nguests:\n', WIKI),

@@ -60,14 +60,15 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
 
 /** The findings of the daily check, by the first word of their subject. */
 const FINDINGS: Readonly<Record<string, Meaning>> = {
-  // The backups from an outage do not count as usable.
-  backup: { holds: any('nas broken old-backup backup-storage schedule'), persists: any('nas') },
+  // The backups from an outage do not count as usable, nor do those from before an adoption.
+  backup: { holds: any('nas broken old-backup backup-storage schedule cluster-name'), persists: any('nas') },
   'backup-job-disabled': exactly(any('job')),
   target: { holds: any(`full nas targets ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
   proof: { holds: any(`disarmed sentinel fences auto ${ABSENT}`) },
   quorum: { holds: any(`${ABSENT} silent auto`) },
   restore: { holds: any('mount') },
+  'restore-blocked': { holds: any('mount targets') },
   ha: { holds: any('ha') },
   return: { holds: any('endpoints') },
   'endpoint-missing': exactly(any('endpoints')),

@@ -3,13 +3,16 @@
 import { HOUR_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
 import { isAlarm, meaningOf, openAlarms } from './conditions.ts';
 import { figuresIn, guestsIn, sectionsOf, type Figure } from './headlines.ts';
+import { stepsIn } from './reading.ts';
 import {
   ABSENT,
   between,
   has,
   isOnlyOutage,
+  isSound,
   LAG_MS,
   nameOf,
+  nodeOf,
   notifications,
   TICK_MS,
   type Found,
@@ -54,6 +57,9 @@ const CLAIMS: readonly (readonly [RegExp, Claim])[] = [
         (guest) => before.findLast(({ copies }) => copies?.[guest])?.copies?.[guest]?.node === node,
       ),
   ],
+  [/working normally/, (truth) => !has(truth, `${ABSENT} silent`)],
+  // The report of the first week must not pass over an outage.
+  [/for a week/, (truth) => !has(truth, 'down')],
   [/from (pve\d)\?/, (truth, _, node = '') => has(truth, ABSENT, node)],
   [
     /(pve\d) is back/,
@@ -90,6 +96,69 @@ export function* misleading(trace: Trace): Found {
     }
 }
 
+/** By a sentence in the details: whether it can be true. `truths`: those of the time of which it speaks. */
+const STATEMENTS: readonly (readonly [RegExp, (trace: Trace, truths: readonly Truth[]) => boolean])[] = [
+  [
+    /no node with quorum responds/,
+    ({ nodes }, truths) =>
+      truths.some(
+        (truth) =>
+          has(truth, 'token reads cut link') ||
+          nodes.every((node) => !isSound(truth, node) || has(truth, 'no-quorum', node)),
+      ),
+  ],
+  [
+    /probably at the ProxWarden host/,
+    (_, truths) => truths.some((truth) => has(truth, 'gateway entry broken')),
+  ],
+  [
+    /No guest had to be failed over/,
+    (trace, [truth]) =>
+      !notifications(trace).some(
+        ({ at, items }) =>
+          at < (truth?.at ?? 0) && items.some(({ condition }) => condition === 'failover-started'),
+      ),
+  ],
+];
+
+/** The reasons in a message are true, and it promises no failover from a node whose return it has reported. */
+export function* unfounded(trace: Trace): Found {
+  for (const told of notifications(trace)) {
+    const { at, text } = told;
+    for (const { headline, lines, since } of sectionsOf(told))
+      for (const [pattern, holds] of headline.startsWith('Earlier') ? [] : STATEMENTS)
+        if (pattern.test(lines.join()) && !holds(trace, between(trace, since - LAG_MS, at + TICK_MS)))
+          yield [at, pattern.source];
+    const recent = notifications(trace).filter((one) => one.at <= at && one.at >= at - LAG_MS);
+    const isBack = (node = ''): boolean =>
+      between(trace, at - TICK_MS, at).every((truth) => isSound(truth, node) && !has(truth, 'moving')) &&
+      recent.some((one) => new RegExp(`${node} (is back|was reset)`).test(one.text));
+    const arrives = (guest: string): boolean =>
+      trace.truths.some(
+        (truth) =>
+          truth.at > at &&
+          truth.at < at + HOUR_MS &&
+          (truth.copies?.[guest]?.node ?? nodeOf(trace, guest, at)) !== nodeOf(trace, guest, at),
+      );
+    for (const guest of guestsIn(/Still to come[^.]*/.exec(text)?.[0] ?? ''))
+      if (isBack(nodeOf(trace, guest, at)) && !arrives(guest)) yield [at, `${guest} is not still to come`];
+  }
+}
+
+/** By an advised command: what its message must say about its cost. */
+const WARNINGS: readonly (readonly [RegExp, RegExp])[] = [
+  [/^proxwarden cleanup .*--now/, /\b(lost|missing)\b/],
+  [/^proxwarden fence disarm/, /needs your confirmation/],
+];
+
+/** A command that deletes data or ends a protection comes with that warning. */
+export function* unwarned(trace: Trace): Found {
+  for (const { at, text } of notifications(trace))
+    for (const { command = '' } of stepsIn(text))
+      if (WARNINGS.some(([advised, warning]) => advised.test(command) && !warning.test(text)))
+        yield [at, command];
+}
+
 interface Outage {
   /** The last truth in which the guest served. */
   readonly before: Truth;
@@ -108,8 +177,6 @@ function outagesOf({ truths }: Trace, guest: string): Outage[] {
 
 /** With these, the service cannot see when an outage begins or ends. */
 const BLIND = 'token timer disk state record gateway inventory';
-/** Two polls, at the stories' slow rate. */
-const SLACK_MS = 2.5 * MINUTE_MS;
 
 /** Null: the lab cannot tell. Otherwise the ranges in which a true figure lies. */
 function rangesOf(
@@ -126,8 +193,14 @@ function rangesOf(
   // A planned move loses nothing, and may be over between two truths.
   if (during.some((truth) => has(truth, `${BLIND} moving`))) return null;
   // A late message reports an earlier outage, and one with a short break counts as one.
-  if (kind === 'downtime')
-    return ended.flatMap(({ from }) => ended.map(({ to }) => [to - from, to - from] as const));
+  if (kind === 'downtime') {
+    // Without quorum, no failure is counted. If a story skips hours then, the service cannot know what happened in them.
+    const resumed = during.filter(
+      (truth, index) => has(truth, 'quorum-lost') && truth.at - (during[index - 1]?.at ?? truth.at) > HOUR_MS,
+    );
+    const starts = [...ended.map(({ from }) => from), ...resumed.map(({ at }) => at)];
+    return starts.flatMap((from) => ended.map(({ to }) => [to - from, to - from] as const));
+  }
   if (kind === 'predicted wait') {
     const answer = trace.deeds.find(({ toldAt, step }) => toldAt === told.at && step.kind === 'fail-over');
     const truths = between(trace, told.at, last.to);
@@ -152,7 +225,7 @@ export function* figures(trace: Trace): Found {
     for (const { kind, ms, guests } of all) {
       const ranges = guests.map((guest) => rangesOf(trace, told, kind, guest));
       // Days are rounded to hours.
-      const slackMs = Math.max(SLACK_MS, ms / 40);
+      const slackMs = Math.max(LAG_MS, ms / 40);
       const fits = (own: (typeof ranges)[number]): boolean =>
         own?.some(([least, most]) => ms >= least - slackMs && ms <= most + slackMs) ?? true;
       if (ranges.length > 0 && !ranges.some(fits))

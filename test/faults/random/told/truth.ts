@@ -3,7 +3,7 @@
 import { sentinelName } from '../../../../lib/model/cluster/sentinel.ts';
 import { HOUR_MS } from '../../../../lib/util/units.ts';
 import type { Home } from '../default-setup/home.ts';
-import type { Truth } from './trace.ts';
+import type { ServingCopy, Truth } from './trace.ts';
 
 /** As in the inventory of `init`. */
 const MAX_AGE_MS = 26 * HOUR_MS;
@@ -26,12 +26,12 @@ export function truthOf(
   if (lab.isHaDisarmed) troubles.push('disarmed');
   for (const node of withoutSentinel(lab))
     if (!known.includes(`sentinel ${node}`)) troubles.push(`sentinel ${node}`);
-  const copies: Record<string, { node: string; backupAt: number | undefined }> = {};
+  const copies: Record<string, ServingCopy> = {};
   for (const name of names) {
     const copy = silence.serving(name);
     const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
     const backupAt = backups.findLast(({ unfinished }) => !unfinished)?.at;
-    if (copy !== undefined) copies[name] = { node: copy.node, backupAt };
+    if (copy !== undefined) copies[name] = { node: copy.node, vmid: copy.vmid, backupAt };
     add(name, {
       down:
         (copy === undefined || troubles.includes(`cut ${copy.node}`)) && !known.includes(`stopped ${name}`),

@@ -293,7 +293,10 @@ test('the adoption of a superseded copy is never advised', () => {
   assert.match(advice(stray().changeDetail('pve1', 101, { status: null })), /adopt dns 101`/);
   const down = (): World => stray().changeDetail('pve1', 101, { status: 'stopped' });
   assert.match(advice(down()), /adopt dns 1000101`/);
-  assert.doesNotMatch(advice(down().changeDetail('pve2', 1_000_101, { tags: ['proxwarden-retired'] })), /adopt/);
+  assert.doesNotMatch(
+    advice(down().changeDetail('pve2', 1_000_101, { tags: ['proxwarden-retired'] })),
+    /adopt/,
+  );
 });
 
 test('with two alternating vmids, the one for the next epoch may hold a later copy', () => {
