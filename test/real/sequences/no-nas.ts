@@ -1,7 +1,7 @@
-/** Two nodes with only `local` keep each other's backups. Each node fails in turn, and once in the middle of a copy. */
+/** Two nodes with only `local` keep each other's backups. Each node fails in turn, also in the middle of a copy. */
 
 import assert from 'node:assert/strict';
-import { DEFAULT_SETUP, initAnswers, notifiedCommand, paste, PATIENT } from '../default-setup.ts';
+import { DEFAULT_SETUP, inbox, initAnswers, notifiedCommand, paste, PATIENT } from '../default-setup.ts';
 import type { Guest } from '../guest.ts';
 import { exposeDevices, installDeb, PURGE, run } from '../on-nodes.ts';
 import { Sequence } from '../sequence.ts';
@@ -14,6 +14,7 @@ export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['tw
   const [first, second] = nodes;
   const web = await t.createContainer('web', { node: first });
   const db = await t.createContainer('db', { node: second });
+  const received = inbox(t);
   const quietly = (node: string, command: string): Promise<string> =>
     cluster.root(node, command, () => undefined);
 
@@ -103,14 +104,21 @@ export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['tw
     await cluster.untilOnline();
   });
 
-  await step(`${second} loses power while it copies, and repeats that copy`, async () => {
-    await paste(t, first, `pct exec ${web.vmid} -- dd if=/dev/urandom of=/ballast bs=1M count=40`);
-    await runJob(first);
-    await t.until('the copy has begun', () => hasPartial(second, web), PATIENT);
-    await cluster.crash(second);
-    await cluster.powerOn(second);
-    await cluster.untilOnline();
-    await untilCopied(web.vmid, first, second);
-    assert.equal(await hasPartial(second, web), false);
-  });
+  for (const [role, node] of [
+    ['keeper', second],
+    ['source', first],
+  ] as const)
+    await step(`the ${role} loses power in mid-copy, and the copy is repeated`, async () => {
+      await paste(t, first, `pct exec ${web.vmid} -- dd if=/dev/urandom of=/ballast bs=1M count=40`);
+      await runJob(first);
+      await t.until('the copy has begun', () => hasPartial(second, web), PATIENT);
+      await cluster.crash(node);
+      await cluster.powerOn(node);
+      await cluster.untilOnline();
+      await untilCopied(web.vmid, first, second);
+      assert.equal(await hasPartial(second, web), false);
+      await web.expect({ node: first, marker: 'on the copy' }, PATIENT);
+      await db.expect({ node: first, marker: 'db at night' }, PATIENT);
+      assert.doesNotMatch(received(), /not copied/);
+    });
 });

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sharesSpace, spaceProblem } from '../../../lib/decide/backups/keepers.ts';
 import { notesOfCopiedArchive } from '../../../lib/decide/backups/notes.ts';
-import { afterFailure, dueCopy } from '../../../lib/features/keeper/decide/due.ts';
+import { afterFailure, dueCopy, msUntilRetry } from '../../../lib/features/keeper/decide/due.ts';
 import { placeOn } from '../../../lib/features/keeper/decide/layout.ts';
 import { surplusArchives } from '../../../lib/features/keeper/decide/surplus.ts';
 import type { BackupView, StorageDefinition, StorageView } from '../../../lib/model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../lib/model/inventory/inventory.ts';
+import type { CopyProblem } from '../../../lib/model/state/copying.ts';
 import { archivedOf, backupOf, containerOf, copyOf, GIB, HOUR, MAC, MINUTE, NOW } from '../decide/parts.ts';
 
 const guest = containerOf({
@@ -78,13 +79,24 @@ test('only our own surplus archives are deleted, and only once the keeper has a 
   );
 });
 
-test('a failure is reported at its third repetition, or at once if waiting would not help', () => {
-  const failure = { text: 'failed', next: 'check', isLasting: false };
-  const due = { expiresAt: NOW + HOUR };
-  const second = afterFailure(afterFailure(undefined, failure, due, NOW), failure, due, NOW);
-  assert.deepEqual([second.isAlerted, afterFailure(second, failure, due, NOW).isAlerted], [false, true]);
-  assert.ok(afterFailure(undefined, { ...failure, isLasting: true }, due, NOW).isAlerted);
-  assert.ok(afterFailure(undefined, failure, { expiresAt: NOW + 10 * MINUTE }, NOW).isAlerted);
+test('a failed copy is repeated at once, and reported at its fourth failure, or if waiting would not help', () => {
+  const failure = { text: 'failed', next: 'check', isUrgent: false };
+  let problem: CopyProblem | undefined;
+  const series = [1, 2, 3, 4].map(() => {
+    problem = afterFailure(problem, failure, NOW);
+    return `${msUntilRetry(problem, NOW) / MINUTE} ${problem.isAlerted}`;
+  });
+  assert.deepEqual(series, ['0 false', '1 false', '5 false', '5 true']);
+  assert.ok(afterFailure(undefined, { ...failure, isUrgent: true }, NOW).isAlerted);
+});
+
+test('a failure is urgent once the last good copy could expire during the next attempt', () => {
+  const leadMinutes = (size: number): number => {
+    const backups = [archive('local', 1, { size }), archive('keeper', 2, { size })];
+    const { urgentAt = NaN } = dueCopy(backups, { storages: [storageOf('local')] }, 'keeper', RULES) ?? {};
+    return Math.round((NOW - 2 * HOUR + guest.backup.maxAgeMs - urgentAt) / MINUTE);
+  };
+  assert.deepEqual([GIB / 10, 100 * GIB].map(leadMinutes), [15, 83]);
 });
 
 test('an archive leaves the reserve, and the space of the job and of restores', () => {

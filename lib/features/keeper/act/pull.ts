@@ -66,9 +66,9 @@ export async function pullNext(
       const failure = {
         text: messageOf(error),
         next: error.hint ?? copyingAdvice(current.node, keeper.node),
-        isLasting: error instanceof NoSpaceError,
+        isUrgent: error instanceof NoSpaceError || (due !== null && now >= due.urgentAt),
       };
-      problems[guest.name] = afterFailure(before, failure, due ?? { expiresAt: null }, now);
+      problems[guest.name] = afterFailure(before, failure, now);
     }
   }
   return { problems, ...(started === undefined ? {} : { started }) };

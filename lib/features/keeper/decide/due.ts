@@ -14,8 +14,8 @@ import type { CopyProblem } from '../../../model/state/copying.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 
 export const RETRY_MS = 5 * MINUTE_MS;
-/** A single failure may be a reboot. */
-const FAILURES_BEFORE_ALERT = 3;
+/** The waits after the first failures, each of which may be a reboot. The failure after them is reported. */
+const QUIET_WAITS_MS = [0, MINUTE_MS, RETRY_MS];
 
 /** A guest that takes part in the copying. */
 export interface KeptGuest {
@@ -26,8 +26,8 @@ export interface KeptGuest {
 
 export interface DueCopy {
   readonly archive: BackupView;
-  /** When the keeper's newest backup reaches `maxAge`; null: it has none. */
-  readonly expiresAt: number | null;
+  /** From then on, the keeper's newest backup may reach `maxAge` before another attempt has failed. */
+  readonly urgentAt: number;
 }
 
 /** The guest as if a failover could also use the storage of its jobs, so that the usual rules judge those archives. */
@@ -68,27 +68,26 @@ export function dueCopy(
   if (archive === null || there.some(({ volid }) => archiveOf(volid) === archiveOf(archive.volid)))
     return null;
   const kept = newestOwn(there, rules);
-  if (kept === null) return { archive, expiresAt: null };
-  return kept.at >= archive.at
-    ? null
-    : { archive, expiresAt: createdAtByHostClock(kept) + guest.backup.maxAgeMs };
+  // A guest without any backup has an alert of its own.
+  if (kept === null) return { archive, urgentAt: Infinity };
+  if (kept.at >= archive.at) return null;
+  const copyMs = (1000 * archive.size) / (guest.backup.copy?.bytesPerSecond ?? Infinity);
+  const attemptMs = 3 * RETRY_MS + 2 * copyMs;
+  return { archive, urgentAt: createdAtByHostClock(kept) + guest.backup.maxAgeMs - attemptMs };
 }
 
 /** The time until the next attempt; 0: it is due. */
 export function msUntilRetry({ at, failures }: CopyProblem, now: number): number {
-  return Math.max((failures === 1 ? MINUTE_MS : RETRY_MS) - Math.abs(now - at), 0);
+  return Math.max((QUIET_WAITS_MS[failures - 1] ?? RETRY_MS) - Math.abs(now - at), 0);
 }
 
-/** The problem after one more failed attempt. `isLasting`: another attempt would fail too. */
+/** The problem after one more failed attempt. `isUrgent`: another attempt would fail too, or end too late. */
 export function afterFailure(
   before: CopyProblem | undefined,
-  { text, next, isLasting }: Pick<CopyProblem, 'text' | 'next'> & { readonly isLasting: boolean },
-  { expiresAt }: Pick<DueCopy, 'expiresAt'>,
+  { text, next, isUrgent }: Pick<CopyProblem, 'text' | 'next'> & { readonly isUrgent: boolean },
   now: number,
 ): CopyProblem {
   const failures = (before?.failures ?? 0) + 1;
-  const expiresSoon = expiresAt !== null && expiresAt - now <= FAILURES_BEFORE_ALERT * RETRY_MS;
-  const isAlerted =
-    before?.isAlerted === true || isLasting || expiresSoon || failures >= FAILURES_BEFORE_ALERT;
+  const isAlerted = before?.isAlerted === true || isUrgent || failures > QUIET_WAITS_MS.length;
   return { at: now, failures, text, next, isAlerted };
 }
