@@ -1,4 +1,4 @@
-/** Helpers to look things up, and to group them by a key. */
+/** Helpers to look things up, to group them by a key, and to add them up. */
 
 /** Looks up an untrusted name. Inherited properties such as `constructor` are not found. */
 export function getOwn<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
@@ -20,4 +20,8 @@ export function groupBy<K, T>(all: Iterable<T>, keyOf: (item: T) => K): Map<K, T
   const groups = new Map<K, T[]>();
   for (const item of all) addTo(groups, keyOf(item), item);
   return groups;
+}
+
+export function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, value) => total + value, 0);
 }

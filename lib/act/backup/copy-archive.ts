@@ -3,12 +3,13 @@
 import { posix } from 'node:path';
 import { reserveOf, type NodeStorage } from '../../decide/backups/keepers.ts';
 import { notesOfCopiedArchive } from '../../decide/backups/notes.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
 import { parseCopyingStatus, type CopyingStatus } from '../../shell/copy-archive.ts';
-import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration, formatSize, HOUR_MS } from '../../util/units.ts';
@@ -82,10 +83,14 @@ export async function assertMayPull(context: GuestContext, from: string, to: str
 }
 
 export function copyingAdvice(from: string, to: string): string {
-  return `check that \`ssh ${from} rsync --version\` works on ${to}, and that its disk is not failing`;
+  return `if the SSH login fails, run \`pvecm updatecerts\` on ${from} and on ${to}; otherwise check their network and disks`;
 }
 
-type NewBackup = Omit<Transfer, 'archive'> & { readonly volid: string };
+interface NewBackup extends Omit<Transfer, 'archive'> {
+  readonly volid: string;
+  /** Throws if the copy is no longer of use. */
+  readonly assertWanted?: () => Promise<void>;
+}
 
 /** The step of a manual backup that copies it to the keeper. */
 export function transferStep(backup: NewBackup): Step {
@@ -99,7 +104,14 @@ export function moveTransferSteps({ from, target, takes }: FailoverAction): Step
   const run: Step['run'] = async (context) => {
     const { data, id } = context.op;
     if (data.ownBackup === undefined) throw new FailedError(`the journal of ${id} names no backup`);
-    const note = await transferNow(context, { volid: data.ownBackup, from: from.node, to });
+    // The copy may take an hour, in which the owner or a reboot can start the source.
+    const assertWanted = async (): Promise<void> => {
+      const api = await quorateApi(context, from.cluster);
+      const { status, lastTask } = await api.guestDetail(from.node, from.vmid, { signal: context.signal });
+      if (status === 'running' || (lastTask?.startedAt ?? 0) > (data.backupAt ?? Infinity))
+        throw new BlockedError(`${guestLabel(from)} was started after its backup, which lacks its changes`);
+    };
+    const note = await transferNow(context, { volid: data.ownBackup, from: from.node, to, assertWanted });
     data.volid = volidOnStorage(to.storage, data.ownBackup);
     return note;
   };
@@ -107,7 +119,8 @@ export function moveTransferSteps({ from, target, takes }: FailoverAction): Step
 }
 
 /** Waits for the copy, and adopts one that is running or done. Throws like `startTransfer`. */
-async function transferNow(context: GuestContext, { volid, from, to }: NewBackup): Promise<string> {
+async function transferNow(context: GuestContext, backup: NewBackup): Promise<string> {
+  const { volid, from, to } = backup;
   const { guest, runtime, signal } = context;
   const api = await quorateApi(context, guest.cluster);
   const find = async (node: string, wanted: string): Promise<BackupView | undefined> =>
@@ -119,6 +132,7 @@ async function transferNow(context: GuestContext, { volid, from, to }: NewBackup
     new FailedError(`cannot copy ${volid} to ${to.node}: ${why}`, { hint: copyingAdvice(from, to.node) });
   let [hasStarted, missed] = [false, 0];
   const hasArrived = async (): Promise<boolean> => {
+    await backup.assertWanted?.();
     const status = await readCopying(context, to);
     if (status.kind === 'running' && status.name === name) return false;
     if ((await find(to.node, copied)) !== undefined) return true;

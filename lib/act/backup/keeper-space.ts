@@ -10,9 +10,10 @@ import {
   storageOfNode,
 } from '../../decide/backups/keepers.ts';
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
-import type { BackupView } from '../../model/cluster/storage.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
+import { sum } from '../../util/lists.ts';
 import type { GuestContext } from '../operation/current-copy.ts';
 import { quorateApi } from '../operation/steps.ts';
 
@@ -54,55 +55,39 @@ export async function expectedBytes(
   place: NodeStorage,
   vmid: number,
 ): Promise<number> {
-  const { guest, signal } = context;
-  const api = await quorateApi(context, guest.cluster);
-  const [{ guests, storages }, { config }, backups] = await Promise.all([
-    api.resources({ signal }),
-    api.guestDetail(place.node, vmid, { signal }),
-    listOnNode(context, place),
-  ]);
-  const own = backups.filter((backup) => backup.vmid === vmid);
+  const { api, guests, storages, backups } = await readNode(context, place);
+  const { mounts } = (await api.guestDetail(place.node, vmid, { signal: context.signal })).config;
   // A new copy has only the archive that it was restored from.
-  const similar = own.length > 0 ? own : backups.filter((backup) => backup.vmid === guest.vmid);
+  const similar = [vmid, context.guest.vmid].flatMap((id) => backups.filter((each) => each.vmid === id));
   const sized = guests
     .filter((each) => each.vmid === vmid)
-    .map((each) => ({ ...each, mounts: config.mounts, backups: similar }));
+    .map((each) => ({ ...each, mounts, backups: similar }));
   return Math.ceil(bytesPerRun(sized, storages) * (similar.length > 0 ? GROWTH_FACTOR : 1));
 }
 
-/** The archives in the node's own storage and in `backup.copy.from`, newest first. */
-async function listOnNode(context: GuestContext, { node, storage }: NodeStorage): Promise<BackupView[]> {
+/** `backups`: those in the node's own storage and in `backup.copy.from`, newest first. */
+async function readNode(context: GuestContext, { node, storage }: NodeStorage) {
   const { guest, signal } = context;
   const api = await quorateApi(context, guest.cluster);
-  const { storages } = await api.resources({ signal });
-  const ids = storages
-    .filter(
-      (each) =>
-        each.node === node && each.active && [storage, guest.backup.copy?.from].includes(each.storage),
-    )
-    .map((each) => each.storage);
-  const lists = await Promise.all(ids.map((id) => api.backups(node, id, { signal })));
-  return lists.flat().toSorted((a, b) => b.at - a.at);
+  const all = await api.resources({ signal });
+  const guests = all.guests.filter((each) => each.node === node);
+  const storages = all.storages.filter((each) => each.node === node);
+  const sources = storages.filter(
+    (each) => each.active && [storage, guest.backup.copy?.from].includes(each.storage),
+  );
+  const lists = await Promise.all(sources.map((each) => api.backups(node, each.storage, { signal })));
+  return { api, guests, storages, backups: lists.flat().toSorted((a, b) => b.at - a.at) };
 }
 
 async function readBudget(context: GuestContext, place: NodeStorage, bytes: number): Promise<SpaceBudget> {
   const { guest, inventory, state, signal } = context;
   const { cluster, backup } = guest;
   const { node, storage } = place;
-  const api = await quorateApi(context, cluster);
-  const [{ guests, storages }, status, backups] = await Promise.all([
-    api.resources({ signal }),
-    api.storageStatus(node, storage, { signal }),
-    listOnNode(context, place),
-  ]);
-  const [own] = storages.filter((each) => each.node === node && each.storage === storage);
+  const { api, guests, storages, backups } = await readNode(context, place);
+  const viewOf = (id?: string): StorageView | undefined => storages.find((each) => each.storage === id);
+  const [own, status] = [viewOf(storage), await api.storageStatus(node, storage, { signal })];
   if (status === null || own === undefined)
     throw new FailedError(`${storage} is not active on ${node}`, { hint: `run \`pvesm status\` on ${node}` });
-  const isOnSameDisk = (id: string | undefined): boolean =>
-    sharesSpace(
-      own,
-      storages.find((each) => each.node === node && each.storage === id),
-    );
   const lastSize = (vmid: number): number | undefined => backups.find((each) => each.vmid === vmid)?.size;
   const { containers } = state.read();
   const restoreBytes = (other: ProtectedGuest): number => {
@@ -110,21 +95,17 @@ async function readBudget(context: GuestContext, place: NodeStorage, bytes: numb
     if (other.cluster !== cluster || current == null || current.node === node) return 0;
     const archive = other.name === guest.name ? bytes : lastSize(current.vmid);
     const { restoreStorage } = guestForTarget(other, { cluster, node }).failover;
-    if (archive === undefined || !isOnSameDisk(restoreStorage)) return 0;
+    if (archive === undefined || !sharesSpace(own, viewOf(restoreStorage))) return 0;
     return Math.max(archive, identity?.diskUsed ?? archive * COMPRESSION_FACTOR);
   };
   const isProtected = (vmid: number): boolean =>
     Object.values(containers).some(({ current }) => current?.cluster === cluster && current.vmid === vmid);
-  const nextArchives = guests
-    .filter((each) => each.node === node && isOnSameDisk(backup.copy?.from))
-    .map(({ vmid, diskUsed }) => (lastSize(vmid) ?? (isProtected(vmid) ? diskUsed : 0) ?? 0) * GROWTH_FACTOR);
+  const nextArchives = guests.map(
+    ({ vmid, diskUsed }) => lastSize(vmid) ?? (isProtected(vmid) ? diskUsed : 0) ?? 0,
+  );
   return {
     ...status,
-    job: sum(nextArchives),
+    job: sharesSpace(own, viewOf(backup.copy?.from)) ? sum(nextArchives) * GROWTH_FACTOR : 0,
     restores: sum(Object.values(inventory.guests).map(restoreBytes)),
   };
-}
-
-function sum(numbers: readonly number[]): number {
-  return Math.ceil(numbers.reduce((total, value) => total + value, 0));
 }

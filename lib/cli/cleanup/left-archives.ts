@@ -1,39 +1,51 @@
-/** With `backup.copy`, nothing prunes the archives of a vmid that no longer exists. `cleanup` names them. */
+/** With `backup.copy`, nothing prunes the archives of a vmid that is gone or unprotected. `cleanup` names them. */
 
 import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { isCopiedOrOwn } from '../../decide/backups/notes.ts';
+import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { orUnknown } from '../../util/errors.ts';
+import { sum } from '../../util/lists.ts';
 import { counted, shellWord } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import type { Session } from '../session.ts';
 
 /** One line for each storage that has some, with the command that deletes them. They may be a guest's last backups. */
 export async function leftArchiveLines({ inventory, apis, state, signal }: Session): Promise<string[]> {
-  const copied = Object.values(inventory.guests).filter(({ backup }) => backup.copy !== undefined);
   const origins = Object.values(state.read().containers).map(({ current }) =>
     archiveOf(current?.source ?? ''),
   );
   const lines: string[] = [];
   for (const [cluster, api] of apis) {
-    if (!copied.some((guest) => guest.cluster === cluster)) continue;
+    const copied = Object.values(inventory.guests).filter(
+      (guest) => guest.cluster === cluster && guest.backup.copy !== undefined,
+    );
+    if (copied.length === 0) continue;
     const { guests = [], storages = [] } = (await orUnknown(api.resources({ signal }), signal)) ?? {};
-    const places = copied.flatMap((guest) => nodeStoragesOf(guest, { cluster, storages }));
-    for (const [storage, node] of new Map(places.map((place) => [place.storage, place.node]))) {
+    const own = copied.flatMap((guest) =>
+      nodeStoragesOf(guest, { cluster, storages }).map(({ storage }) => storage),
+    );
+    const isLeft = ({ vmid, storage, notes }: BackupView): boolean => {
+      const owner = copied.find((guest) => mayHaveVmid(guest, cluster, vmid));
+      const isGone = !guests.some((guest) => guest.vmid === vmid);
+      // A job prunes only the guests that it backs up, so the archives of a deleted copy stay on the system disk.
+      if (!own.includes(storage)) return isGone && owner !== undefined && owner.vmid !== vmid;
+      return isCopiedOrOwn(notes) && (isGone || owner === undefined);
+    };
+    for (const { node, storage } of storages) {
+      if (!own.includes(storage) && !copied.some(({ backup }) => backup.copy?.from === storage)) continue;
       const listed = await orUnknown(api.backups(node, storage, { signal }), signal);
-      if (listed === undefined) lines.push(`cannot check ${storage} for archives of deleted guests`);
+      if (listed === undefined)
+        lines.push(`cannot check ${storage} on ${node} for archives of deleted guests`);
       const left = (listed ?? []).filter(
-        (backup) =>
-          isCopiedOrOwn(backup.notes) &&
-          !backup.protected &&
-          !origins.includes(archiveOf(backup.volid)) &&
-          !guests.some(({ vmid }) => vmid === backup.vmid),
+        (each) => isLeft(each) && !each.protected && !origins.includes(archiveOf(each.volid)),
       );
       if (left.length === 0) continue;
-      const size = formatSize(left.reduce((sum, backup) => sum + backup.size, 0));
+      const size = formatSize(sum(left.map((backup) => backup.size)));
       const command = left.map(({ volid }) => `pvesm free ${shellWord(volid)}`).join(' && ');
       lines.push(
-        `${storage} has ${counted(left.length, 'archive')} of deleted guests (${size}); if you no longer need them, run \`${command}\` on ${node}`,
+        `${storage} has ${counted(left.length, 'archive')} (${size}) of guests that are deleted or no longer protected; if you do not need them, run \`${command}\` on ${node}`,
       );
     }
   }

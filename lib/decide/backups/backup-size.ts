@@ -4,7 +4,7 @@ import type { Mount } from '../../model/cluster/guest-config.ts';
 import type { GuestView } from '../../model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot, storageOf } from '../../model/cluster/volid.ts';
-import { groupBy } from '../../util/lists.ts';
+import { groupBy, sum } from '../../util/lists.ts';
 
 export interface SizedGuest extends Pick<GuestView, 'vmid' | 'type' | 'node' | 'diskUsed'> {
   readonly mounts: readonly Mount[];
@@ -35,8 +35,4 @@ export function bytesPerRun(guests: readonly SizedGuest[], storages: readonly St
     Math.min(sum(group.map(({ bytes }) => bytes)), storage?.used ?? Infinity),
   );
   return sum([...guests.map((guest) => lastArchiveSize(guest) ?? 0), ...perStorage]);
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, value) => total + value, 0);
 }

@@ -103,7 +103,7 @@ export function firstLineWithoutMark(notes: string): string {
 }
 
 /** A guest may shrink, but hardly to less than a quarter of its size within a few backups. */
-const MIN_SIZE_RATIO = 0.25;
+export const MIN_SIZE_RATIO = 0.25;
 const NEIGHBOURS = 4;
 
 /**

@@ -8,18 +8,22 @@ const COPIED = '1 archives of 101 on proxwarden-pve2';
 const CLEAN = 'expect no partial file on proxwarden-pve2 of pve2';
 
 /** The archive of web takes two minutes to copy, and those of the job's last run are `age` old. */
-function keepers(t: TestContext, { age = '1h', usedMiB = 10_000 } = {}): Promise<Play> {
-  const own = (node: string) => ({
+function keepers(
+  t: TestContext,
+  { age = '1h', usedMiB = 10_000, size = 2, sizeMiB = 100_000 } = {},
+): Promise<Play> {
+  const own = ['pve1', 'pve2', 'pve3'].slice(0, size).map((node) => ({
     id: `proxwarden-${node}`,
     path: '/var/lib/local/proxwarden',
     content: ['backup'],
     nodes: [node],
-  });
-  return clusterOf(t, 2, {
-    storage: '[proxwarden-pve1, proxwarden-pve2], copy: { from: local }',
+    sizeMiB,
+  }));
+  return clusterOf(t, size, {
+    storage: `[${own.map(({ id }) => id).join(', ')}], copy: { from: local }`,
     world: {
       throughputMiB: 5000,
-      storages: [{ id: 'local', content: ['rootdir', 'backup'] }, own('pve1'), own('pve2')],
+      storages: [{ id: 'local', content: ['rootdir', 'backup'], sizeMiB }, ...own],
       containers: [
         { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], diskMiB: 20_000, usedMiB },
         { vmid: 102, name: 'db', node: 'pve2', serves: ['http 10.0.0.102:80'] },
@@ -65,8 +69,63 @@ for (const fault of ['broken', 'stuck'])
       'expect 2 archives of 101 on proxwarden-pve2',
       CLEAN,
     );
-    await play('expect subjects backup of web is copied');
+    await play('expect subjects Resolved: .*backup of web');
   });
+
+test('a failover in mid-copy restores the archive that has arrived, and states its age', async (t) => {
+  const play = await keepers(t);
+  await play(2, 'back up 101 on local', 1, 'wait 20s', 'expect a partial file on proxwarden-pve2 of pve2');
+  await play(
+    'kill pve1',
+    3,
+    'as pve2',
+    'answer yes',
+    'run failover --node pve1',
+    'expect running web on pve2',
+  );
+  await play('expect said /proxwarden-pve2:\\S+, 1 h \\d+ min old; data written/', 1, CLEAN);
+});
+
+test('a job that runs during a copy, and a migration, are followed without a command', async (t) => {
+  const play = await keepers(t);
+  await play('back up 101 on local', 5, 'expect 2 archives of 101 on proxwarden-pve2');
+  await play('migrate 101 to pve2', 4, 'expect 1 archives of 101 on proxwarden-pve1');
+  await play('expect 0 archives on proxwarden-pve2', 'as pve1', 'expect audit web by-hand', 'expect no mail');
+});
+
+test('a third node replaces a keeper that is down, and ends its alert', async (t) => {
+  const play = await keepers(t, { age: '2870m', usedMiB: 50, size: 3 });
+  await play('copying broken', 'back up 101 on local', 3, 'expect subjects backup of web is not copied');
+  await play('copying well', 'kill pve2', 3, 'expect 1 archives of 101 on proxwarden-pve3');
+  await play('as pve1', 'expect no finding backup-not-copied');
+});
+
+test('nodes that prune the same guest at once do not fail their runs', async (t) => {
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(
+    'back up 101 on local',
+    1,
+    'as pve1',
+    'run backup web',
+    '9 times /DELETE .*content/ waits 4s',
+    1,
+  );
+  assert.doesNotMatch(play.stage.log.recent(), /being executed|exit +75/);
+  await play(
+    'wait 5m',
+    1,
+    'expect 0 archives of 101 on proxwarden-pve1',
+    'expect 2 archives on proxwarden-pve2',
+  );
+});
+
+// The archive of web has 6 GB. Its restore would take 10 GB of the same disk, and the reserve is 5 GiB.
+test('a copy leaves the space of a restore, and so does a backup by ProxWarden its reserve', async (t) => {
+  const play = await keepers(t, { sizeMiB: 20_500 });
+  await play(1, 'expect 0 archives on proxwarden-pve2', 'expect mail /web.*does not fit.*for restores/');
+  await play('as pve1', 'run backup web', 'expect said /does not fit on proxwarden-pve1.*next backup job/');
+  await play('expect 0 calls of /vzdump/');
+});
 
 for (const node of ['pve1', 'pve2'])
   test(`a power cut of ${node} in mid-copy leaves no archive, and the copy is repeated`, async (t) => {
@@ -89,6 +148,44 @@ test('a move whose process is killed in mid-copy is resumed, and loses nothing',
   await play(5, 'expect running web on pve2', 'expect answers web', 'expect no data destroyed', CLEAN);
 });
 
+test('a move is rolled back if its target fails in mid-copy', async (t) => {
+  const play = await keepers(t);
+  await play(
+    'as pve1',
+    'after /SHELL copy-archive/: in 30s: kill pve2',
+    'run failover web --planned --yes',
+    3,
+  );
+  await play(
+    'answer yes',
+    'run failover --node pve2',
+    'expect running web on pve1',
+    'expect running db on pve1',
+  );
+});
+
+for (const [how, steps] of [
+  [
+    'still runs',
+    ['after /SHELL copy-archive/: in 20s: start 101 by hand', 'run failover web --planned --yes'],
+  ],
+  [
+    'was stopped again',
+    [
+      'after /SHELL copy-archive/: runner dies',
+      'run failover web --planned --yes',
+      'start 101 by hand',
+      'stop 101 by hand',
+      3,
+    ],
+  ],
+] as const)
+  test(`a move is cancelled if its source was started in mid-copy, and ${how}`, async (t) => {
+    const play = await keepers(t);
+    await play('as pve1', ...steps, 'expect copies web 1');
+    assert.match(play.stage.finish(), /was started after its backup/);
+  });
+
 test('a move is refused before the stop without SSH, and rolled back if its copy fails', async (t) => {
   const play = await keepers(t, { usedMiB: 50 });
   await play(
@@ -107,6 +204,18 @@ test('a manual backup is copied at once, and cleanup names the archives of a del
   await play(1, 'as pve1', 'run backup web', 'expect exit 0', 'expect 2 archives of 101 on proxwarden-pve2');
   await play('stop 102 by hand', 'destroy 102 by hand', 'run cleanup web');
   await play('expect said /pvesm free proxwarden-pve1:\\S+102/', 'expect not said /pvesm free \\S+101/');
+  await play('expect not said /pvesm free local:/');
+});
+
+test('cleanup names what the job has left of a deleted copy', async (t) => {
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(
+    'as pve1',
+    'run failover web --planned --yes',
+    'back up 1000101 on local',
+    'run failback web --yes',
+  );
+  await play('run cleanup web --now --yes web', 'expect said /pvesm free local:\\S+1000101\\S+ on pve2/');
 });
 
 test('a node that boots alone is told that no backup can show a failover', async (t) => {

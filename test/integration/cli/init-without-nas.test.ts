@@ -56,6 +56,17 @@ test('it keeps one archive if two do not fit, and names a guest that does not fi
   );
   assert.equal(inventory().guests['web']?.backup.copy?.keep, 1);
   await steps('expect 0 archives of 102 on proxwarden-pve2', 'expect 1 archives of 101 on proxwarden-pve2');
+  assert.doesNotMatch((await run('doctor')).text, /backup-job-prunes/);
+});
+
+test('it prints the commands of a backup server for a large guest that fits', async (t) => {
+  const { run } = await nodeHome(t, {
+    ...ONLY_LOCAL,
+    storages: [LOCAL, LVM].map((storage) => ({ ...storage, sizeMiB: 900_000 })),
+    containers: [sized(40_000, 102, 'media', 'pve2')],
+  });
+  const { text } = await run('init', [[/keep each other/, 'no'], ...PHONE]);
+  assert.match(text, /would copy all of media.*apt install -y proxmox-backup-server.*can copy each other/);
 });
 
 test('with a backup server on one node, only that node gets a job', async (t) => {

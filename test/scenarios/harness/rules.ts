@@ -18,6 +18,7 @@ import { OwnerRules } from './owner-rules.ts';
 import type { Network } from './prober.ts';
 import { passes } from './routes.ts';
 import type { Runner } from './runner.ts';
+import { isSurplusArchive } from './surplus-archive.ts';
 import { SECRET } from './world.ts';
 
 const FIRST_REHEARSAL_VMID = 999_990_000;
@@ -106,9 +107,7 @@ export class Rules {
     if (vmid !== undefined && this.#isOld(runner, Number(vmid)))
       this.#cleaned.add(placeOf({ vmid, node: owner }));
     const [, volid] = /^DELETE .*\/content\/([^?]+)/.exec(call) ?? [];
-    if (volid !== undefined && /^backup prune|^cleanup .*--backups/.test(runner.command))
-      this.pruned(decodeURIComponent(volid));
-    else if (volid !== undefined && this.#isSurplusCopy(decodeURIComponent(volid)))
+    if (volid !== undefined && this.#mayDelete(runner, decodeURIComponent(volid)))
       this.pruned(decodeURIComponent(volid));
     // A node that fails at this very moment is no violation.
     if (
@@ -227,15 +226,11 @@ export class Rules {
       }
   }
 
-  /** With `backup.copy`, ProxWarden deletes its own archives if the nodes' storages have another that is as new. */
-  #isSurplusCopy(volid: string): boolean {
-    const all = this.#labs.all
-      .flatMap((lab) => lab.storages.archives)
-      .filter((a) => a.storage.startsWith('proxwarden-'));
-    const own = all.find((archive) => archive.volid === volid);
-    if (own?.notes.includes('ProxWarden') !== true) return false;
-    return all.some(
-      (other) => other !== own && other.content.identity === own.content.identity && other.at >= own.at,
+  #mayDelete({ command }: Runner, volid: string): boolean {
+    if (/^backup prune|^cleanup .*--backups/.test(command)) return true;
+    const archives = this.#labs.all.flatMap((lab) => lab.storages.archives);
+    return (
+      command.startsWith('check-and-failover') && isSurplusArchive(volid, archives, this.#labs.running())
     );
   }
 

@@ -68,7 +68,8 @@ test('only our own surplus archives are deleted, and only once the keeper has a 
     archive('local', 8),
   ];
   assert.deepEqual(surplus('keeper', 2, newest, second, third, ...spared), [third.volid]);
-  assert.deepEqual(surplus('keeper', 1, { ...newest, size: 1 }, second, third), []);
+  assert.deepEqual(surplus('keeper', 1, { ...newest, size: 1 }, second), []);
+  assert.deepEqual(surplus('keeper', 1, { ...newest, size: 1 }, { ...second, size: 1 }), [second.volid]);
   assert.deepEqual(surplus('own', 2, second, archive('own', 1), archive('own', 2), archive('own', 3)), [
     'own:backup/2h',
     'own:backup/3h',

@@ -6,7 +6,7 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import { knownMacs } from '../../../decide/backups/identity.ts';
 import { nextToInspect } from '../../../decide/backups/to-inspect.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
-import type { CopyProblem, KeeperRecord } from '../../../model/state/copying.ts';
+import type { KeeperRecord } from '../../../model/state/copying.ts';
 import { readBackupStorage } from '../../../observe/backups/backups.ts';
 import { withDueBackups } from '../../../observe/backups/due-backups.ts';
 import type { CopyingStatus } from '../../../shell/copy-archive.ts';
@@ -36,7 +36,7 @@ export async function pullNext(
   input: PullInput,
 ): Promise<Pick<KeeperRecord, 'started' | 'problems'>> {
   const { guests, record, status } = input;
-  const problems: Record<string, CopyProblem> = {};
+  const problems = { ...record.problems };
   let started: string | undefined;
   // The guest of the last copy comes first, since the next copy erases its error.
   const isLast = ({ current }: KeptGuest): number =>
@@ -46,7 +46,6 @@ export async function pullNext(
     const before = getOwn(record.problems, guest.name);
     const now = context.runtime.clock.now();
     const isWaiting = before !== undefined && msUntilRetry(before, now) > 0;
-    if (before !== undefined) problems[guest.name] = before;
     if (started !== undefined || isWaiting) continue;
     let due: DueCopy | null = null;
     try {
@@ -71,26 +70,26 @@ export async function pullNext(
       problems[guest.name] = afterFailure(before, failure, now);
     }
   }
-  return { problems, ...(started === undefined ? {} : { started }) };
+  return { problems, started };
 }
 
 /** Throws FailedError if a storage cannot be listed. */
 async function findDueCopy(
   context: ActContext,
   polled: Observation,
-  { guest, current, keeper }: KeptGuest,
+  { guest, current, keeper, from }: KeptGuest,
 ): Promise<DueCopy | null> {
   const { apis, runtime, signal } = context;
   const state = context.state.read();
   const observation = await withDueBackups({ ...context, state }, polled, [guest]);
   const [view, api] = [observation.clusters[guest.cluster], apis.get(guest.cluster)];
-  if (view === undefined || api === undefined || guest.backup.copy === undefined) return null;
+  if (view === undefined || api === undefined) return null;
   const macs = knownMacs(guest, current, observation, state.containers[guest.name]);
   const rules = { guest, current, macs, now: runtime.clock.now() };
   const ofJobs = await readBackupStorage({
     api,
     view,
-    storage: guest.backup.copy.from,
+    storage: from,
     wanted: new Set([current.vmid]),
     toInspect: (listed) => nextToInspect(listed, { ...rules, guest: withJobStorage(guest) }),
     state,

@@ -20,7 +20,7 @@ import type { CopyingStatus } from '../../../shell/copy-archive.ts';
 import { installedNodes } from '../../../state/installed-nodes.ts';
 import { hostOf } from '../../../tell/notify/send-alerts.ts';
 import { rethrowUnlessStepFailed } from '../../../util/errors.ts';
-import { groupBy } from '../../../util/lists.ts';
+import { getOwn, groupBy } from '../../../util/lists.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import { pruneArchives } from '../act/prune.ts';
 import { pullNext } from '../act/pull.ts';
@@ -62,7 +62,8 @@ function keptGuestsOf({ inventory }: Session, { state }: FinishedRun, view: Clus
       const current = state.containers[guest.name]?.current;
       if (guest.mode !== 'protect' || current?.cluster !== view.cluster) return [];
       const keeper = keeperOf(guest, view, current.node);
-      return keeper === null ? [] : [{ guest, current, keeper }];
+      const { copy } = guest.backup;
+      return keeper === null || copy === undefined ? [] : [{ ...copy, guest, current, keeper }];
     });
 }
 
@@ -77,12 +78,14 @@ async function serve(
   const key = `${view.cluster}/${place.storage}`;
   const now = runtime.clock.now();
   const record = state.read().keepers?.[key] ?? { listedAt: 0, seen: '', dueAt: 0, problems: {} };
-  const save = async (fields: Partial<KeeperRecord>, errors: string[] = []): Promise<string[]> => {
-    await state.update(
-      (s) => void (s.keepers = { ...s.keepers, [key]: { ...record, listedAt: now, ...fields } }),
-    );
-    return errors;
-  };
+  const keptHere = guests.filter(({ keeper }) => keeper.node === place.node);
+  const save = (fields: Partial<KeeperRecord>): Promise<unknown> =>
+    state.update((s) => {
+      // A guest's former keeper may be down, and cannot withdraw its report.
+      for (const { problems } of Object.values(s.keepers ?? {}))
+        for (const { guest } of keptHere) delete problems[guest.name];
+      s.keepers = { ...s.keepers, [key]: { ...record, listedAt: now, ...fields } };
+    });
   const isDue = now >= record.dueAt || record.dueAt - now > RECHECK_MS;
   if (!isDue && Math.abs(now - record.listedAt) < LIST_MS) return [];
   // A restore needs the disks, and a move the link.
@@ -95,36 +98,44 @@ async function serve(
     [current, keeper].every(({ node }) => apiResponds(view, node)),
   );
   const { digest: seen, lacking, crowded } = await listArchives(session, view, place, reachable);
-  if (!isDue && seen === record.seen) return save({});
-  const status = early ?? (await statusOf(session, place, guests));
-  if (status.kind === 'running') return save({ seen: '' });
+  const isUnchanged = !isDue && seen === record.seen;
+  const status = isUnchanged ? undefined : (early ?? (await statusOf(session, place, guests)));
+  if (status === undefined || status.kind === 'running') {
+    await save(isUnchanged ? {} : { seen: '' });
+    return [];
+  }
 
   const isIdle = ({ guest }: KeptGuest): boolean => !run.busy.has(guest.name);
-  const mayPrune = (kept: KeptGuest): boolean =>
-    isIdle(kept) && !run.isHeld(kept.guest.name) && inventory.standIn === undefined;
-  const errors = await pruneArchives(session, crowded.filter(mayPrune), place.storage);
+  const pruned: (readonly string[] | null)[] = [];
+  for (const kept of crowded) {
+    const mayPrune = isIdle(kept) && !run.isHeld(kept.guest.name) && inventory.standIn === undefined;
+    pruned.push(mayPrune ? await pruneArchives(session, kept, place.storage) : null);
+  }
+  // Nothing new is known about a guest that is busy, or whose node does not respond.
+  const open = keptHere.filter(
+    (kept) => lacking.includes(kept) || !reachable.includes(kept) || !isIdle(kept),
+  );
+  const known = Object.entries(record.problems).filter(([name]) =>
+    open.some(({ guest }) => guest.name === name),
+  );
+  const due = lacking.filter(isIdle);
   const { started, problems } = await pullNext(session, {
     observation: run.observation,
-    guests: lacking.filter(isIdle),
-    record,
+    guests: due,
+    record: { started: record.started, problems: Object.fromEntries(known) },
     status,
   });
-  // Nothing new is known about a guest that is busy, or whose node does not respond.
-  const unknown = guests.filter(
-    (kept) => kept.keeper.node === place.node && !(reachable.includes(kept) && isIdle(kept)),
-  );
-  const open = Object.entries(record.problems).filter(([name]) =>
-    unknown.some(({ guest }) => guest.name === name),
-  );
   const waits = [
     RECHECK_MS,
-    ...(errors.length > 0 || !crowded.every(mayPrune) ? [RETRY_MS] : []),
-    ...Object.values(problems).map((problem) => msUntilRetry(problem, runtime.clock.now())),
+    ...(pruned.some((errors) => errors?.length !== 0) ? [RETRY_MS] : []),
+    ...due
+      .flatMap(({ guest }) => getOwn(problems, guest.name) ?? [])
+      .map((problem) => msUntilRetry(problem, runtime.clock.now())),
     ...(reachable.every(isIdle) ? [] : [LIST_MS]),
     ...(started === undefined ? [] : [0]),
   ];
-  const dueAt = runtime.clock.now() + Math.min(...waits);
-  return save({ seen, dueAt, started, problems: { ...Object.fromEntries(open), ...problems } }, errors);
+  await save({ seen, dueAt: runtime.clock.now() + Math.min(...waits), started, problems });
+  return pruned.flatMap((errors) => errors ?? []);
 }
 
 /** If the status cannot be read, the start of the next copy fails for the same reason, and reports it. */

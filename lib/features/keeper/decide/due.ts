@@ -19,6 +19,9 @@ const QUIET_WAITS_MS = [0, MINUTE_MS, RETRY_MS];
 
 /** A guest that takes part in the copying. */
 export interface KeptGuest {
+  /** As in `backup.copy`. */
+  readonly from: string;
+  readonly keep: number;
   readonly guest: ProtectedGuest;
   readonly current: Copy;
   readonly keeper: NodeStorage;
@@ -32,12 +35,8 @@ export interface DueCopy {
 
 /** The guest as if a failover could also use the storage of its jobs, so that the usual rules judge those archives. */
 export function withJobStorage(guest: ProtectedGuest): ProtectedGuest {
-  const { backup, cluster } = guest;
-  const storages = [
-    ...backupStoragesIn(guest, cluster),
-    ...(backup.copy === undefined ? [] : [backup.copy.from]),
-  ];
-  return { ...guest, backup: { ...backup, storages } };
+  const storages = backupStoragesIn(guest, guest.cluster).concat(guest.backup.copy?.from ?? []);
+  return { ...guest, backup: { ...guest.backup, storages } };
 }
 
 /** The newest intact backup of the current copy, however old it is. */

@@ -3,6 +3,7 @@
 import { GROWTH_FACTOR, sharesSpace, spareBytes } from '../../../decide/backups/keepers.ts';
 import type { StorageDefinition, StorageView } from '../../../model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
+import { sum } from '../../../util/lists.ts';
 
 const PREFIX = 'proxwarden-';
 
@@ -119,10 +120,7 @@ export function sizeCopies(
       );
     });
     const arriving = isThere(place.disk) ? some.filter(({ keeper }) => keeper === place.node) : [];
-    return each.reduce(
-      (sum, bytes) => sum + bytes,
-      Math.max(0, ...arriving.map(({ archiveBytes }) => archiveBytes)),
-    );
+    return sum(each) + Math.max(0, ...arriving.map(({ archiveBytes }) => archiveBytes));
   };
   const fits = (some: readonly ExposedGuest[], keep: number): boolean =>
     places.every((place) =>

@@ -1,6 +1,6 @@
 /** Decides which archives a node deletes from its own storage. Pure. */
 
-import { suspiciousSize } from '../../../decide/backups/damaged.ts';
+import { MIN_SIZE_RATIO } from '../../../decide/backups/damaged.ts';
 import { isCopiedOrOwn } from '../../../decide/backups/notes.ts';
 import { prunePlan, type PruneEntry, type PruneRules } from '../../../decide/backups/prune.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
@@ -18,9 +18,12 @@ export function surplusArchives(
   const ofKeeper = backups.filter(({ storage }) => storage === keeper);
   const newest = newestOwn(ofKeeper, rules);
   if (newest === null) return [];
-  // With a single archive to keep, a truncated one would replace the last good one.
-  if (suspiciousSize(newest, ofKeeper) !== null && (own !== keeper || keep === 1)) return [];
   const ours = backups.filter(({ storage, notes }) => storage === own && isCopiedOrOwn(notes));
+  // Where a single archive remains, a truncated one would replace the last good one. The next one settles the doubt.
+  const [previous] = [...ours, ...ofKeeper]
+    .filter(({ at }) => at < newest.at)
+    .toSorted((a, b) => b.at - a.at);
+  if (newest.size < (previous?.size ?? 0) * MIN_SIZE_RATIO && (own !== keeper || keep === 1)) return [];
   const plan = (candidates: readonly BackupView[], last: number): PruneEntry[] =>
     prunePlan(candidates, {
       ...rules,

@@ -28,10 +28,8 @@ export async function listArchives(
 ): Promise<Listings> {
   const api = apis.get(view.cluster);
   const isKeptHere = ({ keeper }: KeptGuest): boolean => keeper.node === place.node;
-  const sourcesOf = ({ guest, current: { node } }: KeptGuest): NodeStorage[] =>
-    [guest.backup.copy?.from ?? [], storageOfNode(guest, view, node) ?? []]
-      .flat()
-      .map((storage) => ({ node, storage }));
+  const sourcesOf = ({ guest, from, current: { node } }: KeptGuest): NodeStorage[] =>
+    [from].concat(storageOfNode(guest, view, node) ?? []).map((storage) => ({ node, storage }));
   const keyOf = ({ node, storage }: NodeStorage): string => `${node}/${storage}`;
   /** Undefined: the storage cannot be listed. */
   const lists = new Map<string, readonly BackupView[] | undefined>();
@@ -58,7 +56,7 @@ export async function listArchives(
       (backup) =>
         mayHaveVmid(guest, guest.cluster, backup.vmid) && !backup.protected && isCopiedOrOwn(backup.notes),
     );
-    return ours.length > (isKeptHere(kept) ? (guest.backup.copy?.keep ?? Infinity) : 0);
+    return ours.length > (isKeptHere(kept) ? kept.keep : 0);
   };
   const seen = [
     inventory.digest,

@@ -18,21 +18,10 @@ export function sizingLines({ keep, needs }: Sizing, places: readonly NodePlace[
   ];
 }
 
-/** Null: every guest fits. */
-export function tooLargeText({ tooLarge }: Sizing): string | null {
-  if (tooLarge.length === 0) return null;
-  const names = tooLarge.map(({ name, archiveBytes }) => `${name} (up to ${formatSize(archiveBytes)})`);
-  return `The nodes have no space for the archives of ${listed(names, Infinity)}.`;
-}
-
-export function caveatLines({ fitting }: Sizing): string[] {
+/** Why a backup server on each node would be better; null: every guest fits, and none is large. */
+export function largeGuestsText({ fitting, tooLarge }: Sizing): string | null {
   const large = fitting.filter(({ archiveBytes }) => archiveBytes > LARGE_BYTES).map(({ name }) => name);
-  return [
-    ...(large.length === 0
-      ? []
-      : [
-          `Each backup and each move copies all of ${listed(large)}. A backup server on each node sends only the changes; see docs/backups.md.`,
-        ]),
-    'This is no off-site backup. A fire or a theft can destroy all nodes.',
-  ];
+  const names = tooLarge.map(({ name, archiveBytes }) => `${name} (up to ${formatSize(archiveBytes)})`);
+  if (names.length > 0) return `The nodes have no space for the archives of ${listed(names, Infinity)}.`;
+  return large.length > 0 ? `Each backup and each move would copy all of ${listed(large)}.` : null;
 }

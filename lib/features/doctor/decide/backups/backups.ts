@@ -226,7 +226,12 @@ function checkBackupJobs(
   }
   return [
     ...checkFrequency(onStorage, backup.maxAgeMs, about),
-    ...checkRetention(facts.storages ?? [], onStorage, about),
+    // The keeper has the history, and more archives may not fit.
+    ...checkRetention(
+      facts.storages ?? [],
+      onStorage.filter(({ storage }) => storage !== backup.copy?.from),
+      about,
+    ),
     // The five-minute job follows copies, but keeps their backups for a week only.
     ...checkJobSelection(
       onStorage.filter(({ storage }) => !isFrequentStorage(storage)),

@@ -15,7 +15,7 @@ import {
   type ClusterContext,
   type DoctorContext,
 } from '../../../../doctor/decide/context.ts';
-import { caveatLines, sizingLines, tooLargeText } from '../../../../keeper/tell/layout-text.ts';
+import { largeGuestsText, sizingLines } from '../../../../keeper/tell/layout-text.ts';
 import { JOB_SCHEDULE } from '../../../install/backup-job.ts';
 import { clusterServerInstruction } from '../../../install/pair-storage-text.ts';
 import { PROXWARDEN_USER } from '../access/privileges.ts';
@@ -66,10 +66,10 @@ async function offer(
   const { invocation, log } = context;
   const plan = await planCopies(root, doctor, cluster, invocation.signal);
   const { from, places, sizing, job, protect } = plan;
-  const tooLarge = tooLargeText(sizing);
-  if (tooLarge !== null) {
+  const large = largeGuestsText(sizing);
+  if (large !== null) {
     const { text, commands } = clusterServerInstruction();
-    log(`${tooLarge} ${text}`);
+    log(`${large} ${text}`);
     for (const command of commands) invocation.io.err(`  ${command}`);
   }
   const edits = editsOf(plan, cluster.config.file);
@@ -85,7 +85,7 @@ async function offer(
     );
   if (protect.length > 0)
     log(`  ${counted(protect.length, 'existing archive')} will be protected from that job`);
-  for (const line of caveatLines(sizing)) log(line);
+  log('This is no off-site backup. A fire or a theft can destroy all nodes.');
   if (!(await askOrDefault(context, "Let the nodes keep each other's backups?", true))) return false;
   await apply(root, plan, cluster.facts.tokenId ?? PROXWARDEN_USER, context);
   // The inventory is changed last, since a run must be able to read each storage that it lists.
