@@ -4,6 +4,7 @@ import { keyPrefixes, keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
+import { configText } from '../../util/text.ts';
 import {
   nameIn,
   memoryBytes,
@@ -65,7 +66,7 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
         .filter(({ media, volume }) => media === 'cdrom' && volume !== 'none' && !CLOUD_INIT.test(volume))
         .map(({ key, volume }) => ({ key, source: volume })),
       cloudInit,
-      ...(cloudInit ? { cloudInitStorage: storageOf(cloudInitDrive.volume) } : {}),
+      ...(cloudInit ? { cloudInitStorage: configText(storageOf(cloudInitDrive.volume)) } : {}),
       ...(snippets.length === 0 ? {} : { snippets }),
       ...(cpus > 1 ? { cpus } : {}),
       ...(minMemory > 0 ? { minMemory } : {}),

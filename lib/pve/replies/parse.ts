@@ -5,6 +5,7 @@ import { isUnchecked } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { isSmbiosUuid } from '../../model/cluster/nets.ts';
+import { configText } from '../../util/text.ts';
 import {
   nameIn,
   memoryBytes,
@@ -142,7 +143,7 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     description: normalDescription(values['description'] ?? ''),
     tags: splitTags(values['tags']),
     memMax: memoryBytes(values),
-    storages: [...new Set(config.mounts.flatMap(({ source }) => /^([^:/]+):/.exec(source)?.[1] ?? []))],
+    storages: [...new Set(config.mounts.flatMap(({ source }) => nameIn(/^([^:/]+):/.exec(source)?.[1]) ?? []))],
     config,
   };
 }
@@ -213,12 +214,12 @@ function normalDescription(text: string): string {
 
 /** PVE separates tags by semicolons; commas and spaces are accepted in its files. */
 export function splitTags(tags: string | undefined): string[] {
-  return (tags ?? '').split(/[;,\s]+/).filter((tag) => tag !== '');
+  return (tags ?? '').split(/[;,\s]+/).filter((tag) => tag !== '').map(configText);
 }
 
 function staticAddress(value: string | undefined): string[] {
   const [address] = (value ?? '').split('/');
-  return address === undefined || !/[.:]/.test(address) ? [] : [address];
+  return address === undefined || !/[.:]/.test(address) ? [] : [configText(address)];
 }
 
 function restoreFacts({ values, raw }: GuestConfig): ArchivedConfig {
@@ -233,7 +234,7 @@ function restoreFacts({ values, raw }: GuestConfig): ArchivedConfig {
     memory: memoryBytes(values),
     features: features
       .filter(([, value]) => !/^(?:0|off|no|false)$/i.test(value))
-      .map(([feature]) => feature),
+      .map(([feature]) => configText(feature)),
     hookscript: values['hookscript'] ?? null,
     devices: numberedEntries(values, 'dev').map(([key, value]) => {
       const device = parsePropertyString(value);

@@ -6,6 +6,7 @@ import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/target/g
 import { hostSettings, settingLabel } from '../../../../lib/decide/target/host-settings.ts';
 import { unknownRootSettings } from '../../../../lib/decide/target/root-settings.ts';
 import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
+import { keyPrefixes } from '../../../../lib/model/cluster/config-keys.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
 import { configText } from '../../../../lib/util/text.ts';
 import { containerOf } from '../parts.ts';
@@ -70,6 +71,42 @@ for (const type of ['lxc', 'qemu'] as const)
       assert.match(shown, /marker/);
       assert.doesNotMatch(shown, /`marker|marker`/);
     });
+
+/**
+ * The fields that keep their exact value, because it is written back or compared. A message shows them through
+ * `configText`; integration/stories/config-text.test.ts has a marker in each. The parser has made all others safe.
+ */
+const EXACT = `description hookscript devices.path raw.value mounts.source mounts.path mounts.options unused.source unused.path
+  unused.options nets.trunks written vm.args vm.media.source vm.snippets`.split(/\s+/);
+
+function* markedFields(value: unknown, path: string): Generator<string> {
+  const isMarked = JSON.stringify(value)?.includes('`') ?? false;
+  if (!isMarked) return;
+  if (typeof value !== 'object' || value === null || EXACT.includes(path)) yield path;
+  else if (Array.isArray(value)) for (const item of value) yield* markedFields(item, path);
+  else
+    for (const [key, item] of Object.entries(value))
+      yield* markedFields(item, ['', 'config'].includes(path) ? key : `${path}.${key}`);
+}
+
+test('with a marker in each key and option of a config, only the known fields keep it', () => {
+  const options = 'mp ip ip6 gw bridge tag trunks path file type cputype enabled uuid size order user'.split(' ');
+  const values = [
+    MARKER,
+    `/${MARKER},${MARKER}=1`,
+    `${MARKER}:cloudinit`,
+    `${MARKER}:iso/a,media=cdrom`,
+    options.map((option) => `${option}=${MARKER}.`).join(),
+  ];
+  const found = (['lxc', 'qemu'] as const).flatMap((type) =>
+    values.flatMap((value) => {
+      const keys = keyPrefixes(type, () => true).flatMap((key) => [key, `${key}0`]);
+      const text = keys.map((key) => `${key}: ${value}`).join('\n');
+      return [...markedFields(configFacts(configFromText(text), type), '')];
+    }),
+  );
+  assert.deepEqual([...new Set(found)].toSorted(), EXACT.toSorted());
+});
 
 test('an ordinary value is shown as it is, and any other can be read back', () => {
   assert.equal(configText('/mnt/Anna’s films'), '/mnt/Anna’s films');
