@@ -1,9 +1,12 @@
 /** `status` shows every kind of condition that raises an alert. */
 
 import assert from 'node:assert/strict';
-import { resolve } from 'node:path';
+import { appendFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { syncPath } from '../../../lib/inventory/read/clone.ts';
 import { CONDITION_KINDS, conditionOf, type ConditionKind } from '../../../lib/model/conditions.ts';
+import type { SyncRecord } from '../../../lib/model/inventory/checkout.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import type { State } from '../../../lib/model/state/state.ts';
 import { writeObservation } from '../../../lib/state/observation.ts';
@@ -16,8 +19,22 @@ import { tempFolder } from '../observe/probe-helpers.ts';
 const NOW = systemClock.now();
 const SUSPENSION = { since: NOW, until: null, by: 'root', reason: '' };
 
-/** The kinds that `status` reads itself, with their cause. Null: the cause is outside the state, and has its own test. */
-const CAUSES: Partial<Record<ConditionKind, readonly [raise: (state: State) => void, shown: RegExp] | null>> =
+const OLD_SYNC: SyncRecord = {
+  version: 1,
+  inventory: '',
+  commit: 'a'.repeat(40),
+  files: {},
+  ranAt: NOW - 7_200_000,
+  applying: null,
+  refusal: null,
+  outage: null,
+  messages: [],
+};
+
+type Cause = readonly [raise: (state: State, inventory: string) => void, shown: RegExp];
+
+/** The kinds that `status` reads itself. */
+const CAUSES: Partial<Record<ConditionKind, Cause>> =
   {
     'stopped-by-hand': [
       ({ containers }) => {
@@ -42,30 +59,32 @@ const CAUSES: Partial<Record<ConditionKind, readonly [raise: (state: State) => v
     paused: [(state) => void (state.paused = SUSPENSION), /paused by root/],
     maintenance: [({ maintenance }) => void (maintenance['dns'] = SUSPENSION), /dns is in maintenance/],
     'maintenance mode': [() => undefined, /pve2.*maintenance/],
-    sync: null,
-    inventory: null,
+    sync: [
+      (_, clone) => {
+        mkdirSync(syncPath(clone), { recursive: true });
+        writeFileSync(syncPath(clone, 'sync.json'), JSON.stringify(OLD_SYNC));
+      },
+      /the last sync was 2 h ago/,
+    ],
+    inventory: [(_, dir) => appendFileSync(join(dir, 'home.yaml'), 'gusets: {}\n'), /gusets/],
   };
 
-for (const kind of CONDITION_KINDS.filter((each) => CAUSES[each] !== null))
+for (const kind of CONDITION_KINDS)
   test(`status shows the condition "${kind}"`, async (t) => {
-    const dir = tempFolder(t);
+    const [dir, inventory] = [tempFolder(t), tempFolder(t)];
+    cpSync('inventory/example/home.yaml', join(inventory, 'home.yaml'));
+    cpSync('inventory/example/hooks', join(inventory, 'hooks'), { recursive: true });
     const key = `${kind} subject`;
     const cause =
       conditionOf(key)?.inStatus === 'top' ? undefined : (CAUSES[kind] ?? assert.fail('no cause'));
     await openState(dir, { clock: systemClock }).update((state) => {
       state.lastRunAt = NOW;
       state.needs[key] = { since: NOW, toldAt: NOW, container: null, title: 'its title', text: '' };
-      cause?.[0](state);
+      cause?.[0](state, inventory);
     });
     const seen = world().dies('pve1');
     seen.node('pve2').maintenance = kind === 'maintenance mode';
     writeObservation(dir, { ...seen.observation, at: NOW });
-    const { stdout } = await inProcess([
-      'status',
-      '--state',
-      dir,
-      '--inventory',
-      resolve('inventory/example'),
-    ]);
-    assert.match(stdout, cause?.[1] ?? /^its title/);
+    const { stdout, stderr } = await inProcess(['status', '--state', dir, '--inventory', inventory]);
+    assert.match(stdout + stderr, cause?.[1] ?? /^its title/);
   });
