@@ -143,7 +143,9 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     description: normalDescription(values['description'] ?? ''),
     tags: splitTags(values['tags']),
     memMax: memoryBytes(values),
-    storages: [...new Set(config.mounts.flatMap(({ source }) => nameIn(/^([^:/]+):/.exec(source)?.[1]) ?? []))],
+    storages: [
+      ...new Set(config.mounts.flatMap(({ source }) => nameIn(/^([^:/]+):/.exec(source)?.[1]) ?? [])),
+    ],
     config,
   };
 }
@@ -214,7 +216,10 @@ function normalDescription(text: string): string {
 
 /** PVE separates tags by semicolons; commas and spaces are accepted in its files. */
 export function splitTags(tags: string | undefined): string[] {
-  return (tags ?? '').split(/[;,\s]+/).filter((tag) => tag !== '').map(configText);
+  return (tags ?? '')
+    .split(/[;,\s]+/)
+    .filter((tag) => tag !== '')
+    .map(configText);
 }
 
 function staticAddress(value: string | undefined): string[] {

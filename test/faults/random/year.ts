@@ -210,6 +210,8 @@ export class Year {
         // Quiet days have two runs.
         if (!this.runner || hour === 6) continue;
         await this.stage.cron(this.#looks);
+        // The daily check would take the two runs for a schedule that is too rare, and alert.
+        if (day > QUICK_DAYS && day % 3 === 0 && hour === 0) await this.stage.cron([]);
         if (hour === 12 && (QUIET.includes(day) || day === days)) await this.#cost(day);
       }
     }

@@ -34,40 +34,39 @@ const OLD_SYNC: SyncRecord = {
 type Cause = readonly [raise: (state: State, inventory: string) => void, shown: RegExp];
 
 /** The kinds that `status` reads itself. */
-const CAUSES: Partial<Record<ConditionKind, Cause>> =
-  {
-    'stopped-by-hand': [
-      ({ containers }) => {
-        const verdict = { kind: 'stopped-by-hand', reason: 'stopped manually' } as const;
-        containers['dns'] = { ...emptyGuestState(), verdict, stoppedByHand: 'root' };
-      },
-      /dns .*stopped-by-hand/,
-    ],
-    jobs: [
-      ({ containers }) => {
-        containers['dns'] = {
-          ...emptyGuestState(),
-          coverage: { vmid: 101, at: NOW, problem: 'no job has 101' },
-        };
-      },
-      /no job has 101/,
-    ],
-    off: [
-      ({ fenced }) => void (fenced['home/pve1'] = { at: NOW, othersOnline: [], offAt: NOW }),
-      /powered off by ProxWarden/,
-    ],
-    paused: [(state) => void (state.paused = SUSPENSION), /paused by root/],
-    maintenance: [({ maintenance }) => void (maintenance['dns'] = SUSPENSION), /dns is in maintenance/],
-    'maintenance mode': [() => undefined, /pve2.*maintenance/],
-    sync: [
-      (_, clone) => {
-        mkdirSync(syncPath(clone), { recursive: true });
-        writeFileSync(syncPath(clone, 'sync.json'), JSON.stringify(OLD_SYNC));
-      },
-      /the last sync was 2 h ago/,
-    ],
-    inventory: [(_, dir) => appendFileSync(join(dir, 'home.yaml'), 'gusets: {}\n'), /gusets/],
-  };
+const CAUSES: Partial<Record<ConditionKind, Cause>> = {
+  'stopped-by-hand': [
+    ({ containers }) => {
+      const verdict = { kind: 'stopped-by-hand', reason: 'stopped manually' } as const;
+      containers['dns'] = { ...emptyGuestState(), verdict, stoppedByHand: 'root' };
+    },
+    /dns .*stopped-by-hand/,
+  ],
+  jobs: [
+    ({ containers }) => {
+      containers['dns'] = {
+        ...emptyGuestState(),
+        coverage: { vmid: 101, at: NOW, problem: 'no job has 101' },
+      };
+    },
+    /no job has 101/,
+  ],
+  off: [
+    ({ fenced }) => void (fenced['home/pve1'] = { at: NOW, othersOnline: [], offAt: NOW }),
+    /powered off by ProxWarden/,
+  ],
+  paused: [(state) => void (state.paused = SUSPENSION), /paused by root/],
+  maintenance: [({ maintenance }) => void (maintenance['dns'] = SUSPENSION), /dns is in maintenance/],
+  'maintenance mode': [() => undefined, /pve2.*maintenance/],
+  sync: [
+    (_, clone) => {
+      mkdirSync(syncPath(clone), { recursive: true });
+      writeFileSync(syncPath(clone, 'sync.json'), JSON.stringify(OLD_SYNC));
+    },
+    /the last sync was 2 h ago/,
+  ],
+  inventory: [(_, dir) => appendFileSync(join(dir, 'home.yaml'), 'gusets: {}\n'), /gusets/],
+};
 
 for (const kind of CONDITION_KINDS)
   test(`status shows the condition "${kind}"`, async (t) => {

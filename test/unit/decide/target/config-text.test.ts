@@ -76,7 +76,8 @@ for (const type of ['lxc', 'qemu'] as const)
  * The fields that keep their exact value, because it is written back or compared. A message shows them through
  * `configText`; integration/stories/config-text.test.ts has a marker in each. The parser has made all others safe.
  */
-const EXACT = `description hookscript devices.path raw.value mounts.source mounts.path mounts.options unused.source unused.path
+const EXACT =
+  `description hookscript devices.path raw.value mounts.source mounts.path mounts.options unused.source unused.path
   unused.options nets.trunks written vm.args vm.media.source vm.snippets`.split(/\s+/);
 
 function* markedFields(value: unknown, path: string): Generator<string> {
@@ -90,7 +91,9 @@ function* markedFields(value: unknown, path: string): Generator<string> {
 }
 
 test('with a marker in each key and option of a config, only the known fields keep it', () => {
-  const options = 'mp ip ip6 gw bridge tag trunks path file type cputype enabled uuid size order user'.split(' ');
+  const options = 'mp ip ip6 gw bridge tag trunks path file type cputype enabled uuid size order user'.split(
+    ' ',
+  );
   const values = [
     MARKER,
     `/${MARKER},${MARKER}=1`,
