@@ -8,7 +8,7 @@ import { advice } from '../model/remedy.ts';
 import { formatDuration } from '../util/units.ts';
 import type { GuestCase } from './decision-input.ts';
 import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
-import { fail, waitGate, pass } from './gate.ts';
+import { fail, until, waitGate, pass } from './gate.ts';
 import { automaticGates, safetyGates } from './gates.ts';
 import { busyGraceLeftMs } from './health/activity.ts';
 import { whyMoveIsFutile } from './health/futile-move.ts';
@@ -88,7 +88,7 @@ export function graceGate(guestCase: GuestCase, mayOverlap = false): Gate | null
   const [who, key] = isSilent ? [current?.node ?? 'its node', 'nodeGrace'] : ['the service', 'serviceGrace'];
   const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
   const next = isSilent && current !== null ? advice`wait, or ${failOver(guestCase, current)}` : null;
-  return waitGate('grace', `${who} has ${left} left to recover (${key})`, next ?? flip);
+  return until(now + leftMs, waitGate('grace', `${who} has ${left} left to recover (${key})`, next ?? flip));
 }
 
 /** Waits for a running guest that is busy. The cluster's list keeps showing the last load of one that is not running. */

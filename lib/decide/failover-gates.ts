@@ -31,7 +31,7 @@ import { homeOf } from './copies/home.ts';
 import { copyName } from './copies/names.ts';
 import { configMoveGate } from './copies/same-vmid.ts';
 import type { GuestCase } from './decision-input.ts';
-import { fail, pass, waitGate, withFlip } from './gate.ts';
+import { fail, pass, until, waitGate, withFlip } from './gate.ts';
 import { whyNotFence, fenceBackoffReason } from './nodes/may-fence.ts';
 import { awaitingConfirmation } from './nodes/prove-off.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
@@ -162,11 +162,8 @@ export function proofGate(
     isProofSufficient(prove(withWatchdogOff(observation, view, other.node)), guest.failover)
   ) {
     const sooner = advice`${ensureOff(input, other)}, then ${confirmOff(input, [other])}`;
-    return unproven(
-      waitGate,
-      due.detail,
-      confirmed === null ? 'wait until then' : advice`wait, or ${sooner}`,
-    );
+    const flip = confirmed === null ? 'wait until then' : advice`wait, or ${sooner}`;
+    return until(due.dueAt, unproven(waitGate, due.detail, flip));
   }
   const gate = unproven(
     fail,

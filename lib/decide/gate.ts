@@ -28,6 +28,11 @@ export function waitGate(gate: GateName, evidence: string, flip: AdvicePart): Ga
   return { ...fail(gate, evidence, flip), waits: true };
 }
 
+/** The waiting gate, with the time at which it will pass. */
+export function until(dueAt: number | undefined, gate: Gate): Gate {
+  return { ...gate, [INTERNAL]: { ...gate[INTERNAL], dueAt } };
+}
+
 /**
  * The failed gate to report: one that needs an operator, before one that passes with time. Undefined: all gates pass.
  */

@@ -18,7 +18,7 @@ const About = z.object({
   lostMs: z.number().optional(),
   /** The gate that prevents a failover. */
   obstacle: z.string().optional(),
-  /** What ProxWarden does about an outage without an operator, and when it expects to be done. */
+  /** What ProxWarden does about an outage without an operator, and when it expects to be done, or to end its wait. */
   recovery: z.enum(['failover', 'restart', 'wait']).optional(),
   dueAt: z.number().optional(),
   /** Beside guests that have arrived: those that are still on their way. `dueAt` is then about the last of these. */

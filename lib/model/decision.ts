@@ -103,6 +103,8 @@ export interface Gate extends z.infer<typeof StoredGate> {
     readonly isConfigLost?: boolean;
     /** For a passed `vmid`: why `--original-vmid` alone would be refused afterwards, and what helps. */
     readonly vmidObstacle?: string;
+    /** For a gate that `waits`: when it is expected to pass, epoch ms. */
+    readonly dueAt?: number | undefined;
     /** For a failed `auto`: the guest is stopped, and nothing forbids its start. */
     readonly mayStart?: boolean;
   };

@@ -28,8 +28,10 @@ export type Event =
         readonly isHarmless?: true;
         /** With a title: the step that the notification begins with. It may be part of `text`. */
         readonly next?: string | undefined;
-        /** In place of a title: the facts of a notification about several failovers. */
-        readonly about?: About & { readonly kind: 'failover-started' | 'not-moved' | 'not-moved-back' };
+        /** The facts from which the notification is worded. Without a title, it is about several failovers. */
+        readonly about?: About & {
+          readonly kind: 'failover-started' | 'not-moved' | 'not-moved-back' | 'restarted' | 'old-copies';
+        };
       };
     }
   | {
@@ -163,12 +165,15 @@ export type Event =
       readonly outageMs: number | null;
       readonly lostMs: number | null;
       readonly backupAt?: number | null;
+      readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'followUp'>;
     }
   | {
       readonly kind: 'reconciled';
       readonly container: string;
       readonly text: string;
       readonly oldCopy?: OldCopy;
+      /** `isTidying`: only ProxWarden's own leftovers and records have changed. */
+      readonly [INTERNAL]?: { readonly isTidying: boolean };
     }
   | {
       /** A pause or a maintenance begins or ends. */

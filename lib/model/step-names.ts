@@ -96,6 +96,10 @@ export interface Ending {
   readonly upForMs?: number;
   /** The guest had been reported as down. */
   readonly wasDown?: boolean;
+  /** The operator has moved the guest from an online node. */
+  readonly isPlanned?: boolean | undefined;
+  /** As in the outcome. */
+  readonly followUp?: string | undefined;
 }
 
 export function endingOf(op: Operation): Ending {
@@ -104,5 +108,6 @@ export function endingOf(op: Operation): Ending {
     hasWarning: op.steps.some(isWarning),
     upForMs: op.endedAt === null ? 0 : op.endedAt - (op.data.verifiedAt ?? op.endedAt),
     wasDown: op.data.downSince !== undefined,
+    isPlanned: op.action?.mode === 'planned',
   };
 }

@@ -160,15 +160,18 @@ export async function runFailover(
   if ('status' in active) return active;
   const { copy, otherwise } = active;
   const losses = leftOutNotes(context.state.read().containers[op.container], copy);
+  const resultOf = (facts: readonly string[]): Pick<OperationOutcome, 'text' | 'followUp'> => {
+    const { notes, followUp } = vmidAdvice(context, action, copy);
+    return { text: [...facts, ...notes, ...(followUp === undefined ? [] : [followUp])].join('; '), followUp };
+  };
   if (otherwise === null && action.stopped === undefined && !wasVerified)
     await recordServiceUp(
       context,
-      [
+      resultOf([
         `running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`,
         ...losses,
         ...replicaNotes(context, action),
-        ...vmidAdvice(context, action, copy),
-      ].join('; '),
+      ]),
     );
   const warnings = [...losses, ...(await runFinalSteps(context, copy)), ...replicaNotes(context, action)];
   if (otherwise !== null)
@@ -185,11 +188,7 @@ export async function runFailover(
   return {
     status: 'done',
     ...(isDown ? { isDown } : {}),
-    text: [
-      `${op.container} ${whereaboutsText(copy, action, isDown)}`,
-      ...warnings,
-      ...vmidAdvice(context, action, copy),
-    ].join('; '),
+    ...resultOf([`${op.container} ${whereaboutsText(copy, action, isDown)}`, ...warnings]),
   };
 }
 

@@ -10,28 +10,41 @@ import { isArchiveVerified } from '../copy/original-facts.ts';
 import { hasOwnVmid } from '../copy/remove.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
-export function vmidAdvice(context: OperationContext, action: FailoverAction, copy: AttemptCopy): string[] {
+interface VmidAdvice {
+  readonly notes: readonly string[];
+  /** What is left for the operator to do, at any time. */
+  readonly followUp?: string;
+}
+
+export function vmidAdvice(context: OperationContext, action: FailoverAction, copy: AttemptCopy): VmidAdvice {
   const { op, guest, inventory } = context;
   const { name } = guest;
   // The guest of a rehearsal is deleted afterwards.
-  if (guest.failover.identity === 'same-vmid' || isDrillVmid(guest.vmid)) return [];
+  if (guest.failover.identity === 'same-vmid' || isDrillVmid(guest.vmid)) return { notes: [] };
   const original = guestLabel({ ...copy, vmid: guest.vmid });
   // In a mutual pair, the other instance is responsible from now on.
   const there = inventory.mutual === undefined ? '' : ` on ${memberName(inventory, copy.cluster)}`;
+  const notes = action.ownVmid?.advice ?? [];
   if (dataOf(op, 'failover')?.failback !== true)
     return hasOwnVmid(context, action.from)
-      ? [`its permissions, pool and job entries stay with ${original} until the failback`]
-      : (action.ownVmid?.advice ?? []);
+      ? { notes: [`its permissions, pool and job entries stay with ${original} until the failback`] }
+      : { notes };
   const obstacle = dataOf(op, 'failover')?.vmidObstacle;
-  if (obstacle !== undefined) return [there === '' ? obstacle : `${obstacle} (run proxwarden${there})`];
+  if (obstacle !== undefined)
+    return { notes: [there === '' ? obstacle : `${obstacle} (run proxwarden${there})`] };
   if (!hasOwnVmid(context, copy))
-    return [`to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`];
+    return {
+      notes: [],
+      followUp: `to return ${name} to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`,
+    };
   const archive = dataOf(op, 'failover')?.archive;
   const cleanup = `run \`proxwarden cleanup ${name} --now\`${there} to delete the old copies`;
-  return [
-    ...(action.ownVmid?.advice ?? []),
-    archive === undefined
-      ? cleanup
-      : `any data that the failover lost is only in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}; once you have recovered what you need, ${cleanup} and release that archive`,
-  ];
+  if (archive === undefined) return { notes, followUp: cleanup };
+  return {
+    notes: [
+      ...notes,
+      `the original's data is archived in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}`,
+    ],
+    followUp: `once you need none of the changes that the failover lost, ${cleanup} and release the archive with those changes`,
+  };
 }

@@ -95,7 +95,10 @@ async function reportReset(
       level: 'warn',
       container: null,
       title: `${node} was reset`,
-      [INTERNAL]: { next: `unless ${node} lost power, check its corosync link` },
+      [INTERNAL]: {
+        about: { kind: 'restarted', name: node },
+        next: `unless ${node} lost power or was reset manually, check its network cable and switch`,
+      },
       text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}), and has rejoined the cluster. Unless it lost power, its watchdog reset it for lack of quorum. ${capitalize(beforeNetworkWork(cluster))}`,
     });
 }

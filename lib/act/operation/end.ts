@@ -46,7 +46,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     ...(outcome.isDown === true ? { isStopped: true } : {}),
     container: op.container,
     status: outcome.status,
-    [INTERNAL]: endingOf(op),
+    [INTERNAL]: { ...endingOf(op), followUp: outcome.followUp },
     text: outcome.text,
     next: outcome.next,
     remedies: outcome.remedies,
@@ -59,7 +59,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
 /** Records immediately that the service is up, because the backup of its copy may take hours. */
 export async function recordServiceUp(
   { op, state, runtime, reporter }: OperationContext,
-  text: string,
+  { text, followUp }: Pick<OperationOutcome, 'text' | 'followUp'>,
 ): Promise<void> {
   const now = runtime.clock.now();
   await state.update(
@@ -81,6 +81,7 @@ export async function recordServiceUp(
     text,
     ...cost,
     ...arrivalOf(op),
+    [INTERNAL]: { isPlanned: endingOf(op).isPlanned, followUp },
   });
 }
 

@@ -15,6 +15,8 @@ export interface OperationOutcome {
   readonly text: string;
   /** The operator's next step. */
   readonly next?: string | undefined;
+  /** For `done`: the part of `text` that the operator may do later. */
+  readonly followUp?: string | undefined;
   /** The dangerous steps in `next`. */
   readonly remedies?: Remedy[] | undefined;
   /**

@@ -1,6 +1,7 @@
 /** Runs a small reconcile operation, journaling its steps and reporting the result. */
 
 import type { OldCopy } from '../../model/events.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
@@ -8,6 +9,15 @@ import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
 import { createOperation } from './create.ts';
 import { runStep, type Step } from './steps.ts';
+
+interface Options {
+  readonly data?: Partial<Operation['data']>;
+  readonly describeOldCopy?: () => Promise<OldCopy>;
+  readonly isTidying?: boolean;
+}
+
+/** For a change of ProxWarden's own leftovers and records, which is no reason for a notification. */
+export const TIDYING = { isTidying: true } as const;
 
 /**
  * Returns a function that runs the operation and resolves to whether it succeeded. A failed step is reported, and the
@@ -17,8 +27,7 @@ export function reconcileAction(
   guest: ProtectedGuest,
   reason: string,
   steps: readonly Step[],
-  data: Partial<Operation['data']> = {},
-  describeOldCopy?: () => Promise<OldCopy>,
+  { data = {}, describeOldCopy, isTidying = false }: Options = {},
 ): (context: ActContext) => Promise<boolean> {
   return async (context) => {
     const { operations, runtime, reporter } = context;
@@ -31,6 +40,7 @@ export function reconcileAction(
         kind: 'reconciled',
         container: guest.name,
         text: reason,
+        [INTERNAL]: { isTidying },
         ...(oldCopy === undefined ? {} : { oldCopy }),
       });
     } catch (error) {

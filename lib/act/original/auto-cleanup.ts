@@ -6,6 +6,7 @@ import { staysStopped } from '../../decide/copies/old-copies.ts';
 import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -81,7 +82,10 @@ async function remindOfOldCopies(
 ): Promise<void> {
   const now = runtime.clock.now();
   const remaining = entries.filter((e) => e.stays !== null && e.disks.length > 0);
-  const remindedAt = state.read().containers[name]?.keptToldAt ?? -Infinity;
+  const { containers, returned } = state.read();
+  const remindedAt = containers[name]?.keptToldAt ?? -Infinity;
+  // The operator has just been advised to fail back, which replaces the original.
+  if (remaining.some(({ old }) => now - (returned?.[nodeKey(old)]?.at ?? -Infinity) < DAY_MS)) return;
   if (remaining.length === 0 || gates.some((g) => !g.ok) || now - remindedAt < REMINDER_INTERVAL_MS) return;
   await state.update((s) => {
     const record = s.containers[name];
@@ -91,8 +95,15 @@ async function remindOfOldCopies(
     const bytes = volumeBytes({ mounts: [...disks] });
     return `${copyName(old)}${bytes === null ? '' : ` (${formatSize(bytes)})`}: ${stays ?? ''}`;
   });
-  const next = `Run \`proxwarden cleanup ${name} --dry-run\` to review them`;
+  const next = `Run \`proxwarden cleanup ${name} --dry-run\`, which shows how to delete them`;
   const text = `old copies are kept until you delete them: ${copies.join('; ')}. ${next}`;
   const title = `${name}: old copies need manual cleanup`;
-  reporter.report({ kind: 'note', level: 'warn', container: name, title, text, [INTERNAL]: { next } });
+  reporter.report({
+    kind: 'note',
+    level: 'warn',
+    container: name,
+    title,
+    text,
+    [INTERNAL]: { about: { kind: 'old-copies' }, next },
+  });
 }

@@ -14,7 +14,7 @@ import type { StepRecord } from '../../model/operation.ts';
 import { BlockedError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { backupLockWaiter } from '../operation/guest-lock.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
@@ -60,7 +60,7 @@ export function staleLockFinding(
     text: isEmpty
       ? `${empty}; planned action: ${isLocked ? 'unlock the VM and ' : ''}stop the process`
       : `${what}, and no backup is running on ${node}; planned action: unlock the guest`,
-    act: reconcileAction(guest, `${isLocked ? 'unlock' : 'power off'} ${key}`, steps),
+    act: reconcileAction(guest, `${isLocked ? 'unlock' : 'power off'} ${key}`, steps, TIDYING),
   };
 }
 

@@ -22,7 +22,7 @@ import { copyTags } from '../copy/notes.ts';
 import type { GuestContext } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { withStep, type ReconcileFinding } from './finding.ts';
 import { leftoverBlockFinding } from './leftover-blocks.ts';
@@ -152,9 +152,12 @@ function lineageFinding(subject: Seen, copies: Copies): ReconcileFinding | null 
   return {
     container: guest.name,
     text: `${what}; planned action: write it again`,
-    act: reconcileAction(guest, `write the lineage line of ${key} again`, [
-      { name: 'write lineage', run: repairLine },
-    ]),
+    act: reconcileAction(
+      guest,
+      `write the lineage line of ${key} again`,
+      [{ name: 'write lineage', run: repairLine }],
+      TIDYING,
+    ),
   };
 }
 

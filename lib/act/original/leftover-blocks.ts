@@ -12,7 +12,7 @@ import type { Copy } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { removeGuard } from './ha-guard.ts';
@@ -49,17 +49,22 @@ export function leftoverBlockFinding(
   return {
     container: guest.name,
     text: `${key} is ${role} but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block`,
-    act: reconcileAction(guest, `remove the autostart block of ${key}`, [
-      {
-        name: 'remove guard',
-        run: async (c) => {
-          const api = await quorateApi(c, at.cluster);
-          const isRemoved = await removeGuard(c, api, at);
-          if (!isCurrent) await reportMissedStart(c, api, at);
-          return isRemoved ? 'removed' : { note: 'no autostart block', result: 'skipped' };
+    act: reconcileAction(
+      guest,
+      `remove the autostart block of ${key}`,
+      [
+        {
+          name: 'remove guard',
+          run: async (c) => {
+            const api = await quorateApi(c, at.cluster);
+            const isRemoved = await removeGuard(c, api, at);
+            if (!isCurrent) await reportMissedStart(c, api, at);
+            return isRemoved ? 'removed' : { note: 'no autostart block', result: 'skipped' };
+          },
         },
-      },
-    ]),
+      ],
+      TIDYING,
+    ),
   };
 }
 
@@ -77,17 +82,22 @@ function leftoverOnbootFinding(
   return {
     container: guest.name,
     text: `${key} is ${role} but still has onboot=0 from ${note.by.join(', ')}; planned action: restore the previous value`,
-    act: reconcileAction(guest, `restore the onboot setting of ${key}`, [
-      {
-        name: 'onboot',
-        run: async (c, r) => {
-          const api = await quorateApi(c, at.cluster);
-          const restored = await restoreOnbootByApi(c, r, api, at, { isCurrent });
-          if (!isCurrent) await reportMissedStart(c, api, at);
-          return restored ?? { note: 'onboot is already restored', result: 'skipped' };
+    act: reconcileAction(
+      guest,
+      `restore the onboot setting of ${key}`,
+      [
+        {
+          name: 'onboot',
+          run: async (c, r) => {
+            const api = await quorateApi(c, at.cluster);
+            const restored = await restoreOnbootByApi(c, r, api, at, { isCurrent });
+            if (!isCurrent) await reportMissedStart(c, api, at);
+            return restored ?? { note: 'onboot is already restored', result: 'skipped' };
+          },
         },
-      },
-    ]),
+      ],
+      TIDYING,
+    ),
   };
 }
 

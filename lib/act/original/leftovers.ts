@@ -13,7 +13,7 @@ import type { Operation } from '../../model/operation.ts';
 import { hasTakenOver } from '../../model/phase.ts';
 import { removeUnstarted } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
 import { withStep, type ReconcileFinding } from './finding.ts';
 import { writeOnboot } from './missing-onboot.ts';
@@ -88,7 +88,7 @@ export function unstartedCopyFinding(
       guest,
       `delete the unfinished copy ${key}`,
       [remove, ...(moved === null ? [] : [moveConfigBackStep(op)])],
-      { moved },
+      { ...TIDYING, data: { moved } },
     ),
   };
 }
@@ -112,7 +112,7 @@ export function movedConfigFinding(
     container: guest.name,
     text: `the config of ${copyName(from)} was left in /etc/pve/${moved.to} by ${op.id} (${op.status}); planned action: move it back`,
     act: reconcileAction(guest, `move the config of ${copyName(from)} back`, [moveConfigBackStep(op)], {
-      moved,
+      data: { moved },
     }),
   };
 }
@@ -177,17 +177,22 @@ export function wronglyRetiredFinding(
   return {
     container: guest.name,
     text: `${text}; planned action: revert the changes of the unsuccessful failover ${op.id}`,
-    act: reconcileAction(guest, `revert the changes of ${op.id} to ${key}`, [
-      {
-        name: 'put back',
-        run: async (o) => {
-          const api = await quorateApi(o, cluster);
-          const sentence = `the failover ${op.id} of ${guest.name} came to nothing; this is the current copy.`;
-          await unretire(o, api, current, { onboot, sentence });
-          return `${guestLabel(current)} on ${node} is no longer marked as retired`;
+    act: reconcileAction(
+      guest,
+      `revert the changes of ${op.id} to ${key}`,
+      [
+        {
+          name: 'put back',
+          run: async (o) => {
+            const api = await quorateApi(o, cluster);
+            const sentence = `the failover ${op.id} of ${guest.name} came to nothing; this is the current copy.`;
+            await unretire(o, api, current, { onboot, sentence });
+            return `${guestLabel(current)} on ${node} is no longer marked as retired`;
+          },
         },
-      },
-    ]),
+      ],
+      TIDYING,
+    ),
   };
 }
 

@@ -13,7 +13,7 @@ import type { StepNote } from '../../model/step-note.ts';
 import { FailedError } from '../../util/errors.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 
@@ -30,9 +30,12 @@ export function migrationFindings(guest: ProtectedGuest, observation: Observatio
       return {
         container: guest.name,
         text: `${migrationText(moved)}; planned action: update its lineage`,
-        act: reconcileAction(guest, `update the lineage of ${key}, which was migrated from ${moved.from}`, [
-          { name: 'bring its line up to date', run: (c) => recordMigration(c, moved) },
-        ]),
+        act: reconcileAction(
+          guest,
+          `update the lineage of ${key}, which was migrated from ${moved.from}`,
+          [{ name: 'bring its line up to date', run: (c) => recordMigration(c, moved) }],
+          TIDYING,
+        ),
       };
     });
 }

@@ -20,7 +20,7 @@ import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
 import { readCopy } from '../copy/restore/restore-once.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { withStep, type ReconcileFinding } from './finding.ts';
 
@@ -49,9 +49,12 @@ export function partialRestoreFinding(
   return {
     container: guest.name,
     text: `${what}; planned action: delete it`,
-    act: reconcileAction(guest, `delete the partial restore ${key}`, [
-      { name: 'delete', run: (c, r) => deletePartialRestore(c, r, remains, op) },
-    ]),
+    act: reconcileAction(
+      guest,
+      `delete the partial restore ${key}`,
+      [{ name: 'delete', run: (c, r) => deletePartialRestore(c, r, remains, op) }],
+      TIDYING,
+    ),
   };
 }
 
@@ -75,10 +78,15 @@ function placeholderFinding(
     container: guest.name,
     text: `${what}; planned action: mark it as retired`,
     isHarmless: true,
-    act: reconcileAction(guest, `retire the partial restore ${copyName(remains, guest.cluster)}`, [
-      { name: 'list disks', run: (c) => reportLeftoverDisks(c, remains) },
-      { name: 'keep its vmid', run: (c) => keepPartialAsPlaceholder(c, remains) },
-    ]),
+    act: reconcileAction(
+      guest,
+      `retire the partial restore ${copyName(remains, guest.cluster)}`,
+      [
+        { name: 'list disks', run: (c) => reportLeftoverDisks(c, remains) },
+        { name: 'keep its vmid', run: (c) => keepPartialAsPlaceholder(c, remains) },
+      ],
+      TIDYING,
+    ),
   };
 }
 

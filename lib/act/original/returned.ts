@@ -195,14 +195,14 @@ async function keepStopped(
     ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
   ];
   const wasAway = oldCopy.wasAway && hasBeenOffline(context.state.read(), old, current);
-  return reconcileAction(
-    guest,
-    `keep ${copyName(old, guest.cluster)} stopped`,
-    steps,
-    {},
+  return reconcileAction(guest, `keep ${copyName(old, guest.cluster)} stopped`, steps, {
     // The disks are listed last, since nothing may delay the steps.
-    async () => ({ ...oldCopy, wasAway, ...(wasAway && (await isReplaced()) ? { isReplaced: true } : {}) }),
-  )(context);
+    describeOldCopy: async () => ({
+      ...oldCopy,
+      wasAway,
+      ...(wasAway && (await isReplaced()) ? { isReplaced: true } : {}),
+    }),
+  })(context);
 }
 
 /** Whether the polls have missed the old copy's node since both copies exist. */

@@ -12,7 +12,7 @@ import type { Copy } from '../../model/decision.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { removeReusableCopy } from '../copy/reusable.ts';
 import type { ActContext } from '../operation/context.ts';
-import { reconcileAction } from '../operation/reconcile-operation.ts';
+import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import type { ReconcileFinding } from './finding.ts';
 
 /** For this long, deletion is left to the host that restored the copy. It will do so unless it has lost its state. */
@@ -36,8 +36,11 @@ export function reusableCopyFinding(
   return {
     container: guest.name,
     text: `${key} was restored by ${operation} but never started, and cannot be reused (${why}); planned action: delete it`,
-    act: reconcileAction(guest, `delete ${key}, which was never started`, [
-      { name: 'remove copy', run: (c, r) => removeReusableCopy(c, r, kept) },
-    ]),
+    act: reconcileAction(
+      guest,
+      `delete ${key}, which was never started`,
+      [{ name: 'remove copy', run: (c, r) => removeReusableCopy(c, r, kept) }],
+      TIDYING,
+    ),
   };
 }

@@ -24,5 +24,9 @@ export function recheckTime(
 
 /** Whether the alert with this key is about a missing node, and one has returned since the daily check. */
 export function isEndedByReturn(key: string, state: Pick<State, 'ahead' | 'returned'>): boolean {
-  return (key === 'ahead quorum' || key === 'ahead inconclusive') && recheckTime(state, Infinity) !== null;
+  return isAboutMissingNode(key) && recheckTime(state, Infinity) !== null;
+}
+
+export function isAboutMissingNode(key: string): boolean {
+  return key === 'ahead quorum' || key === 'ahead inconclusive';
 }

@@ -62,7 +62,7 @@ export function alertsOf(
     ...watchdogAlerts(result, inventory, running),
     ...lowSpaceAlerts(result, inventory),
     ...pauseAlerts(result, inventory, now),
-    ...dailyCheckAlerts(result),
+    ...dailyCheckAlerts(result, running, now),
     ...copyAlerts(result, inventory),
     ...jobAlerts(result, inventory, running, now),
   ];
@@ -143,6 +143,10 @@ function guestAlerts(
         action === undefined ? parts : [action.place, ...parts],
       ),
       joins: 'outage' as const,
+      beganAt:
+        state.containers[container]?.down === true
+          ? (state.containers[container].lastHealthyAt ?? undefined)
+          : undefined,
       ...(state.containers[container]?.verdict?.kind === 'healthy' && !off.has(container)
         ? { isAboutCopies: true as const }
         : {}),
@@ -183,7 +187,7 @@ function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): 
           ? {
               ...withFailedNode(situation, decision, whyBlocked(decision)),
               ...oldBackupButton(down, decision),
-              ...leftBehind(situation.state, down),
+              ...leftBehind(situation.state, down, decision.container),
             }
           : nodeDownAlert(situation, down, decision.container, decision.action),
       ]),

@@ -1,6 +1,5 @@
 /** Compares queued alerts with the present, so that a late message is true when it arrives. Pure. */
 
-import { decisionEntry, isQueued, stoppingGate } from '../../decide/gate.ts';
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
@@ -8,9 +7,9 @@ import { getOwn } from '../../util/lists.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { EARLIER } from '../progress/group-messages.ts';
 import type { Progress } from './bundling.ts';
-import type { Kind } from './catalogue.ts';
 import { claimsOf } from './items.ts';
 import type { Notice } from './notices.ts';
+import { withOutlook } from './outlook.ts';
 
 /**
  * Keeps the newest alert about each condition, with its current text, or as past. Only a later poll can end a
@@ -56,49 +55,17 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
     ({ condition, subject }) => condition === 'node-down' && isOffline(subject ?? ''),
   );
   if (outage?.subject == null)
-    return { ...earlier, text: 'This alert was delayed, and no longer applies.', claims: past };
+    return {
+      ...earlier,
+      text: 'This alert could not be sent at the time, and no longer applies.',
+      claims: past,
+    };
   return {
     ...earlier,
     text: `This alert was delayed, and its advice no longer applies. ${parseNodeKey(outage.subject).node} has not returned.`,
     // The guests may still be down. Their failovers report when they are up.
     claims: [...(past ?? []).filter(({ subject }) => subject === null), outage],
   };
-}
-
-const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'moved', 'failed-back']);
-
-/** Adds what ProxWarden is doing about an outage, and which guests are still on their way. */
-function withOutlook(notice: Notice, { state, running, decisions }: Progress): Notice {
-  const { about, container, text, topic } = notice;
-  if (about === undefined) return notice;
-  const arrivals = expectedArrivals(running, state);
-  if (ARRIVED.has(about.kind) && arrivals.size > 0)
-    return {
-      ...notice,
-      about: { ...about, pending: [...arrivals.keys()], dueAt: Math.max(...arrivals.values()) },
-    };
-  if (topic !== 'down' && about.kind !== 'failover-started') return notice;
-  // The announcement of a long recovery names all of its guests.
-  if (container === null)
-    return about.guests?.some((name) => arrivals.has(name)) === true
-      ? notice
-      : { ...notice, about: { ...about, state: 'past' } };
-  const op = running.find((each) => each.container === container);
-  if (op?.kind === 'failover' || arrivals.has(container))
-    return { ...notice, about: { ...about, recovery: 'failover', dueAt: arrivals.get(container) } };
-  if (op?.kind === 'restart' || op?.kind === 'start')
-    return { ...notice, about: { ...about, recovery: 'restart' } };
-  const decision = decisions?.get(container);
-  if (decision === undefined || topic !== 'down') return notice;
-  // The stored decision may be a later one, of another host.
-  const [key, signature] = decisionEntry(decision);
-  if (decision.kind !== 'wait' || state.told[key] !== signature) return notice;
-  if (isQueued(decision)) return { ...notice, about: { ...about, recovery: 'failover' } };
-  const wait = stoppingGate(decision);
-  // Only a guest that ProxWarden may recover passes the gate `auto`.
-  return wait === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)
-    ? notice
-    : { ...notice, about: { ...about, recovery: 'wait' }, text: `${wait.evidence}; ${text}` };
 }
 
 /** The key in `needs` of an alert or its all-clear. In every release, their own keys are `KEY [over] TIME`. */
@@ -127,6 +94,7 @@ function isAnswered(notice: Notice, { state, running }: Progress): boolean {
   ];
   return (
     ((state.lastSeenOnline[action.place] ?? 0) > at && !isDownAgain(notice, action.place, state)) ||
+    expectedArrivals(running, state).has(container ?? '') ||
     moves.some(([name, movedAt]) => movedAt > at && name === (container ?? name))
   );
 }

@@ -1,10 +1,12 @@
 /** Decides which notices are sent now, so that an operator gets one message per event, not one per guest and step. Pure. */
 
 import { poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
+import { HOUR_MS } from '../../util/units.ts';
 import { UP_DELAY_MS, type Notice } from './notices.ts';
 
 /** How long a notice may wait for the rest of its event. */
@@ -14,8 +16,15 @@ const MAX_WAIT_MS = {
   move: 300_000,
   backups: 900_000,
   recovery: 300_000,
-  return: 30_000,
+  return: 300_000,
 } as const;
+/** The operator has ordered these moves, and needs one message when all have ended. */
+const PLANNED = {
+  kinds: new Set<string | undefined>(['failed-back', 'moved']),
+  maxWaitMs: 6 * HOUR_MS,
+} as const;
+/** A node joins its cluster before its API responds, and its old copies are found by the next run of any host. */
+const RETURN_STAGES_MS = { guest: 30_000, node: 70_000 } as const;
 
 export interface Progress {
   readonly state: State;
@@ -26,9 +35,14 @@ export interface Progress {
 }
 
 /** Whether more notices of the same event are expected soon. */
-export function isEventOpen({ joins, at, container }: Notice, progress: Progress): boolean {
+export function isEventOpen({ joins, at, container, about }: Notice, progress: Progress): boolean {
   const { state, now } = progress;
-  if (joins === undefined || Math.abs(now - at) >= MAX_WAIT_MS[joins]) return false;
+  const ageMs = Math.abs(now - at);
+  if (
+    joins === undefined ||
+    ageMs >= (PLANNED.kinds.has(about?.kind) ? PLANNED.maxWaitMs : MAX_WAIT_MS[joins])
+  )
+    return false;
   const place = state.containers[container ?? '']?.current;
   const onNode = Object.entries(state.containers).filter(
     ([, { current }]) => place == null || (current?.cluster === place.cluster && current.node === place.node),
@@ -41,18 +55,28 @@ export function isEventOpen({ joins, at, container }: Notice, progress: Progress
     case 'backups':
       return progress.running.some(({ kind }) => kind === 'failover');
     case 'recovery':
-      // A blocked guest is awaited only if its failure has changed, as it does when its node boots.
+      return onNode.some(([name, record]) => isRecovering(state, name, record));
+    case 'return': {
+      const hasStages = state.everyMs !== undefined || Object.keys(state.runners).length > 1;
+      if (hasStages && ageMs < RETURN_STAGES_MS[container === null ? 'node' : 'guest']) return true;
       return onNode.some(
-        ([name, { down, verdict, streak }]) =>
-          down &&
-          (verdict?.kind === 'healthy' ||
-            decisionOn(state, name) !== 'blocked' ||
-            streak?.begunAt !== undefined),
+        ([name, record]) => hasNodeAgain(state, record, at) && isRecovering(state, name, record),
       );
-    case 'return':
-      // A node joins its cluster before its API responds, so frequent polls see its return in stages.
-      return state.everyMs !== undefined;
+    }
   }
+}
+
+/** A blocked guest is awaited only if its failure has changed, as it does when its node boots. */
+function isRecovering(state: State, name: string, { down, verdict, streak }: GuestState): boolean {
+  return (
+    down &&
+    (verdict?.kind === 'healthy' || decisionOn(state, name) !== 'blocked' || streak?.begunAt !== undefined)
+  );
+}
+
+/** Whether the guest's node has been seen online around `at` or since. */
+function hasNodeAgain({ lastSeenOnline }: State, { current }: GuestState, at: number): boolean {
+  return current !== null && (lastSeenOnline[nodeKey(current)] ?? 0) > at - RETURN_STAGES_MS.guest;
 }
 
 /** Whether a guest has yet to arrive on its new node. */

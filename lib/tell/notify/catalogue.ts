@@ -43,13 +43,14 @@ const needNoAction = ({ guests, n }: Facts): string => `${guests} ${n('requires'
 const nodeNeedsNoAction = ({ name }: Facts): string => `node ${name} requires no action`;
 const inMaintenance = (facts: Facts): string => (facts.guests === '' ? `node ${facts.name} is` : are(facts));
 const withGuests = ({ guests }: Facts): string => (guests === '' ? '' : `, with ${guests}`);
+const nodeIsDown = (facts: Facts): string => `${facts.name} is down${withGuests(facts)}`;
 const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
 
 /** One for each kind of condition. */
 const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   container: { title: ({ guests, n }) => `${guests} ${n('requires', 'require')} action`, over: needNoAction },
   down: {
-    title: (facts) => `${are(facts)} down`,
+    title: (facts) => (facts.name === '' ? `${are(facts)} down` : nodeIsDown(facts)),
     todo: ({ recovery }) => (recovery === undefined ? SEE_STATUS : null),
     effect: outlook,
     over: needNoAction,
@@ -67,7 +68,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   uncopied: {
     title: ({ guests }) => `the backup of ${guests} is not copied`,
     effect: () => 'A failover needs a backup on another node. It would use an older one, or be blocked.',
-    over: ({ guests }) => `the backup of ${guests} is copied`,
+    over: ({ guests }) => `the backup of ${guests} needs no action`,
   },
   sight: {
     title: () => 'ProxWarden cannot monitor your guests',
@@ -97,14 +98,15 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   ahead: {
     ...OF_DAILY_CHECK,
     title: ({ guests }) => `the protection of ${guests || 'your guests'} is at risk`,
-    over: ({ state }) => `the daily check ${state === 'resolved' ? 'passes' : 'finds fewer problems'}`,
+    over: ({ state, guests }) =>
+      `${state === 'resolved' ? 'the' : 'one'} risk to ${guests || 'your guests'} is gone`,
   },
   off: { title: ({ name }) => `${name} is powered off`, over: nodeNeedsNoAction },
   distrusted: {
     title: ({ name }) => `no automatic failover from ${name}`,
     over: ({ name }) => `${name}'s fence is no longer distrusted`,
   },
-  reset: { title: ({ name }) => `${name} was reset, and has no quorum`, over: nodeNeedsNoAction },
+  reset: { title: ({ name }) => `${name} is running, but cut off from the cluster`, over: nodeNeedsNoAction },
   unarmed: {
     title: ({ name }) => `the watchdog would not fence ${name}`,
     over: ({ name }) => `the watchdog of ${name} requires no action`,
@@ -150,19 +152,20 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
 
 /** More exact wordings of a condition. The all-clear is that of the condition. */
 const CAUSES = {
-  'node-down': { title: (facts) => `${facts.name} is down${withGuests(facts)}`, effect: failoverCost },
+  'node-down': { title: nodeIsDown, effect: failoverCost },
   'node-shut-down': {
     title: (facts) => `${facts.name} was shut down${withGuests(facts)}`,
     effect: (facts) =>
       `${failoverCost(facts)} Before a reboot or shutdown, run \`proxwarden maintenance --node ${facts.name} --for 9h\` to avoid this alert.`,
   },
   'awaits-confirmation': { title: ({ name }) => `guests on ${name} wait for your confirmation` },
+  'awaits-node': { title: ({ guests, name }) => `${guests} cannot start without ${name}` },
   'still-down': { title: (facts) => `${are(facts)} still down` },
   'maybe-down': { title: ({ guests }) => `${guests} may be down` },
   stopped: { title: (facts) => `${are(facts)} stopped` },
   unprotected: { title: (facts) => `${are(facts)} not protected` },
   'no-failover': { ...OF_DAILY_CHECK, title: ({ guests }) => `${guests} would not survive a node failure` },
-  'no-quorum': { title: ({ name }) => `${name} has no quorum` },
+  'no-quorum': { title: ({ name, state }) => `${name} ${state === 'past' ? 'had' : 'has'} no quorum` },
   'no-cluster-fs': { title: ({ name }) => `/etc/pve is unavailable on ${name}` },
   unreachable: {
     title: ({ name }) => `${name} ${name.includes(' ') ? 'are' : 'is'} unreachable`,
@@ -205,6 +208,8 @@ const EVENTS = {
   'no-help': { title: (facts) => `${are(facts)} still down after a ${facts.name}` },
   'old-copy-stopped': { title: ({ guests }) => `the old ${guests} ran, and was stopped`, todo: NOTHING },
   'old-copy-kept': { title: ({ guests, n }) => `the old ${guests} ${n('stays', 'stay')} stopped` },
+  'old-copies': { title: ({ guests }) => `old copies of ${guests} still take up space` },
+  restarted: { title: ({ name }) => `${name} has restarted unexpectedly` },
   corrected: { title: ({ guests }) => `ProxWarden has made a change for ${guests}` },
   request: { title: ({ name }) => name, todo: NOTHING },
   gap: { title: () => 'ProxWarden is running again after a gap' },
@@ -226,10 +231,11 @@ function readWarning(): string {
   return 'read the warning in the details, or in `proxwarden history`';
 }
 
-function failoverCost({ lostMs, obstacle, n }: Facts): string {
+function failoverCost({ lostMs, obstacle, guests, n }: Facts): string {
   if (lostMs !== undefined)
     return `A failover loses the changes of the last ${formatSpan(lostMs)}${n('', ' at most')}.`;
-  return obstacle === undefined ? '' : 'No failover is possible now.';
+  if (obstacle !== undefined) return 'No failover is possible now.';
+  return guests === '' ? '' : 'A failover loses the changes since the last backup.';
 }
 
 function arrival(facts: Facts, now: number): string {
@@ -250,17 +256,18 @@ function outageCost({ downMs, lostMs, n }: Facts): string {
   ].join(' ');
 }
 
-function outlook({ recovery, dueAt, n }: Facts, now: number): string {
+function outlook({ recovery, dueAt, name, guests, n }: Facts, now: number): string {
   if (recovery === undefined) return '';
-  const them = n('it', 'them');
-  const doing = {
-    failover: `ProxWarden is failing ${them} over now`,
-    restart: `ProxWarden is restarting ${them} now`,
-    wait: `ProxWarden recovers ${them} automatically after the wait that the details name`,
-  }[recovery];
-  return dueAt === undefined || dueAt < now
-    ? `${doing}, and reports the result.`
-    : `${doing}. Expect ${them} back at about ${formatMoment(dueAt, now)}.`;
+  const [them, who] = [n('it', 'them'), name === '' ? n('it', 'them') : guests];
+  const time = dueAt === undefined || dueAt < now ? null : `at about ${formatMoment(dueAt, now)}`;
+  if (recovery === 'wait') {
+    const when = time ?? 'after the wait that the details name';
+    return name === ''
+      ? `Unless ${n('it recovers', 'they recover')}, ProxWarden restarts or moves ${them} ${when}.`
+      : `Unless ${name} returns, ProxWarden fails ${guests} over ${when}.`;
+  }
+  const doing = `ProxWarden is ${recovery === 'failover' ? `failing ${who} over` : `restarting ${who}`} now`;
+  return time === null ? `${doing}, and reports the result.` : `${doing}. Expect ${them} back ${time}.`;
 }
 
 /** `most`: how many guests are named. */

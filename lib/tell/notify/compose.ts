@@ -16,6 +16,7 @@ import type { Notice } from './notices.ts';
 
 /** Notices wait for the rest of their event, or for a target that is down. After this time they may be outdated. */
 const LATE_MS = 90_000;
+const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
 /** The notices about one event, such as the failure of a node with several guests. */
@@ -43,20 +44,25 @@ export function composeMessage(
   const sections = [
     ...groupBy(shown, (notice) => `${hasEnded(notice, all)} ${sectionKey(notice)}`).values(),
   ].flatMap((same) => sectionOf(same, all));
-  const ranked = sections.toSorted((a, b) => urgencyOf(b) - urgencyOf(a));
+  const ranked = sections.toSorted(
+    (a, b) => urgencyOf(b) - urgencyOf(a) || Number(b.steps.length > 0) - Number(a.steps.length > 0),
+  );
   const [top] = ranked;
   if (top === undefined) throw new Error('bug: a message without notices');
   // That the guests are up again matters more than what is left to tidy up.
-  const lead = (top.first.urgency === 'urgent' ? undefined : ranked.find(isRecovery)) ?? top;
+  const lead =
+    (top.first.urgency === 'urgent' ? undefined : ranked.find(({ about }) => RECOVERIES.has(about?.kind))) ??
+    top;
   const others = sections.filter((section) => section !== lead);
   const asking = [lead, ...ranked].find(({ steps }) => steps.length > 0);
   const more = others.length === 0 ? '' : ` (+${others.length})`;
-  const isAlarm = lead.first.urgency === 'urgent';
+  // Such a message is about the open alert itself.
+  const isInHand = lead.first.urgency === 'urgent' || lead.about?.kind === 'request';
   return {
     title: `${headline(lead, TITLE_MAX - more.length)}${more}`,
     text: [
       ...(asking === undefined
-        ? [noStepLine(isAlarm ? [] : open)]
+        ? [noStepLine(isInHand ? [] : open)]
         : stepLines(asking, asking === lead ? undefined : headline(asking))),
       ...effectLines(lead, now),
       ...delayLines(lead.notices, now),
@@ -104,6 +110,7 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const recovering = guestsOf(({ about }) => about?.kind === 'down' && about.recovery === 'failover');
   const returned = new Set(notices.filter(({ topic }) => topic === 'returned').map(sectionKey));
   const repeated = new Set(notices.map(({ repeats }) => repeats));
+  const explainsEnd = notices.some(({ about }) => about?.state === 'past' || RECOVERIES.has(about?.kind));
   return notices.filter((notice) => {
     const { key, topic, urgency, container, about, follows } = notice;
     if (repeated.has(key)) return false;
@@ -111,6 +118,7 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
     if (about?.kind === 'failover-started') return !recovering.has(container);
     if (topic !== 'needs-person' || urgency !== 'info') return true;
     if (follows === 'failover' && moved.has(container)) return false;
+    if (about?.kind === 'sight' && about.state !== 'past' && explainsEnd) return false;
     return container === null ? !returned.has(sectionKey(notice)) : !up.has(container);
   });
 }
@@ -125,7 +133,9 @@ function sectionKey({ about, title }: Notice): string {
 function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
   const { claims, about, topic, container } = notice;
   if (claims?.[0]?.state === 'past') return true;
-  const later = all.slice(all.indexOf(notice) + 1).filter((other) => other.container === container);
+  const since = all.slice(all.indexOf(notice) + 1);
+  if (about?.kind === 'request') return since.some((other) => RECOVERIES.has(other.about?.kind));
+  const later = since.filter((other) => other.container === container);
   if (about?.kind === 'failover-started') return later.some((other) => other.topic === 'failover');
   return (
     (topic === 'down' || about?.kind === 'no-help' || about?.kind === 'cancelled') &&
@@ -170,10 +180,6 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
 
 function urgencyOf({ first, hasEnded: isOver }: Section): number {
   return isOver ? -1 : RANK[first.urgency];
-}
-
-function isRecovery({ about }: Section): boolean {
-  return ['up', 'up-again', 'failed-back', 'node-back'].includes(about?.kind ?? '');
 }
 
 function headline({ about, first }: Section, room = TITLE_MAX): string {

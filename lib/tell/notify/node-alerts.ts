@@ -170,7 +170,10 @@ function describeIsolation(
   const hasButton = guests.length + waiting.length > 0 && !needsAttestation(state, bootedAt);
   return {
     title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
-    about: { ...failed.about, guests },
+    about:
+      guests.length === 0 && waiting.length > 0
+        ? { kind: 'awaits-node', name: other, guests: waiting }
+        : { ...failed.about, guests },
     text: hasRebooted(state, bootedAt)
       ? `${lacks}. It has booted, and starts no guest without quorum`
       : lacks,

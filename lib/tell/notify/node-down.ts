@@ -71,7 +71,7 @@ type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'replacesDow
 
 /** Whatever prevents the failover from an offline node, that node's return brings the guest back without loss. */
 export function withFailedNode<T extends Blocked>(
-  { observation, state }: Situation,
+  { inventory, observation, state, now }: Situation,
   decision: Decision,
   why: T,
 ): T {
@@ -84,10 +84,13 @@ export function withFailedNode<T extends Blocked>(
   const isAboutNode = why.remedies?.some(({ subject }) => subject === nodeKey(current)) === true;
   const { about, next } = failedNode(state, current, null);
   const first = advice`${next}${why.next === undefined ? '' : `. If it stays down, ${why.next}`}`;
+  // The advised command accepts the age of that backup, so a failover is possible.
+  const old = observation.backups.find(({ volid }) => volid === tooOldBackup(decision)?.volid);
+  const lostMs = old && Math.max(mayHaveWrittenUntil(state, inventory, current, now) - old.at, 0);
   return {
     ...why,
     replacesDown: true,
-    about: { ...about, ...(isAboutNode ? {} : { obstacle: stoppingGate(decision)?.gate }) },
+    about: { ...about, ...(isAboutNode ? {} : { obstacle: stoppingGate(decision)?.gate, lostMs }) },
     ...(isOff || (isAboutNode && about.kind === 'node-down') || first === null ? {} : { next: first.text }),
   };
 }
@@ -125,10 +128,13 @@ export function silentPeerAlert(
 
 /** It is news that a confirmed failover has ended without this guest, and its next step has changed. */
 export function leftBehind(
-  { fenceConfirmed, containers, recoveries = [] }: Situation['state'],
+  { fenceConfirmed, containers, needs, recoveries = [] }: Situation['state'],
   down: NodeDown,
+  guest: string,
 ): Pick<Alert, 'parts'> {
   const confirmedAt = fenceConfirmed[nodeKey(down)]?.at ?? Infinity;
+  // On two nodes, the guest's own alert begins after the confirmation, and already says so.
+  if ((needs[`container ${guest}`]?.since ?? Infinity) > confirmedAt) return {};
   const haveOthersMoved = Object.values(containers).some(
     ({ lastFailoverAt }) => (lastFailoverAt ?? 0) > confirmedAt,
   );

@@ -12,9 +12,9 @@ import type { Topic } from '../../model/inventory/notify.ts';
 import { Claim } from '../../model/items.ts';
 import type { Operation } from '../../model/operation.ts';
 import { StoredRemedies } from '../../model/remedy.ts';
-import { endingOf } from '../../model/step-names.ts';
+import { endingOf, type Ending } from '../../model/step-names.ts';
 import { formatDuration, formatMoment } from '../../util/units.ts';
-import { titleOf, type Kind, type KnownAbout } from './catalogue.ts';
+import { titleOf, type KnownAbout } from './catalogue.ts';
 
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */
@@ -93,16 +93,10 @@ export function noticeOf(event: Event, at: number): Notice | null {
     case 'operation-ended':
       return endedNotice(event, at);
     case 'answers': {
-      const { operation, container, text } = event;
+      const { operation, container } = event;
       return {
-        ...createNotice(
-          at,
-          'failover',
-          'info',
-          container,
-          { kind: arrivalKind(event), ...costFacts(event) },
-          `${text}${costText(event, at)}`,
-        ),
+        ...createNotice(at, 'failover', 'info', container, aboutArrival(event), ''),
+        ...resultText(event, at),
         key: `${operation} answers`,
         claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
         joins: 'move',
@@ -148,12 +142,13 @@ function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice 
   const { title, container, text, level, urgent = false, [INTERNAL]: more } = note;
   const subject = more?.about ?? title;
   if (subject === undefined) return null;
-  const topic = more?.about === undefined ? 'returned' : 'failover';
+  const topic = title === undefined ? 'failover' : 'returned';
   const isUrgent = urgent && more?.isHarmless !== true;
   const urgency = isUrgent ? 'urgent' : urgent || level === 'warn' ? 'warning' : 'info';
   return {
     ...createNotice(at, urgent ? 'needs-person' : topic, urgency, container, subject, text),
     ...splitOffStep({ text, next: more?.next }),
+    ...(topic === 'returned' && more?.about !== undefined ? { joins: 'return' } : {}),
     ...(more?.about?.guests === undefined
       ? {}
       : { claims: claimsOfMove(more.about.kind, more.about.guests) }),
@@ -182,12 +177,16 @@ export function failbackAdvice(guest: string): string {
 }
 
 function reconciledNotice(
-  { container, text, oldCopy }: Extract<Event, { kind: 'reconciled' }>,
+  { container, text, oldCopy, [INTERNAL]: more }: Extract<Event, { kind: 'reconciled' }>,
   at: number,
 ): Notice {
   const notice = (urgency: Urgency, about: KnownAbout, details: string): Notice =>
     createNotice(at, 'returned', urgency, container, about, details);
-  if (oldCopy === undefined) return notice('info', { kind: 'corrected' }, `done: ${text}`);
+  if (oldCopy === undefined)
+    return {
+      ...notice('info', { kind: 'corrected' }, `done: ${text}`),
+      ...(more?.isTidying === true ? { follows: 'failover' } : {}),
+    };
   const { label, node, epoch, wasAway, wasRunning, isAtHome } = oldCopy;
   const next =
     oldCopy.isReplaced === true
@@ -269,20 +268,16 @@ function endedNotice(event: Ended, at: number): Notice | null {
   const upForMs = event[INTERNAL]?.upForMs ?? 0;
   const topic = of === 'failover' ? 'failover' : 'restart';
   return {
-    ...createNotice(
-      at,
-      topic,
-      urgencyOfEnd(event),
-      container,
-      aboutEnd(event),
-      `${text}${costText(event, at)}`,
-    ),
+    ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
+    ...resultText(event, at),
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),
     // The guest was checked before the backup of its copy, during which its node may have failed.
     ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
+    // The usual reason is that the guest's node has returned, and then the guest is about to be up.
+    ...(status === 'cancelled' && of === 'failover' && event.since != null ? { joins: 'return' } : {}),
     ...(next === undefined ? {} : { next, remedies }),
   };
 }
@@ -293,19 +288,34 @@ function aboutEnd(event: Ended): KnownAbout {
   if (status === 'cancelled')
     return { kind: (ending?.statusLabel ?? status) === status ? 'cancelled' : 'no-help', name };
   if (status !== 'done') return { kind: 'failed', name };
-  if (of === 'failover') return { kind: arrivalKind(event), ...costFacts(event) };
+  if (of === 'failover') return aboutArrival(event);
   return { kind: of === 'start' && ending?.wasDown === false ? 'started' : 'up-again' };
 }
 
-type Arrival = Pick<Ended, 'failback' | 'node' | 'isStopped' | 'outageMs' | 'lostMs'>;
+type Result = Pick<Ended, 'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'lostMs' | 'backupAt'> & {
+  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'followUp'>;
+};
 
-function arrivalKind({ failback, isStopped }: Arrival): Kind {
-  if (failback === true) return 'failed-back';
-  return isStopped === true ? 'moved' : 'up-again';
+function aboutArrival({
+  failback,
+  isStopped,
+  node,
+  outageMs,
+  lostMs,
+  [INTERNAL]: ending,
+}: Result): KnownAbout {
+  const hasMoved = isStopped === true || ending?.isPlanned === true;
+  return {
+    kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : 'up-again',
+    to: node,
+    downMs: outageMs ?? undefined,
+    lostMs: lostMs ?? undefined,
+  };
 }
 
-function costFacts({ node, outageMs, lostMs }: Arrival): Omit<About, 'kind'> {
-  return { to: node, downMs: outageMs ?? undefined, lostMs: lostMs ?? undefined };
+function resultText(result: Result, now: number): Pick<Notice, 'text' | 'next'> {
+  const { text, next } = splitOffStep({ text: result.text, next: result[INTERNAL]?.followUp });
+  return { text: `${text}${costText(result, now)}`, ...(next === undefined ? {} : { next }) };
 }
 
 function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
@@ -388,6 +398,8 @@ export interface Alert extends AlertContent {
   /** Both as in `Need`. */
   readonly isUnknown?: true;
   readonly isAboutCopies?: true | undefined;
+  /** When the trouble began, if that may be long before the alert. */
+  readonly beganAt?: number | undefined;
   /** How long to wait before notifying, because some problems resolve on their own. Default: no delay. */
   readonly delayMs?: number;
   /**

@@ -4,16 +4,18 @@ import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { copyProblemOf } from '../../decide/backups/keepers.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
+import { isAboutMissingNode, isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
-import { DAY_MS } from '../../util/units.ts';
+import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 import { isMoving } from './bundling.ts';
 import { splitOffStep, type Alert } from './notices.ts';
 import { unverifiedAlert } from './unverified.ts';
 
-export function dailyCheckAlerts({ state }: RunResult): Alert[] {
-  return (state.ahead?.found ?? []).map(({ key, title, text, guests, isUnknown }) => {
+export function dailyCheckAlerts({ state }: RunResult, running: readonly Operation[], now: number): Alert[] {
+  const found = (state.ahead?.found ?? []).filter(({ key }) => !isEndedByReturn(`ahead ${key}`, state));
+  return found.map(({ key, title, text, guests, isUnknown }) => {
     const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
     const alert = {
       key: `ahead ${key}` as const,
@@ -21,7 +23,10 @@ export function dailyCheckAlerts({ state }: RunResult): Alert[] {
       title,
       about: { kind: isBlocked ? 'no-failover' : 'ahead', guests } as const,
       ...splitOffStep({ text, next: stepOfWarning(text) }),
-      parts: guests,
+      // A missing node is one piece of news, however many guests have recovered since.
+      parts: isAboutMissingNode(`ahead ${key}`) ? undefined : guests,
+      // Risks can wait until the outage is over.
+      delayMs: isMoving({ state, running, now }) ? HOUR_MS : 0,
       reminderMs: 7 * DAY_MS,
     };
     return isUnknown === true ? unverifiedAlert(alert, 'the last check was incomplete') : alert;

@@ -55,15 +55,18 @@ export function reconcileAlerts(
     ledger[alert.key] = entry;
     if (notice !== null) notices.push(notice);
   }
-  const raised = needs.flatMap(({ key, parts = [] }) =>
-    kindOf(key) === 'ahead' && !Object.hasOwn(known, key) ? parts : [],
+  const raised = needs.flatMap(({ key, parts, about }) =>
+    kindOf(key) === 'ahead' && !Object.hasOwn(known, key) ? (parts ?? about?.guests ?? []) : [],
   );
   for (const [key, entry] of Object.entries(known)) {
-    const { container, parts } = entry;
+    const { container, parts = entry.about?.guests } = entry;
     if (sentOf(entry) === undefined || Object.hasOwn(ledger, key)) continue;
     // Another obstacle has taken this one's place, and may only hide it.
     if (kindOf(key) === 'ahead' && parts?.every((part) => raised.includes(part)) === true) continue;
-    if (container === null ? key === 'sight' && down.length > 0 : unsettled.has(container)) {
+    // The alarm about a node stands for the guests in its title, or for all.
+    const guests = entry.about?.guests ?? [];
+    const isAwaited = (name: string): boolean => guests.length === 0 || guests.includes(name);
+    if (container === null ? key === 'sight' && down.some(isAwaited) : unsettled.has(container)) {
       ledger[key] = { ...entry, dormant: true };
       continue;
     }
@@ -90,6 +93,7 @@ function reconcileOpenAlert(
     reminderMs,
     isHarmless = reminderMs !== undefined,
     about: _about,
+    beganAt = now,
     ...alert
   } = given;
   const { replacesDown, action, follows, joins, ...stored } = { ...alert, ...wordedAlert(given) };
@@ -124,8 +128,8 @@ function reconcileOpenAlert(
     ...(toldAt === null
       ? { follows, joins }
       : {
-          title: `${content.title} (for ${formatSince(since, now)})`,
-          about: content.about && { ...content.about, since },
+          title: `${content.title} (for ${formatSince(Math.min(since, beganAt), now)})`,
+          about: content.about && { ...content.about, since: Math.min(since, beganAt) },
         }),
     claims: claimsOf({ ...stored, key }, isUnknown === true ? 'unknown' : 'present'),
   });

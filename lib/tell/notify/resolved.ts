@@ -1,5 +1,6 @@
 /** Decides what is true once an alert has ended. It goes by the alert's key, which is the same in all versions. Pure. */
 
+import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
 import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../model/conditions.ts';
 import { sentOf, type Need } from '../../model/state/need.ts';
 import { listed } from '../../util/text.ts';
@@ -16,6 +17,8 @@ export interface Present {
   readonly movedAt: ReadonlyMap<string, number>;
   /** A node has just returned from a failover, which was reported. */
   readonly hasNodeReturned: boolean;
+  /** The node that has just returned, as `cluster/node`. */
+  readonly returnedNode?: string | undefined;
   readonly hasOfflineNode?: boolean | undefined;
   /** The other instance of a mutual pair may have warnings that this one does not know. */
   readonly hasPeer?: boolean | undefined;
@@ -56,7 +59,7 @@ export function resolutionOf(
   };
 }
 
-function endingOf({ kind, name }: Condition, need: Need, present: Present): Ending | null {
+function endingOf({ kind, name, key }: Condition, need: Need, present: Present): Ending | null {
   const { up, movedAt } = present;
   // An alert also ends when its guest is stopped manually, or its guest or node is removed from the inventory.
   const isUp = up.has(name);
@@ -64,7 +67,7 @@ function endingOf({ kind, name }: Condition, need: Need, present: Present): Endi
     const hasMoved = (movedAt.get(name) ?? 0) > (sentOf(need)?.at ?? 0);
     const bundling = hasMoved ? ({ follows: 'failover' } as const) : ({ joins: 'recovery' } as const);
     if (!isUp) return {};
-    return need.isAboutCopies === true
+    return need.isAboutCopies === true || need.about?.kind === 'unprotected'
       ? bundling
       : { about: { kind: 'up' }, text: 'The checks pass.', ...bundling };
   };
@@ -79,11 +82,13 @@ function endingOf({ kind, name }: Condition, need: Need, present: Present): Endi
     // The alert also ends when the node fails, or all watchdogs are disarmed.
     unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),
     split: () => ({ next: 'check the changes that were made during the split' }),
-    // Several obstacles may have the same title.
-    ahead: () => ({
-      text: `${hasOpen(present, 'ahead') ? 'one cause is gone' : 'no longer applies'}: ${need.title}`,
-      joins: 'return',
-    }),
+    ahead: () => {
+      if (isAboutMissingNode(key) && present.returnedNode !== undefined)
+        return nodeIsBack(present.returnedNode);
+      // Obstacles share a title, and differ in the reason before their step. A finding's title is its reason.
+      const reason = need.next === undefined ? need.title : need.text;
+      return { about: { guests: need.about?.guests }, text: `no longer applies: ${reason}`, joins: 'return' };
+    },
     sight: () => monitoringResumed(need, present),
   };
   const ending = endings[kind];
@@ -97,10 +102,7 @@ function nodeIsBack(place: string): Ending {
 function monitoringResumed(need: Need, present: Present): Ending {
   const { up, movedAt, hasNodeReturned, hasOfflineNode = false } = present;
   const { at: toldAt = 0, parts = [] } = sentOf(need) ?? {};
-  const monitoring = {
-    about: { state: 'ended' },
-    text: 'to see whether all guests are protected, run `proxwarden audit`',
-  } as const;
+  const monitoring = { about: { state: 'ended' } } as const;
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
   if ((hasOfflineNode || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
     return { ...monitoring, follows: 'failover' };

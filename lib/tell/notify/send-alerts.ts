@@ -206,6 +206,8 @@ function presentOf(
   const recovering = decisions.flatMap(({ container }) =>
     state.containers[container]?.down === true ? [container] : [],
   );
+  const [returnedNode] =
+    Object.entries(state.returned ?? {}).findLast(([, { at }]) => Math.abs(now - at) < RETURN_MS) ?? [];
   return {
     down,
     unsettled: new Set([...down, ...recovering]),
@@ -221,9 +223,9 @@ function presentOf(
     hasOfflineNode: Object.values(observation.clusters).some(({ nodes }) =>
       nodes.some(({ online }) => !online),
     ),
+    returnedNode,
     hasNodeReturned:
-      records.some(([, { lastFailoverAt }]) => lastFailoverAt !== null) &&
-      Object.values(state.returned ?? {}).some(({ at }) => Math.abs(now - at) < RETURN_MS),
+      returnedNode !== undefined && records.some(([, { lastFailoverAt }]) => lastFailoverAt !== null),
   };
 }
 

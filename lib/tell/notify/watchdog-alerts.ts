@@ -25,6 +25,7 @@ import type { NodeView } from '../../model/cluster/observation.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { advice, nextStep } from '../../model/remedy.ts';
+import { listed } from '../../util/text.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, WEEK_MS } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
@@ -59,7 +60,8 @@ export function watchdogAlerts(
   });
 }
 
-function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null {
+function disarmedAlert({ state, view }: Input): Alert | null {
+  const { cluster, lrms } = view;
   const key = `disarmed ${cluster}` as const;
   // The network work itself hides the cluster, which must not read as "armed again".
   if (lrms === null ? !Object.hasOwn(state.needs, key) : lrms.disarm === undefined) return null;
@@ -73,11 +75,13 @@ function disarmedAlert({ state, view: { cluster, lrms } }: Input): Alert | null 
     // A command in an alert is one to run now.
     next: canArm
       ? rearmingAdvice(state, cluster)
-      : 'bring the missing node or QDevice back; another alert then has the command to arm them',
+      : `${returnAdvice(view)}; another alert then has the command to arm the watchdogs`,
     // The return of the vote is news.
     parts: canArm ? ['spare vote'] : [],
-    delayMs: UNARMED_MS,
+    // Whoever has disarmed them for the missing vote knows that it is missing.
+    delayMs: canArm ? UNARMED_MS : DAY_MS,
     reminderMs: canArm ? 6 * HOUR_MS : WEEK_MS,
+    joins: 'return',
   };
 }
 
@@ -102,9 +106,14 @@ function spareVoteAlert(
     text: `${cluster} has no spare vote: ${noSpareVoteWarning(state.neededVoters?.[cluster] ?? [])}`,
     ...(isEarly || !view.quorate
       ? { delayMs: Infinity }
-      : { delayMs, ...nextStep(advice`bring the missing node or QDevice back, or ${disarm}`) }),
+      : { delayMs, ...nextStep(advice`${returnAdvice(view)}. If you cannot, ${disarm}`) }),
     reminderMs: WEEK_MS,
   };
+}
+
+function returnAdvice({ nodes }: Input['view']): string {
+  const offline = nodes.flatMap(({ name, online }) => (online ? [] : name));
+  return `bring ${offline.length === 0 ? 'the QDevice' : listed(offline)} back online`;
 }
 
 function slowPollsAlert({ state, view: { cluster } }: Input): Alert | null {
@@ -152,7 +161,7 @@ function nodeAlert(input: Input, { name: node, online, isIsolated }: NodeView): 
     ? {
         ...reset,
         text: 'the node has booted, but its corosync link is down',
-        next: `repair the corosync link of ${node}. Do not lower the expected votes on ${node}, because it would start its old guests`,
+        next: `check the network cable and the corosync link of ${node}. Do not lower the expected votes on ${node}, because it would start its old guests`,
       }
     : null;
 }

@@ -72,22 +72,19 @@ export function reasonsOf({ all, subject }: Group): string[] {
   );
 }
 
-/** The next steps. `failover` and `failback` take several names, so the guests share one command. */
+/** The next steps. `failover`, `failback` and `cleanup` take several names, so the guests share one command. */
 export function nextSteps(all: readonly GuestMessage[]): string[] {
   const names = new Map<string, Set<string>>();
   for (const { container, next } of all) {
     if (next === undefined) continue;
     const common = next.replaceAll(
-      /(`proxwarden fail(?:over|back) )([^ `]+)/g,
+      /(`proxwarden (?:failover|failback|cleanup) )([^ `]+)/g,
       (whole, command: string, name: string) => (name === container ? `${command}…` : whole),
     );
     names.set(common, (names.get(common) ?? new Set()).add(container ?? ''));
   }
   return [...names].map(([next, those]) =>
-    next.replaceAll(
-      /(`proxwarden fail(?:over|back) )…/g,
-      (_, command: string) => `${command}${[...those].join(' ')}`,
-    ),
+    next.replaceAll(/(`proxwarden \w+ )…/g, (_, command: string) => `${command}${[...those].join(' ')}`),
   );
 }
 

@@ -5,11 +5,13 @@ import { conditionOf, kindOf } from '../../model/conditions.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Claim, Item } from '../../model/items.ts';
 import type { Remedy } from '../../model/remedy.ts';
+import type { Need } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
 import { errorStateReason } from '../notify/alerts.ts';
 import { failedRunKey } from '../notify/failed-run-alert.ts';
 import { claimsOf, itemsOf } from '../notify/items.ts';
+import { worded } from '../notify/notices.ts';
 import {
   groupDetails,
   groupHeadline,
@@ -95,10 +97,16 @@ export function requiredActions(
 
 /** The titles of the sent alerts that are known to still require action. */
 export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
-  const sent = Object.entries(state.needs).filter(
-    ([key, { toldAt, dormant, isUnknown }]) =>
-      toldAt !== null && dormant !== true && (isUnknown !== true || kindOf(key) !== 'ahead'),
-  );
+  const sent = Object.entries(state.needs)
+    .filter(
+      ([key, { toldAt, dormant, isUnknown, about }]) =>
+        toldAt !== null &&
+        dormant !== true &&
+        (isUnknown !== true || kindOf(key) !== 'ahead') &&
+        // The operator has answered the alert about a node whose guests are being recovered.
+        !(kindOf(key) === 'sight' && about?.guests?.some((name) => busy.has(name)) === true),
+    )
+    .map(([key, need]) => [key, { ...need, title: sentTitle(key, need) }] as const);
   const elsewhere = sent.flatMap(([key, { title, next }]) =>
     conditionOf(key)?.inStatus === 'own-line' && next !== undefined && !hasBeenLifted(state, key)
       ? [title]
@@ -106,6 +114,11 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
   );
   const atTop = groupMessages(requiredActions({ ...state, needs: Object.fromEntries(sent) }, busy));
   return [...atTop.map(groupHeadline), ...elsewhere];
+}
+
+/** The title that the operator has seen, unless the stored one is more exact. */
+function sentTitle(key: string, { container, about, title }: Need): string {
+  return about === undefined || kindOf(key) === 'ahead' ? title : worded(container, about).title;
 }
 
 /** The alert of a pause or a maintenance stays until the next run. */

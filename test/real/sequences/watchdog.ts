@@ -30,7 +30,7 @@ export const reboot = new Sequence('watchdog-reboot', OPTIONS, async (t) => {
     await untilDown(t, web);
     await web.expect({ node: home, vmid: web.vmid }, PATIENT);
     await untilArmed(t);
-    assert.doesNotMatch(received(), /being failed over|failing \w+ over now|was reset/);
+    assert.doesNotMatch(received(), /being failed over|failing \w+ over now|restarted unexpectedly/);
   });
 });
 

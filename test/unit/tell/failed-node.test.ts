@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decisionEntry, stopAt, waitGate } from '../../../lib/decide/gate.ts';
+import { decisionEntry, stopAt, until, waitGate } from '../../../lib/decide/gate.ts';
 import { Operation } from '../../../lib/model/operation.ts';
 import { alertsOf } from '../../../lib/tell/notify/alerts.ts';
 import { atDelivery } from '../../../lib/tell/notify/at-delivery.ts';
@@ -86,5 +86,34 @@ test('with automatic failover, the alarm says what happens next, and when', () =
   assert.match(textWith({ decisions }), /^→ Run `proxwarden status`/);
   const [key, signature] = decisionEntry(waiting);
   state.told[key] = signature;
-  assert.match(textWith({ decisions }), /^Nothing to do\.\n.*automatically[^]*expires in 40 s/);
+  assert.match(
+    textWith({ decisions }),
+    /^Nothing to do\.\nUnless pve1 returns.*after the wait[^]*expires in 40 s/,
+  );
+
+  decisions.set(
+    'dns',
+    stopAt(w.decides(), 'wait', until(now + 120_000, waitGate('proof', 'evidence', 'wait'))),
+  );
+  assert.match(textWith({ decisions }), /ProxWarden fails dns over at about \d\d:02\.\nDetails: silent$/);
+});
+
+test('a command that accepts an old backup comes with its data loss', () => {
+  const { text } = sent(
+    outage().but(({ observation }) => {
+      for (const backup of observation.backups) backup.at -= 72 * 3_600_000;
+    }),
+  );
+  assert.match(text, /--accept-data-loss.*\nA failover loses the changes of the last 3 d/);
+});
+
+test('a reminder counts from the start of the outage', () => {
+  const w = outage();
+  Object.assign(w.state.containers['dns'] ?? assert.fail('no record'), {
+    down: true,
+    lastHealthyAt: w.now - 7_200_000,
+  });
+  sent(w);
+  w.now += 4 * 3_600_000;
+  assert.match(sent(w).text, /Open for 6 h/);
 });

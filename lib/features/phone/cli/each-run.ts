@@ -167,9 +167,13 @@ function announcePresses(session: Session, presses: ReturnType<typeof consumeRep
     announce(session, offer, { title: 'request not accepted', text, asksAgain: false });
   }
   for (const request of presses.accepted.filter(({ choice }) => choice.kind !== 'review')) {
-    const label = labelOf(request.choice, parseNodeKey(request.place).node);
+    const { node } = parseNodeKey(request.place);
+    const label = labelOf(request.choice, node);
     const text = `"${label}" was pressed on ${request.target}. ProxWarden checks all preconditions again, and then acts.`;
-    announce(session, request, { title: 'request accepted', text, asksAgain: false });
+    const { choice } = request;
+    const isUnplugged = choice.kind === 'failover' && choice.basis === 'unplugged';
+    const next = `wait for the result${isUnplugged ? `, and leave ${node} unplugged until then` : ''}`;
+    announce(session, request, { title: 'request accepted', text, next, asksAgain: false });
   }
 }
 

@@ -54,7 +54,7 @@ export function isAbandoned({ runtime }: Session, { lease }: PhoneRequest): bool
 export function announce(
   { notifier, reporter, runtime }: Session,
   request: Offer,
-  content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies'> & { readonly asksAgain: boolean },
+  content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies' | 'joins'> & { readonly asksAgain: boolean },
 ): void {
   const notice = announcement(request, { ...content, at: runtime.clock.now() });
   reporter.report({ kind: 'note', level: 'warn', container: null, text: `${notice.title}. ${notice.text}` });
@@ -102,13 +102,15 @@ export async function carryOutRequest(
       since: request.acceptedAt,
     };
     // A guest in the error state has its own alert, and no button helps it.
+    const hasResponded = request.outage !== outageOf(state, request.place);
     const asksAgain =
-      request.outage === outageOf(state, request.place) &&
+      !hasResponded &&
       guestsAffectedBy(session, request.place).some(({ name }) => state.containers[name]?.error == null);
     announce(session, request, {
       title: 'request not completed',
       text: `${error.message}.`,
       ...nextStep(hintOf(error) ?? failOverIfFailed(loss) ?? 'run `proxwarden status`'),
+      ...(hasResponded ? { joins: 'return' } : {}),
       asksAgain,
     });
     end();

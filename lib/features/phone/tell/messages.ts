@@ -163,7 +163,9 @@ function guestLine({ inventory, state, now }: Situation, decision: Decision, tim
 /** A message for all targets. With `asksAgain`, it has a new Review button wherever buttons are enabled. */
 export function announcement(
   { place, offeredAt }: Pick<Offer, 'place' | 'offeredAt'>,
-  content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies' | 'at'> & { readonly asksAgain: boolean },
+  content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies' | 'joins' | 'at'> & {
+    readonly asksAgain: boolean;
+  },
 ): Notice {
   const { asksAgain, title, ...rest } = content;
   return {

@@ -49,7 +49,7 @@ test('each alert of release 1eb28490 is resolved at normal priority with what is
       'Resolved: db is out of maintenance',
       'Resolved: node pve2 is out of maintenance',
       'Resolved: node pve3 is out of maintenance mode',
-      'Resolved: the daily check passes',
+      'Resolved: the risk to your guests is gone',
       'Resolved: the inventory is valid',
     ],
   );
@@ -101,5 +101,5 @@ test('in a mutual pair, the end of a daily warning is no all-clear', () => {
     unsettled: new Set(),
     hasPeer: true,
   });
-  assert.equal(notices[0]?.title, 'the daily check finds fewer problems');
+  assert.equal(notices[0]?.title, 'one risk to your guests is gone');
 });

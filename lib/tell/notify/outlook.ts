@@ -1,0 +1,60 @@
+/** Adds to a notice what ProxWarden is doing about an outage, and which guests are still on their way. Pure. */
+
+import { decisionEntry, isQueued, stoppingGate } from '../../decide/gate.ts';
+import { expectedArrivals } from '../../decide/times/forecast.ts';
+import type { About } from '../../model/about.ts';
+import type { Decision } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import { getOwn } from '../../util/lists.ts';
+import type { Progress } from './bundling.ts';
+import type { Kind } from './catalogue.ts';
+import type { Notice } from './notices.ts';
+
+const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'moved', 'failed-back']);
+
+export function withOutlook(notice: Notice, { state, running, decisions }: Progress): Notice {
+  const { about, container, topic } = notice;
+  if (about === undefined) return notice;
+  const adding = (facts: Partial<About>): Notice => ({ ...notice, about: { ...about, ...facts } });
+  const arrivals = expectedArrivals(running, state);
+  if (ARRIVED.has(about.kind) && arrivals.size > 0)
+    return adding({ pending: [...arrivals.keys()], dueAt: Math.max(...arrivals.values()) });
+  if (topic !== 'down' && about.kind !== 'failover-started') return notice;
+  // The announcement of a long recovery names all of its guests.
+  if (container === null)
+    return about.guests?.some((name) => arrivals.has(name)) === true ? notice : adding({ state: 'past' });
+  const decision = topic === 'down' ? decisions?.get(container) : undefined;
+  const name = decision?.verdict[INTERNAL]?.offlineNode;
+  const op = running.find((each) => each.container === container);
+  if (op?.kind === 'failover' || arrivals.has(container))
+    return adding({ name, recovery: 'failover', dueAt: arrivals.get(container) });
+  if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
+  if (topic !== 'down') return notice;
+  if (decision?.kind !== 'wait' || !isStored(decision, state))
+    return { ...notice, ...earlierStep(notice, state) };
+  if (isQueued(decision)) return adding({ name, recovery: 'failover' });
+  const wait = stoppingGate(decision);
+  // Only a guest that ProxWarden may recover passes the gate `auto`.
+  if (wait === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)) return notice;
+  const dueAt = Math.max(
+    ...decision.gates.flatMap((gate) => (gate.ok ? [] : (gate[INTERNAL]?.dueAt ?? Infinity))),
+  );
+  return dueAt === Infinity
+    ? { ...adding({ name, recovery: 'wait' }), text: `${wait.evidence}; ${notice.text}` }
+    : adding({ name, recovery: 'wait', dueAt });
+}
+
+/** The stored decision may be a later one, of another host. */
+function isStored(decision: Decision, { told }: Progress['state']): boolean {
+  const [key, signature] = decisionEntry(decision);
+  return told[key] === signature;
+}
+
+/** A guest can require action before it has failed often enough to count as down. */
+function earlierStep(
+  { container, at }: Notice,
+  { needs }: Progress['state'],
+): Pick<Notice, 'next' | 'remedies'> {
+  const { next, remedies, dormant, toldAt } = getOwn(needs, `container ${container}`) ?? {};
+  return next !== undefined && dormant !== true && (toldAt ?? Infinity) < at ? { next, remedies } : {};
+}

@@ -1,0 +1,135 @@
+/** An event with several guests or steps reaches the phone as one message. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Event } from '../../../lib/model/events.ts';
+import { INTERNAL } from '../../../lib/model/internal.ts';
+import type { NotifyTarget } from '../../../lib/model/inventory/notify.ts';
+import { Operation } from '../../../lib/model/operation.ts';
+import { alertsOf } from '../../../lib/tell/notify/alerts.ts';
+import { bundle, isEventOpen, type Progress } from '../../../lib/tell/notify/bundling.ts';
+import { composeMessage } from '../../../lib/tell/notify/compose.ts';
+import { noticeOf, type Notice } from '../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
+import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
+import { draftOperation, elsewhere } from '../../integration/state/fixtures.ts';
+import { dueWorld, world } from '../decide/world.ts';
+
+const PHONE: NotifyTarget = {
+  name: 'phone',
+  topics: ['down', 'up', 'failover', 'returned', 'needs-person'],
+  via: { kind: 'ntfy', url: { kind: 'url', url: 'http://notify.invalid/' } },
+};
+const { now: NOW } = world();
+
+const notice = (event: Event, at = NOW): Notice => noticeOf(event, at) ?? assert.fail('no notice');
+const ended = (container: string, more: Partial<Extract<Event, { kind: 'operation-ended' }>>): Notice =>
+  notice({
+    kind: 'operation-ended',
+    operation: container,
+    of: 'failover',
+    container,
+    status: 'done',
+    text: 'done',
+    node: 'pve1',
+    ...more,
+  });
+
+/** The lines that the phone gets now; none: the notices wait, or are dropped. */
+function sent(notices: readonly Notice[], progress: Progress): string[] {
+  const { send } = bundle(
+    PHONE,
+    notices.map((each) => ({ notice: each })),
+    (each) => isEventOpen(each, progress),
+  );
+  if (send.length === 0) return [];
+  const { title, text } = composeMessage(
+    send.map((entry) => entry.notice),
+    progress.now,
+  );
+  return [title, ...text.split('\n')];
+}
+
+const failover = Operation.parse({
+  ...draftOperation('op-1', 'cloud', NOW),
+  lease: { ...elsewhere, heartbeatAt: NOW },
+});
+
+for (const [what, failback, isPlanned, title] of [
+  ['a failback', true, true, 'dns and web are back on pve1'],
+  ['a planned move', undefined, true, 'dns and web have moved to pve1'],
+  ['a recovery', undefined, false, 'dns and web are up again, on pve1'],
+] as const)
+  test(`${what} is reported ${isPlanned ? 'when its last guest has arrived' : 'while guests are still down'}`, () => {
+    const ending = { statusLabel: 'done', hasWarning: false, isPlanned };
+    const arrived = ['dns', 'web'].map((name) => ended(name, { failback, [INTERNAL]: ending }));
+    const progress = { state: world().state, now: NOW + HOUR_MS };
+    assert.equal(sent(arrived, { ...progress, running: [failover] })[0], isPlanned ? undefined : title);
+    assert.equal(sent(arrived, { ...progress, running: [] })[0], title);
+  });
+
+test('what is left after a failback is its step, with one command for all guests', () => {
+  const arrived = ['dns', 'web'].map((name) => {
+    const followUp = `later, run \`proxwarden cleanup ${name} --now\``;
+    const ending = { statusLabel: 'done', hasWarning: false, followUp };
+    return ended(name, { failback: true, text: `it runs; ${followUp}`, [INTERNAL]: ending });
+  });
+  assert.deepEqual(sent(arrived, { state: world().state, running: [], now: NOW }).slice(1), [
+    '→ Later, run `proxwarden cleanup dns web --now`.',
+    'Details: it runs',
+  ]);
+});
+
+test('a failover that the return of its node has cancelled is reported with the recovery of the guest', () => {
+  const { state } = dueWorld();
+  const cancelled = ended('dns', { status: 'cancelled', since: NOW, next: 'run `proxwarden failover dns`' });
+  const progress = { state, running: [], now: NOW + MINUTE_MS };
+  Object.assign(state.containers['dns'] ?? assert.fail('no record'), { down: true });
+  state.lastSeenOnline['home/pve1'] = NOW - HOUR_MS;
+  assert.equal(sent([cancelled], progress)[1], '→ Run `proxwarden failover dns`.');
+  state.lastSeenOnline['home/pve1'] = NOW;
+  assert.deepEqual(sent([cancelled], progress), []);
+  assert.equal(
+    sent([cancelled], { ...progress, now: NOW + 5 * MINUTE_MS })[1],
+    '→ Run `proxwarden failover dns`.',
+  );
+
+  Object.assign(state.containers['dns'] ?? assert.fail('no record'), { down: false });
+  const up = notice(
+    { kind: 'availability', container: 'dns', down: false, reason: '', since: NOW, lastedMs: 1000 },
+    progress.now,
+  );
+  assert.deepEqual(sent([cancelled, up], progress).slice(0, 2), [
+    'Resolved: dns is up (+1)',
+    'Nothing to do.',
+  ]);
+});
+
+test('a change of a guest is notified, and the removal of a leftover of ProxWarden is not', () => {
+  const titles = [false, true].map((isTidying) => {
+    const change = notice({ kind: 'reconciled', container: 'dns', text: 'it', [INTERNAL]: { isTidying } });
+    return sent([change], { state: world().state, running: [], now: NOW })[0];
+  });
+  assert.deepEqual(titles, ['ProxWarden has made a change for dns', undefined]);
+});
+
+test('the warning about a missing node waits for the recovery, comes once, and ends with the return of the node', () => {
+  const w = world();
+  const { observation, state, inventory } = w;
+  const poll = (guests: string[], running: Operation[], returnedNode?: string): string[] => {
+    state.ahead = {
+      at: NOW,
+      found: [{ key: 'quorum', title: 'pve1 is down', text: 'no quorum → fix it', guests }],
+    };
+    const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
+    const fold = { now: NOW, repeatMs: null, unsettled: new Set<string>(), returnedNode };
+    const { ledger, notices } = reconcileAlerts(state.needs, alertsOf(result, inventory, NOW, running), fold);
+    state.needs = ledger;
+    return notices.map((each) => composeMessage([each], NOW).title);
+  };
+  assert.deepEqual(poll(['dns'], [failover]), []);
+  assert.deepEqual(poll(['dns'], []), ['the protection of dns is at risk']);
+  assert.deepEqual(poll(['dns', 'cloud'], []), []);
+  state.returned = { 'home/pve1': { at: NOW } };
+  assert.deepEqual(poll(['dns', 'cloud'], [], 'home/pve1'), ['pve1 is back online']);
+});
