@@ -50,7 +50,7 @@ export interface DecidedPoll extends Poll {
 export interface RunResult extends Pick<DecidedPoll, 'observation' | 'decisions' | 'findings'> {
   readonly state: State;
   /** The guests that an operation kept from being examined; absent: none. */
-  readonly busy?: DecidedPoll['busy'];
+  readonly busy?: ReadonlyMap<string, string>;
   readonly outcomes: RunOperations['outcomes'];
   readonly problems: readonly PollProblem[];
 }
