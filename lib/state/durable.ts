@@ -8,9 +8,9 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
-import { CLUSTER_FS, settleReplacements, NO_QUORUM_HINT } from '../util/cluster-files.ts';
+import { CLUSTER_FS, isOnClusterFs, settleReplacements, NO_QUORUM_HINT } from '../util/cluster-files.ts';
 import { syncDirectory } from '../util/directory.ts';
-import { errnoOf, ReadOnlyStateError, StateError } from '../util/errors.ts';
+import { errnoOf, ReadOnlyStateError, StateError, trySyscall } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
@@ -192,6 +192,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
   readonly #file: JsonFile<T>;
   /** The content that was read or written last. A run reads a file many times, and validates it only if it differs. */
   #seen: Validated<T> | null = null;
+  #wasMissing = false;
 
   constructor(path: string, file: JsonFile<T>) {
     this.path = path;
@@ -211,7 +212,10 @@ export class DurableJson<T> implements SyncAdapter<T> {
   }
 
   #content(): Validated<T> | null {
+    // Some files never exist, and a failed open costs several times as much as this check.
+    if (this.#wasMissing && isMissing(this.path)) return null;
     const bytes = readBytes(this.path);
+    this.#wasMissing = bytes === null;
     if (bytes === null) return null;
     if (this.#seen?.bytes.equals(bytes) !== true) {
       const data = this.#parse(this.#file.packed === true ? this.#unpacked(bytes) : bytes);
@@ -289,6 +293,14 @@ export class DurableJson<T> implements SyncAdapter<T> {
       { cause },
     );
   }
+}
+
+/** False if it is unknown. On pmxcfs a file also seems to be missing while it is replaced. */
+function isMissing(path: string): boolean {
+  return (
+    !isOnClusterFs(path) &&
+    trySyscall(() => lstatSync(path, { throwIfNoEntry: false }) === undefined) === true
+  );
 }
 
 function versionOf(parsed: unknown): number | null {

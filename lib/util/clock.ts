@@ -1,12 +1,20 @@
 import { onAbort } from './abort.ts';
 import { formatDuration } from './units.ts';
 
+/** The part of an AbortSignal that a sleep uses. */
+export interface SleepSignal {
+  readonly aborted: boolean;
+  readonly reason: unknown;
+  addEventListener(type: 'abort', listener: () => void, options?: { once: true }): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+}
+
 /** Time is injected everywhere, so that scenarios can run on a virtual clock. All times are milliseconds. */
 export interface Clock {
   /** Milliseconds since the epoch. */
   now(): number;
   /** Resolves after `ms`; rejects with the signal's reason as soon as `signal` aborts. */
-  sleep(ms: number, signal?: AbortSignal): Promise<void>;
+  sleep(ms: number, signal?: SleepSignal): Promise<void>;
 }
 
 /** The machine's own clock. */
@@ -42,23 +50,66 @@ export class DeadlineError extends Error {
  */
 const STALL_THRESHOLD_MS = 500;
 
-/**
- * The reason for cancelling a deadline's timer. It is shared, since abort() without a reason creates an exception each
- * time.
- */
+/** It is shared, since an error records a stack trace. */
 const TIMER_CANCELLED = new Error('timer cancelled');
 
+/** Cancels one sleep at a time. Each request needs a timer, and Node.js 20 is slow to create an AbortController. */
+class TimerSignal implements SleepSignal {
+  readonly reason = TIMER_CANCELLED;
+  aborted = false;
+  #listener: (() => void) | null = null;
+
+  addEventListener(_type: 'abort', listener: () => void): void {
+    this.#listener = listener;
+  }
+
+  removeEventListener(): void {
+    this.#listener = null;
+  }
+
+  abort(): void {
+    this.aborted = true;
+    this.#listener?.();
+  }
+}
+
 /** The reason a signal was aborted with, as an Error. */
-export function abortReason(signal: AbortSignal | undefined): Error {
+export function abortReason(signal: SleepSignal | undefined): Error {
   const reason: unknown = signal?.reason;
   return reason instanceof Error ? reason : new Error('aborted');
 }
 
 /**
- * Runs `work` with a signal that aborts after `ms` on `clock`, or when the outer `signal` does. A stalled process can't
- * read responses, so `work` gets that time back afterwards, at most `ms` more. Rejects with DeadlineError when the time
- * is up, even if `work` ignores its signal.
+ * Calls `giveUp` with a DeadlineError after `ms` on `clock`, and with the reason of `signal` when that aborts. A stalled
+ * process can't read responses, so it gets that time back afterwards, at most `ms` more. Call the returned function once,
+ * when the work has ended.
  */
+export function onDeadline(
+  clock: Clock,
+  ms: number,
+  signal: AbortSignal | undefined,
+  giveUp: (reason: Error) => void,
+): () => void {
+  const timer = new TimerSignal();
+  const removeListener =
+    signal === undefined ? undefined : onAbort(signal, () => giveUp(abortReason(signal)));
+  const waitForDeadline = async (): Promise<void> => {
+    const due = clock.now() + ms;
+    await clock.sleep(ms, timer);
+    const lateMs = clock.now() - due;
+    if (lateMs > STALL_THRESHOLD_MS) await clock.sleep(Math.min(lateMs, ms), timer);
+  };
+  waitForDeadline().then(
+    () => giveUp(new DeadlineError(ms)),
+    () => undefined,
+  );
+  return () => {
+    timer.abort();
+    removeListener?.();
+  };
+}
+
+/** Runs `work` with a signal that aborts as `onDeadline` describes. Rejects then, even if `work` ignores its signal. */
 export async function withDeadline<T>(
   clock: Clock,
   ms: number,
@@ -66,32 +117,19 @@ export async function withDeadline<T>(
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const controller = new AbortController();
-  const timer = new AbortController();
-  let giveUp = (_reason: Error): void => undefined;
-  const abortPromise = new Promise<never>((_, reject) => {
-    giveUp = (reason) => {
-      // Rejects first, since the error that `work` throws on abort is less informative.
-      reject(reason);
-      controller.abort(reason);
-    };
+  let reject = (_reason: Error): void => undefined;
+  const abortPromise = new Promise<never>((_, rejectPromise) => {
+    reject = rejectPromise;
   });
   abortPromise.catch(() => undefined);
-  const removeListener =
-    signal === undefined ? undefined : onAbort(signal, () => giveUp(abortReason(signal)));
-  const waitForDeadline = async (): Promise<void> => {
-    const due = clock.now() + ms;
-    await clock.sleep(ms, timer.signal);
-    const lateMs = clock.now() - due;
-    if (lateMs > STALL_THRESHOLD_MS) await clock.sleep(Math.min(lateMs, ms), timer.signal);
-  };
-  waitForDeadline().then(
-    () => giveUp(new DeadlineError(ms)),
-    () => undefined,
-  );
+  const end = onDeadline(clock, ms, signal, (reason) => {
+    // Rejects first, since the error that `work` throws on abort is less informative.
+    reject(reason);
+    controller.abort(reason);
+  });
   try {
     return await Promise.race([work(controller.signal), abortPromise]);
   } finally {
-    timer.abort(TIMER_CANCELLED);
-    removeListener?.();
+    end();
   }
 }

@@ -50,8 +50,23 @@ const ROUTES: readonly (Route & { method: string; segments: readonly string[] })
   return { ...route, method, segments: path.split('/').filter((part) => part !== '') };
 });
 
+interface Match {
+  readonly route: Route;
+  readonly fromPath: ReadonlyMap<string, string>;
+}
+
+/** Most requests repeat an earlier one. */
+const matches = new Map<string, Match | null>();
+
 /** Returns the route of a request and the values in its path, or null if the lab has none. */
-function matchRoute(method: string, path: string): { route: Route; fromPath: Map<string, string> } | null {
+function matchRoute(method: string, path: string): Match | null {
+  const key = `${method} ${path}`;
+  if (matches.size > 1000) matches.clear();
+  if (!matches.has(key)) matches.set(key, findRoute(method, path));
+  return matches.get(key) ?? null;
+}
+
+function findRoute(method: string, path: string): Match | null {
   const parts = path.split('/').filter((part) => part !== '');
   for (const route of ROUTES) {
     if (route.method !== method) continue;

@@ -3,24 +3,24 @@
  * every failure as not-sent, refused or unknown, and never retries.
  */
 
-import { request, type Dispatcher } from 'undici';
+import type { Dispatcher } from 'undici';
 import type * as z from 'zod';
 import { clusterSuffix } from '../../model/fragments.ts';
 import type { Tls } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
+import { abortReason, DeadlineError, onDeadline } from '../../util/clock.ts';
 import { ProxwardenError, PveError } from '../../util/errors.ts';
-import { MAX_RESPONSE_MIB, readBody } from '../../util/read-body.ts';
+import { MAX_RESPONSE_MIB } from '../../util/read-body.ts';
 import { redact } from '../../util/redact.ts';
 import { foreignText } from '../../util/text.ts';
 import { beginTrace } from '../../util/trace.ts';
 import { formatDuration } from '../../util/units.ts';
-import { waitingFor } from '../../util/waits.ts';
+import { beginWait } from '../../util/waits.ts';
 import { readReply } from '../replies/reply.ts';
-import { Envelope, ErrorBody } from '../replies/schemas.ts';
+import { ErrorBody } from '../replies/schemas.ts';
+import { Exchange, type RawResponse } from './exchange.ts';
 import { describeNetworkError, neverConnected, RequestError } from './failure.ts';
 import { explainResponse } from './messages.ts';
-import { onRequestStartHook } from './request-start.ts';
 
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
@@ -72,16 +72,6 @@ export interface Transport {
   readonly close: () => Promise<void>;
 }
 
-interface RawResponse {
-  readonly status: number;
-  readonly reason: string;
-  readonly contentType: string;
-  /** Empty, unless the server compressed the response although that was not requested. */
-  readonly encoding: string;
-  /** null: it was larger than the limit. */
-  readonly body: string | null;
-}
-
 export function createTransport(options: TransportOptions): Transport {
   const { cluster, who, tls, runtime } = options;
   const dispatchers = new Map<string, Promise<Dispatcher>>();
@@ -95,42 +85,6 @@ export function createTransport(options: TransportOptions): Transport {
     return made;
   }
 
-  async function exchange(
-    endpoint: string,
-    call: Call,
-    headers: Readonly<Record<string, string>>,
-    signal: AbortSignal,
-    started: () => void,
-  ): Promise<RawResponse> {
-    const dispatcher = onRequestStartHook(await dispatcherOf(endpoint), started);
-    const form = encode(call.params ?? {});
-    const inQuery = call.method === 'GET' || call.method === 'DELETE';
-    const query = inQuery && form !== '' ? `?${form}` : '';
-    const response = await request(`${new URL(endpoint).origin}/api2/json${call.path}${query}`, {
-      dispatcher,
-      method: call.method,
-      signal,
-      headers: {
-        ...headers,
-        accept: 'application/json',
-        ...(inQuery || form === '' ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
-      },
-      body: inQuery || form === '' ? null : form,
-      // The deadline is ours, on the injected clock.
-      headersTimeout: 0,
-      bodyTimeout: 0,
-    });
-    const header = (name: string): string => [response.headers[name] ?? ''].flat()[0] ?? '';
-    return {
-      status: response.statusCode,
-      // A server may echo the request in its response, which is printed.
-      reason: sanitize(response.statusText),
-      contentType: sanitize(header('content-type')),
-      encoding: sanitize(header('content-encoding')),
-      body: await readBody(response.body),
-    };
-  }
-
   async function send<T>(
     endpoint: string,
     call: Call,
@@ -138,23 +92,23 @@ export function createTransport(options: TransportOptions): Transport {
     callOptions: SendOptions = {},
   ): Promise<T> {
     const timeoutMs = callOptions.timeoutMs ?? options.timeoutMs;
-    const endTrace = beginTrace(`${call.method} ${new URL(endpoint).origin}/api2/json${call.path}`);
-    let sent = false;
+    const url = new URL(endpoint);
+    const endTrace = beginTrace(`${call.method} ${url.origin}/api2/json${call.path}`);
+    const endWait = beginWait(`${call.node ?? url.host.replace(/:8006$/, '')} to respond`);
+    const exchange = new Exchange(requestOf(url.origin, call, callOptions.headers));
+    const endDeadline = onDeadline(runtime.clock, timeoutMs, callOptions.signal, (reason) =>
+      exchange.abort(reason),
+    );
     let answer: RawResponse;
     try {
-      answer = await waitingFor(
-        `${call.node ?? new URL(endpoint).host.replace(/:8006$/, '')} to respond`,
-        withDeadline(runtime.clock, timeoutMs, callOptions.signal, (signal) =>
-          exchange(endpoint, call, callOptions.headers ?? {}, signal, () => {
-            sent = true;
-          }),
-        ),
-      );
+      exchange.send(dispatcherOf(endpoint));
+      answer = await exchange.response;
     } catch (error) {
       const trouble = describeNetworkError(error);
       endTrace(callOptions.signal?.aborted === true ? 'cancelled' : trouble.text);
       // Set-up errors already have clear messages: an unreadable CA file, a certificate other than the pinned one.
       if (error instanceof ProxwardenError && !(error instanceof PveError)) throw error;
+      const sent = exchange.mayBeSent;
       const outcome = sent && !neverConnected(error) ? 'unknown' : 'not-sent';
       if (callOptions.signal?.aborted === true) {
         const why = redact(abortReason(callOptions.signal).message);
@@ -178,6 +132,9 @@ export function createTransport(options: TransportOptions): Transport {
         hint: error instanceof PveError ? error.hint : trouble.kind === 'tls' ? TLS_HINT : undefined,
         cause: error,
       });
+    } finally {
+      endDeadline();
+      endWait();
     }
     endTrace(`${answer.status} ${answer.reason}`);
     return parseResponse(endpoint, call, schema, answer);
@@ -209,15 +166,16 @@ export function createTransport(options: TransportOptions): Transport {
       });
     if (answer.status !== 200) throw unusable(`has status ${answer.status}, which Proxmox VE never returns`);
     if (answer.body === null) throw unusable(`is larger than ${MAX_RESPONSE_MIB} MiB`);
-    if (answer.encoding !== '' && answer.encoding !== 'identity')
-      throw unusable(`is compressed (${foreignText(answer.encoding, 20)}), which was not requested`);
-    if (!/\bjson\b/i.test(answer.contentType))
+    const encoding = headerOf(answer, 'content-encoding');
+    if (encoding !== '' && encoding !== 'identity')
+      throw unusable(`is compressed (${sanitize(encoding, 20)}), which was not requested`);
+    if (!/\bjson\b/i.test(headerOf(answer, 'content-type')))
       throw unusable(`is ${describeType(answer)}, not JSON, so this is not a Proxmox VE API`);
     const parsed = parseJson(answer.body);
     if (parsed === undefined) throw unusable('is truncated or invalid JSON');
-    const envelope = Envelope.safeParse(parsed);
-    if (!envelope.success) throw unusable('has no "data" field, so this is not a Proxmox VE API');
-    const reply = readReply(schema, envelope.data.data);
+    if (typeof parsed !== 'object' || parsed === null || !('data' in parsed))
+      throw unusable('has no "data" field, so this is not a Proxmox VE API');
+    const reply = readReply(schema, parsed.data);
     if (!reply.ok) throw unusable(sanitize(`has an unexpected format — ${reply.problem}`));
     for (const row of reply.skipped)
       skipped.add(sanitize(`${call.what}: skipped an unreadable row (${row})`));
@@ -238,6 +196,34 @@ export function createTransport(options: TransportOptions): Transport {
 const TLS_HINT =
   'compare the fingerprint or CA in the inventory with `pvenode cert info` on that node; no request was sent';
 
+function requestOf(
+  origin: string,
+  call: Call,
+  credentials: SendOptions['headers'],
+): Dispatcher.DispatchOptions {
+  const form = call.params === undefined ? '' : encode(call.params);
+  const inQuery = form !== '' && (call.method === 'GET' || call.method === 'DELETE');
+  const body = inQuery || form === '' ? null : form;
+  const headers: Record<string, string> = { ...credentials, accept: 'application/json' };
+  if (body !== null) headers['content-type'] = 'application/x-www-form-urlencoded';
+  const { pathname, search } = new URL(`${origin}/api2/json${call.path}${inQuery ? `?${form}` : ''}`);
+  // The deadline is ours, on the injected clock.
+  return {
+    origin,
+    path: pathname + search,
+    method: call.method,
+    headers,
+    body,
+    headersTimeout: 0,
+    bodyTimeout: 0,
+  };
+}
+
+function headerOf({ headers }: RawResponse, name: string): string {
+  const value = headers[name];
+  return (Array.isArray(value) ? value[0] : value) ?? '';
+}
+
 /** PVE's form encoding: booleans are 1 and 0. */
 function encode(params: NonNullable<Call['params']>): string {
   const form = new URLSearchParams();
@@ -251,21 +237,22 @@ function encode(params: NonNullable<Call['params']>): string {
 /** Longer text from a server is truncated. */
 const MAX_SERVER_TEXT = 1000;
 
-/** Reduces untrusted text to one line, without secrets. */
-function sanitize(words: string): string {
-  return foreignText(redact(words), MAX_SERVER_TEXT);
+/** Reduces untrusted text to one line, without secrets: a server may echo the request in its response. */
+function sanitize(words: string, max = MAX_SERVER_TEXT): string {
+  return foreignText(redact(words), max);
 }
 
 /** The server's description of an error: the reason phrase, plus any details from the body. */
 function serverMessage({ reason, body }: RawResponse): string {
   const parsed = ErrorBody.safeParse(parseJson(body ?? ''));
-  const words = (reason === '' ? (parsed.data?.message ?? '') : reason).trim();
+  const words = (sanitize(reason) || (parsed.data?.message ?? '')).trim();
   const errors = Object.entries(parsed.data?.errors ?? {}).map(([name, text]) => `${name}: ${text.trim()}`);
   return errors.length === 0 ? words : `${words.replace(/\.$/, '')}: ${errors.join('; ')}`;
 }
 
-function describeType({ contentType, body }: RawResponse): string {
-  if (/html/i.test(contentType) || /^\s*<(!doctype|html)/i.test(body ?? '')) return 'a web page';
+function describeType(answer: RawResponse): string {
+  const contentType = sanitize(headerOf(answer, 'content-type'));
+  if (/html/i.test(contentType) || /^\s*<(!doctype|html)/i.test(answer.body ?? '')) return 'a web page';
   return contentType === '' ? 'of unknown type' : `of type ${foreignText(contentType, 60)}`;
 }
 

@@ -8,9 +8,6 @@ import { isVolid } from '../../model/cluster/volid.ts';
 import { lenient, listOf, omitted, partialListOf } from './reply.ts';
 import { flag, line, nodeName, number, seconds, storageId, taskId, text, integer } from './scalars.ts';
 
-/** Every JSON response of PVE is an object with `data`. */
-export const Envelope = z.looseObject({ data: z.unknown() }).refine((value) => 'data' in value);
-
 /** The body of an error; `errors` comes with `Parameter verification failed.` */
 export const ErrorBody = z.looseObject({
   message: lenient(text),

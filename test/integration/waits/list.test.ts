@@ -16,6 +16,7 @@ const WAITING: readonly RegExp[] = [
   /^import \{[^}]*\b(connect|Socket|createSocket|createServer|request)\b[^}]*\} from 'node:(net|tls|dgram|http|https)'/m,
   /^import \{[^}]*\b(lookup|Resolver)\b[^}]*\} from 'node:dns/m,
   /^import \{[^}]*\b(request|Client|Pool|Agent|WebSocket)\b[^}]*\} from 'undici'/m,
+  /\bonDeadline\(/,
   /from 'node:child_process'|import\('zx/,
   /import\('nodemailer'\)/,
   /from 'node:readline/,
