@@ -106,8 +106,15 @@ function bundlePreload(): Promise<unknown> {
   });
 }
 
-/** Most objects of a scenario are short-lived, so more space for them saves garbage collections. */
-const YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
+/** A test process runs the same code many times, and all cores are busy. These flags trade memory for CPU time. */
+const V8_FLAGS = [
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=256',
+  '--single-threaded-gc',
+  '--no-flush-bytecode',
+  '--no-lazy-feedback-allocation',
+];
 
 /** Runs the bundled tests; returns the exit code. */
 async function run(): Promise<number> {
@@ -122,7 +129,7 @@ async function run(): Promise<number> {
     // The process of each test file inherits this, and so do the processes that the tests start.
     NODE_OPTIONS: `--require ${JSON.stringify(preload)}`,
   };
-  const how = [...YOUNG_GENERATION, '--enable-source-maps', '--test', '--test-concurrency=4', ...flags];
+  const how = [...V8_FLAGS, '--enable-source-maps', '--test', '--test-concurrency=4', ...flags];
   return node([...how, ...entries()], env);
 }
 
