@@ -1,5 +1,6 @@
 /** The entry point. Each command is loaded only when it runs. */
 
+import '../lib/system/small-heap.ts';
 import { setMaxListeners } from 'node:events';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
