@@ -48,6 +48,8 @@ const WITH_STEPS = ['check', 'decide', 'backup', 'restore', 'failover', 'check-a
   (name) => `scripts/${name}.ts`,
 );
 const STEP_LINES = 30;
+/** The layers that talk to a node, a fence device or the host. Those scripts use them only through `observe` and `act`. */
+const DRIVERS = new Set(['system', 'pve', 'fence', 'shell']);
 
 interface Import {
   readonly from: string;
@@ -164,18 +166,30 @@ test('the script of a command imports only lib/ and the table of commands', () =
   );
 });
 
-test('the scripts of the toolkit show their steps in short functions', () => {
-  for (const file of WITH_STEPS) {
-    const functions = readFileSync(file, 'utf8').match(/^(?:(?:async )?function | {2}run: ).*?^\}/gms) ?? [];
-    assert.ok(functions.length > 1, `${file} shows no steps`);
-    const long = functions.map((text) => text.split('\n')).filter((lines) => lines.length > STEP_LINES);
+test('the scripts of the toolkit import steps of the core, and no driver, feature or package', () => {
+  assertNoImport(
+    ({ to }) => to !== EACH_RUN && (partOf(to) !== 'core' || DRIVERS.has(layerOf(to))),
+    WITH_STEPS.flatMap(importsOf),
+  );
+  for (const file of WITH_STEPS)
+    assert.doesNotMatch(readFileSync(file, 'utf8'), /(?:from|import)\s*\(?\s*'[^.]/, file);
+});
+
+for (const file of WITH_STEPS)
+  test(`${file} has one command and its steps, in short functions that leave the output to lib/`, () => {
+    const text = readFileSync(file, 'utf8');
+    // Any other declaration could hide a function from the next check.
+    const others = text.match(/^(?:export|const|let|var|class)\b.*/gm) ?? [];
+    assert.match(others.join('\n'), /^export const \w+ = defineCommand\(\{$/);
+    const functions = text.match(/^(?:(?:async )?function\b| {2}(?:async )?run\b).*?^\}\)?;?$/gms) ?? [];
+    assert.ok(functions.length > 1, 'it shows no steps');
+    const long = functions.map((each) => each.split('\n')).filter((lines) => lines.length > STEP_LINES);
     assert.deepEqual(
       long.map(([first]) => first),
       [],
-      file,
     );
-  }
-});
+    assert.doesNotMatch(text, /\b(?:console|process)\.\w|\bio\.(?:out|err)\b/);
+  });
 
 test('the script of any other command contains only its flags and one call', () => {
   const withLogic = COMMAND_SCRIPTS.filter((file) => {
