@@ -43,7 +43,7 @@ interface Stage {
   readonly commands: Commands;
 }
 
-/** The story fits two screens of 24 lines. So one guest fails, and only its failover is shown step by step. */
+/** The story fits three screens of 24 lines. So one guest fails, and only its two moves are shown step by step. */
 async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   const { io, runtime, signal } = stage.invocation;
   const scene = (text: string): void =>
@@ -67,7 +67,7 @@ async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   await waitUntil(stage.invocation, () => lab.status().nodes.every((n) => n.api));
   await runtime.clock.sleep(14_000 / SPEED, signal);
   await run('check-and-failover', EXIT.ok);
-  await run(`failback ${GUEST} --original-vmid --yes`, EXIT.ok);
+  await runCommand(stage, `failback ${GUEST} --original-vmid --yes`, EXIT.ok, 'steps');
 
   const { violations } = lab;
   io.out(
