@@ -23,7 +23,9 @@ export async function connectClusters(
 ): Promise<Map<string, PveApi>> {
   const apis = new Map<string, PveApi>();
   const unreadable: { readonly cluster: Cluster; readonly why: InputError }[] = [];
-  for (const cluster of withMovedEndpoints(inventory)) {
+  for (const cluster of Object.values(inventory.clusters).map((each) =>
+    withMovedEndpoints(inventory, each),
+  )) {
     try {
       apis.set(cluster.name, withPresentNames((await connectCluster(cluster, { runtime })).api, inventory));
     } catch (error) {
@@ -41,14 +43,14 @@ export async function connectClusters(
   return apis;
 }
 
-/** The clusters with the present addresses of this host's fellow nodes, to which `api.tls` applies as to any endpoint. */
-function withMovedEndpoints(inventory: Inventory): Cluster[] {
+/** The cluster with the present addresses of this host's fellow nodes, to which `api.tls` applies as to any endpoint. */
+export function withMovedEndpoints(inventory: Inventory, cluster: Cluster): Cluster {
   const { cluster: own, nodelist = {} } = readMembersIfNode() ?? {};
   const nodes = Object.entries(nodelist).map(([name, { ip }]) => ({ name, ip }));
-  return Object.values(inventory.clusters).map((cluster) => ({
+  return {
     ...cluster,
     endpoints: [...cluster.endpoints, ...movedEndpoints(inventory, cluster, { name: own?.name, nodes })],
-  }));
+  };
 }
 
 /**

@@ -14,8 +14,12 @@ export function isUnlistedNode({ clusters, guests }: Inventory, cluster: string,
   );
 }
 
+type Membership = Pick<ClusterView, 'cluster' | 'quorate' | 'standalone'> & {
+  readonly nodes: readonly { readonly name: string }[];
+};
+
 /** The nodes with settings in the inventory that are no longer members. */
-export function removedNodes({ clusters }: Inventory, view: ClusterView): string[] {
+export function removedNodes({ clusters }: Inventory, view: Membership): string[] {
   if (!view.quorate || view.standalone || view.nodes.length === 0) return [];
   return Object.keys(clusters[view.cluster]?.nodes ?? {}).filter(
     (node) => !view.nodes.some(({ name }) => name === node),
@@ -28,7 +32,7 @@ export interface Succession {
 }
 
 /** Null, unless exactly one node has left, and one with another name has joined. */
-export function successionIn(inventory: Inventory, view: ClusterView): Succession | null {
+export function successionIn(inventory: Inventory, view: Membership): Succession | null {
   const [old, ...alsoRemoved] = removedNodes(inventory, view);
   if (old === undefined || alsoRemoved.length > 0) return null;
   const [joined, another] = view.nodes.filter(({ name }) => isUnlistedNode(inventory, view.cluster, name));

@@ -4,7 +4,7 @@ import type { WorldSpec } from '../spec.ts';
 
 export interface NodeState {
   readonly name: string;
-  readonly ip: string;
+  ip: string;
   readonly nodeid: number;
   readonly memoryBytes: number;
   power: 'on' | 'off';

@@ -53,10 +53,11 @@ export async function nodeHome(t: TestContext, more: object = {}, absent: readon
   stage.ntfy.onReceived = ({ actions }) => {
     if (actions.some(({ label }) => label === 'Test button')) stage.ntfy.press(/Test button/);
   };
-  let terminal: { replies: Replies | null; prompts: string[]; screen: string[] } | null = null;
+  let terminal: { replies: Replies | null; prompts: string[]; screen: string[]; stdout: string[] } | null =
+    null;
   stage.program = (start) => {
     if (terminal === null) return here(start);
-    const { replies, prompts, screen } = terminal;
+    const { replies, prompts, screen, stdout } = terminal;
     terminal = null;
     const print = (text: string): void => {
       screen.push(...wrapLines(text, 80, true).split('\n'));
@@ -68,7 +69,11 @@ export async function nodeHome(t: TestContext, more: object = {}, absent: readon
       return Promise.resolve(replies?.find(([pattern]) => pattern.test(question))?.[1] ?? fallback);
     };
     const asker = { ask, secret: ask, confirm: async (text: string) => (await ask(text)) === 'yes' };
-    const io = { ...start.io, out: print, err: print };
+    const out = (text: string): void => {
+      stdout.push(text);
+      print(text);
+    };
+    const io = { ...start.io, out, err: print };
     return here({ ...start, io, asker: replies === null ? undefined : () => asker });
   };
   const nodes = await asRealNodes(t, stage);
@@ -89,7 +94,7 @@ export async function nodeHome(t: TestContext, more: object = {}, absent: readon
     inventory: () => loadInventory(dir),
     /** Without `replies`, the command has no terminal. */
     run: async (line: string, replies: Replies | null = []) => {
-      const shown = { replies, prompts: [] as string[], screen: [] as string[] };
+      const shown = { replies, prompts: [] as string[], screen: [] as string[], stdout: [] as string[] };
       terminal = shown;
       await steps(`run ${line}`);
       return { ...shown, code: stage.exit, text: shown.screen.join(' ').replaceAll(/\s+/g, ' ') };

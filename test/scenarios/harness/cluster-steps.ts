@@ -1,5 +1,6 @@
 /** The steps that change the clusters of a scenario, or the answers of their APIs. */
 
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { guestPath } from '../../../lib/pve/calls.ts';
@@ -59,6 +60,22 @@ export function reach(stage: Stage, how = '', storage = '', node = ''): void {
   const lab = node === '' ? stage.lab : stage.labs.of(node);
   if (how === 'mount') lab.mount(storage, node === '' ? undefined : node);
   else lab.unmount(storage, node === '' ? undefined : node);
+}
+
+/** Nothing responds at the node's old address afterwards. */
+export function readdress({ labs, network }: Stage, node = '', ip = ''): void {
+  const lab = labs.of(node);
+  lab.setAddress(node, ip);
+  for (const known of [lab.addresses, network.nodes]) {
+    // The nodes keep their order.
+    const entries = [...known];
+    assert.ok(known instanceof Map);
+    known.clear();
+    for (const [old, name] of entries) {
+      if (name === node) labs.formerAddresses.add(old);
+      known.set(name === node ? ip : old, name);
+    }
+  }
 }
 
 export function room({ lab }: Stage, how = '', storage = '', node = ''): void {

@@ -3,7 +3,13 @@
 import type { Lan } from '../../../lib/lab/cluster/node-state.ts';
 import { followOtherLabs } from '../../../lib/lab/hosted.ts';
 import type { SharedArchives } from '../../../lib/lab/storage/shared-archives.ts';
-import type { LabRequest, LabResponse, LabStatus, RunningCopy } from '../../../lib/lab/types.ts';
+import {
+  LabUnreachable,
+  type LabRequest,
+  type LabResponse,
+  type LabStatus,
+  type RunningCopy,
+} from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
@@ -11,6 +17,7 @@ import { PLUGS, StagedLab, type Shared, type Trap } from './staged-lab.ts';
 import { worldOf, type ClusterFile, type WorldFile } from './world.ts';
 
 export class Labs implements Shared {
+  readonly formerAddresses = new Set<string>();
   /** The lab that most steps are about. */
   readonly main: StagedLab;
   /** The labs by their names in the log. */
@@ -75,6 +82,7 @@ export class Labs implements Shared {
       const name = lab.findNode(host);
       if (name !== undefined) return name;
     }
+    if (this.formerAddresses.has(host)) throw new LabUnreachable(host, 'no-route');
     throw new Error(`no node of the world has the address ${host}`);
   }
 

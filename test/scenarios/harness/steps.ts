@@ -18,6 +18,7 @@ import {
   plugs,
   putConfigBack,
   reach,
+  readdress,
   room,
   slow,
   split,
@@ -83,6 +84,7 @@ const sentences: readonly Sentence[] = [
     },
   },
   { pattern: /^pvecm delnode (\S+)$/, act: (s, node) => s.labs.of(node).removeNode(node) },
+  { pattern: /^(\S+) gets the address (\S+)$/, act: readdress },
   { pattern: /^qdevice (gone|back)$/, act: (s, how) => s.lab.setDevice(how === 'gone' ? 'away' : 'votes') },
   {
     pattern: /^link of (\S+) (cut|mended)$/,

@@ -15,7 +15,6 @@ import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { counted, shellWord } from '../../../util/text.ts';
 import { keepOutOfGit } from '../install/git.ts';
 import { serviceLacksRoot, shareWithService } from './init/access/service-access.ts';
-import { resumeHints } from './init/add-guests.ts';
 import {
   checkAllNodesFlag,
   extendToAllNodes,
@@ -32,6 +31,7 @@ import { protectAddedGuests, runGuidedSetup } from './init/guided/steps.ts';
 import { init } from './init/init.ts';
 import { existingInventory, writeSchemaFile } from './init/inventory-file.ts';
 import { followChanges } from './init/later/later.ts';
+import { resumeHints } from './init/later/missing-parts.ts';
 import { settleNewGuests } from './init/obstacles/settle.ts';
 import { offerPairSetup } from './init/pair/pair.ts';
 import { unreadError } from './init/plan.ts';

@@ -13,7 +13,7 @@ import type { Runtime } from '../../../model/runtime.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { ConfigFacts } from '../../../pve/replies/parse.ts';
 import type { ClusterNames, StorageServer } from '../../../pve/resources/survey.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { counted, plainText } from '../../../util/text.ts';
 import { machineAt } from '../../doctor/observe/network.ts';
 import { withMovedGuests } from '../decide/moved-guests.ts';
@@ -37,8 +37,8 @@ export interface SurveyDeps {
   readonly withoutAgentChecks?: boolean;
   /** Gateways to propose as canaries, besides those of the guests. */
   readonly gateways?: readonly string[];
-  /** Default: all guests. */
-  readonly isWanted?: (vmid: number) => boolean;
+  /** The guests whose ports are tried. Default: all. */
+  readonly isScanned?: (vmid: number) => boolean;
   /** Called before each step that takes time. */
   readonly progress: (text: string) => void;
 }
@@ -50,20 +50,14 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
   const { api, signal } = deps;
   const problems: string[] = [];
   const { guests, storages } = await api.resources({ signal });
-  // A copy may stand for a wanted original.
-  const candidates = guests.filter(
-    ({ vmid, tags }) => deps.isWanted?.(vmid) !== false || tags.includes(PROXWARDEN_TAG),
-  );
   const managed = await optional(() => managedByHa(deps), problems, signal);
   const isTwoNode = names.cluster !== null && names.nodes.length === 2;
   const device = isTwoNode
     ? await optional(() => api.inspect.qdevice({ signal }), problems, signal)
     : undefined;
-  const read = withMovedGuests(await readGuests(candidates, managed ?? new Set(), deps)).filter(
-    ({ vmid }) => deps.isWanted?.(vmid) !== false,
-  );
+  const read = withMovedGuests(await readGuests(guests, managed ?? new Set(), deps));
   const included = read.filter((guest) => exclusionReason(guest) === null);
-  const running = included.filter((guest) => guest.running);
+  const running = included.filter((guest) => guest.running && deps.isScanned?.(guest.vmid) !== false);
   if (deps.ports !== null && running.length > 0)
     deps.progress(`scanning well-known ports of ${counted(running.length, 'guest')} …`);
   const servers = (
@@ -172,13 +166,13 @@ function mainStorageOf(config: ConfigFacts['config']): string | undefined {
   return main === undefined ? undefined : storageOf(main.source);
 }
 
-/** The addresses that a guest got from the network; empty if the node doesn't report them. */
+/** The addresses that a guest got from the network; empty if the node's release cannot report them. Throws PveError. */
 async function leasedAddresses(guest: GuestView, { api, signal }: SurveyDeps): Promise<string[]> {
   try {
     return await api.survey.addresses(guest.node, { ...guest, macs: [] }, { signal });
   } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-    return [];
+    if (error instanceof PveError && error.status === 501) return [];
+    throw error;
   }
 }
 
@@ -223,7 +217,8 @@ async function withChecks(guests: readonly SurveyedGuest[], deps: SurveyDeps): P
   return Promise.all(
     guests.map(async (guest) => {
       const [address] = usableAddresses(guest);
-      if (address === undefined || !guest.running || exclusionReason(guest) !== null) return guest;
+      const isScanned = guest.running && deps.isScanned?.(guest.vmid) !== false;
+      if (address === undefined || !isScanned || exclusionReason(guest) !== null) return guest;
       const hasAgent = guest.silentAgent === null;
       const otherwise = guest.type === 'qemu' ? RUNS_CHECK : undefined;
       return {
@@ -246,7 +241,7 @@ async function findCanaries(
   servers: readonly StorageServer[],
   deps: SurveyDeps,
 ): Promise<DraftCanary[]> {
-  const wanted = new Map<string, { spec: ProbeSpec; note: string }>();
+  const wanted = new Map<string, { spec: ProbeSpec; note: string; storage?: string }>();
   // A guest may be down itself, so it can't be a canary.
   const guestAddresses = new Set(guests.flatMap((guest) => guest.addresses));
   const common = { timeoutMs: 3_000, attempts: 2 } as const;
@@ -266,12 +261,13 @@ async function findCanaries(
     wanted.set(written, {
       spec: { kind: 'tcp', host, port, label: written, ...common },
       note: `storage ${plainText(storage)}`,
+      storage,
     });
   }
   return Promise.all(
-    [...wanted].map(async ([canary, { spec, note }]) => {
+    [...wanted].map(async ([canary, { spec, ...about }]) => {
       const result: ProbeResult = await deps.runtime.probe(spec, deps.signal);
-      return { canary, host: probeHost(spec), note, silent: result.ok ? null : result.reason };
+      return { canary, host: probeHost(spec), ...about, silent: result.ok ? null : result.reason };
     }),
   );
 }

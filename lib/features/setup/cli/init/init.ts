@@ -17,14 +17,20 @@ import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
 import { remoteStorageEdits } from '../../inventory/edits.ts';
 import { confirmPlans, planTokens } from './access/privileges.ts';
 import { selectCluster } from './access/update-privileges.ts';
-import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
 import { offerBackupJob } from './backups/backup-job.ts';
 import { selectStorage } from './backups/storage.ts';
 import { askForPeer, endpointFromFlag, resolveEndpoints } from './connect/addresses.ts';
 import { draftBasis, makeContact, openClient, surveyContact, type Contact } from './connect/contact.ts';
 import { localRoot } from './connect/local-root.ts';
 import { confirmFirstPlan, firstChanges, takesOnePlan } from './first-plan.ts';
-import { existingInventory, inventoryFileFor, assertNewEndpoints, writeNewFiles } from './inventory-file.ts';
+import {
+  existingInventory,
+  inventoryFileFor,
+  findClusterByEndpoint,
+  assertNewEndpoints,
+  writeNewFiles,
+} from './inventory-file.ts';
+import { addNewGuests } from './later/add-guests.ts';
 import {
   restoreStoragesOf,
   findStandaloneNodes,

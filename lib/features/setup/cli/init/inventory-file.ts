@@ -4,7 +4,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { InventoryError, loadInventory } from '../../../../inventory/load.ts';
 import { inventoryJsonSchema } from '../../../../inventory/schema/file.ts';
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { createDirectory } from '../../../../util/directory.ts';
 import { errnoOf, FailedError, InputError, messageOf } from '../../../../util/errors.ts';
 import { createFile } from '../../../../util/write-file.ts';
@@ -58,6 +58,15 @@ function fileExistsError(file: string): InputError {
   return new InputError(`${file} already exists, and init does not overwrite files; nothing was written`, {
     hint: 'move the file away, choose another directory with --output, or print the new file with --dry-run',
   });
+}
+
+/** The inventory's cluster to which one of these endpoints belongs; null: there is none. */
+export function findClusterByEndpoint(
+  endpoints: readonly string[],
+  existing: Inventory | null,
+): Cluster | null {
+  const clusters = Object.values(existing?.clusters ?? {});
+  return clusters.find((cluster) => cluster.endpoints.some((each) => endpoints.includes(each))) ?? null;
 }
 
 /** Throws InputError if the inventory already has one of these endpoints, and therefore this cluster. */

@@ -1,8 +1,9 @@
 /** The plan that a first and a later `init` show before they change anything. */
 
-import { editInventory, type FileEdit } from '../../../../cli/edit-inventory.ts';
+import { editInventory, possibleEdits, type FileEdit } from '../../../../cli/edit-inventory.ts';
 import { FailedError } from '../../../../util/errors.ts';
 import { listed } from '../../../../util/text.ts';
+import type { Difference } from '../../decide/differences/difference.ts';
 import type { InitContext } from './types.ts';
 
 export const PLAN_QUESTION = 'Apply these changes?';
@@ -26,6 +27,13 @@ export function unreadError(reasons: readonly string[]): FailedError {
       hint: 'run `proxwarden init` again when the nodes respond; `proxwarden doctor` shows what does not',
     },
   );
+}
+
+/** Its edits follow the token's privileges, since the next `init` would find nothing to resume. Reports those that the owner has to make. */
+export function editableChange({ text, edits }: Difference, { log }: InitContext): Change[] {
+  const { possible, refusals } = possibleEdits(edits);
+  for (const refusal of refusals) log(`Action required: ${refusal}.`);
+  return possible.length === 0 ? [] : [{ text, apply: () => void editInventory(possible) }];
 }
 
 export function planLines(changes: readonly Change[]): string[] {

@@ -61,7 +61,7 @@ function writableNodes({ nodes }: Pick<SurveyedCluster, 'nodes'>): string[] {
   // Proxmox VE lists them in a different order each time.
   return [...new Set(nodes.map(({ name }) => name))]
     .filter((name) => isValidName('node', name))
-    .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+    .toSorted(byNodeName);
 }
 
 /** The cluster's name, or that of the stand-alone node. */
@@ -105,6 +105,16 @@ function chooseGuests(
   };
 }
 
+/** The guest's home node comes last: after a failover it may be the only target left. Empty: there is no other node. */
+export function targetsOf(home: string, nodes: readonly string[], others: readonly string[] = []): string[] {
+  const targets = [...nodes.filter((node) => node !== home).toSorted(byNodeName), ...others];
+  return targets.length === 0 ? [] : [...targets, home];
+}
+
+function byNodeName(a: string, b: string): number {
+  return a.localeCompare(b, 'en', { numeric: true });
+}
+
 function draftGuest(
   guest: SurveyedGuest,
   options: {
@@ -114,7 +124,7 @@ function draftGuest(
     others: readonly string[];
   },
 ): DraftGuest {
-  const targets = [...options.nodes.filter((node) => node !== guest.node), ...options.others];
+  const targets = targetsOf(guest.node, options.nodes, options.others);
   const checks = checksOf(guest);
   const mode = !guest.running || checks.length === 0 ? 'off' : targets.length === 0 ? 'observe' : null;
   return {
@@ -126,8 +136,7 @@ function draftGuest(
     ...storedKind(guest),
     node: guest.node,
     mode,
-    // The guest's home node comes last: after a failover it may be the only target left.
-    nodes: targets.length === 0 ? [] : [...targets, guest.node],
+    nodes: targets,
     checks,
     vmids: options.pools.get(guest.vmid) ?? [],
     remarks: remarksOf(guest, mode, targets),

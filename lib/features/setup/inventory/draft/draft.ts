@@ -44,6 +44,8 @@ export interface DraftCanary {
   /** The canary as text: `ping:10.0.0.1`. */
   readonly canary: string;
   readonly host?: string;
+  /** The storage whose server it is. */
+  readonly storage?: string | undefined;
   readonly note: string;
   /** Why the canary did not respond, in which case it is commented out. Null: it responded. */
   readonly silent: string | null;

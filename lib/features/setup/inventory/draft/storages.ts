@@ -216,17 +216,9 @@ export function storagesOfChoice(choice: StorageChoice): string[] {
   return [...new Set([...all, ...(choice.further ?? [])])].filter((storage) => storage !== NO_STORAGE);
 }
 
-/** The storages of guests that join an existing file. Each guest names its own, since that file's defaults may be others. */
-export function storagesOfAddedGuests(surveyed: SurveyedCluster, content: Content): StorageChoice {
-  const candidates = storageCandidates(surveyed, content);
-  const own = includedGuests(surveyed).flatMap((guest): [number, NodeStorages][] => {
-    const found =
-      content === 'backup'
-        ? ownBackupStorage(guest, surveyed, NO_STORAGE, candidates)
-        : ownDiskStorages(guest, surveyed, { storage: NO_STORAGE });
-    return found === null ? [] : [[guest.vmid, found]];
-  });
-  return { storage: candidates[0]?.storage ?? NO_STORAGE, byGuest: new Map(own), review: null };
+export function storagesOfGuest(choice: StorageChoice, vmid: number): NodeStorages {
+  const { storage, onNodes } = choice;
+  return choice.byGuest?.get(vmid) ?? { storage, onNodes };
 }
 
 /** The storages that guests or their backup jobs use, and that the survey could not see. */

@@ -1,6 +1,6 @@
 /** A cluster of the inventory, as a later `init` reads it. */
 
-import { connectCluster } from '../../../../../cli/connect.ts';
+import { connectCluster, withMovedEndpoints } from '../../../../../cli/connect.ts';
 import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import type { GuestView } from '../../../../../model/cluster/guest-view.ts';
 import type { StorageView } from '../../../../../model/cluster/storage.ts';
@@ -8,7 +8,9 @@ import type { Cluster, Inventory } from '../../../../../model/inventory/inventor
 import type { State } from '../../../../../model/state/state.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import type { ClusterNames } from '../../../../../pve/resources/survey.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed, plainText } from '../../../../../util/text.ts';
+import type { Written } from '../../../decide/differences/difference.ts';
 import { readAccessConfig } from '../../../install/privileges/apply.ts';
 import { lacksPrivileges, planPrivileges } from '../../../install/privileges/plan.ts';
 import { applyPlan } from '../access/privileges.ts';
@@ -20,10 +22,8 @@ import { readExistingState } from '../existing-state.ts';
 import type { Change } from '../plan.ts';
 import type { InitContext } from '../types.ts';
 
-export interface KnownCluster {
+export interface KnownCluster extends Written {
   readonly context: InitContext;
-  readonly inventory: Inventory;
-  readonly cluster: Cluster;
   readonly state: State | null;
   readonly api: PveApi;
   readonly tokenId: string;
@@ -31,8 +31,6 @@ export interface KnownCluster {
   readonly guests: readonly GuestView[];
   /** A token sees only the storages on which it has privileges. */
   readonly storages: readonly StorageView[];
-  /** All storages, once `seeAllStorages` has run; null: root is not available. */
-  allStorages?: readonly StorageView[] | null;
 }
 
 /** Throws PveError. */
@@ -43,12 +41,13 @@ export async function withKnownCluster<T>(
   work: (known: KnownCluster) => Promise<T>,
 ): Promise<T> {
   const { signal } = context.invocation;
-  const { api, tokenId } = await connectCluster(cluster, context.invocation);
+  const { api, tokenId } = await connectCluster(withMovedEndpoints(inventory, cluster), context.invocation);
   try {
     const { guests, storages } = await api.resources({ signal });
     const names = await api.survey.names({ signal });
     const state = readExistingState(context);
-    return await work({ context, inventory, cluster, state, api, tokenId, names, guests, storages });
+    const written = { inventory, cluster, textOf: (file: string) => readRegularText(file) };
+    return await work({ ...written, context, state, api, tokenId, names, guests, storages });
   } finally {
     await api.close();
   }
@@ -71,32 +70,30 @@ export async function offerPrivileges(known: KnownCluster): Promise<KnownCluster
   return { ...known, guests, storages };
 }
 
-/** Reads the storages as root. `why` is shown if that needs the password. Null: the operator has declined. */
-export async function seeAllStorages(
-  known: KnownCluster,
-  why: string,
-): Promise<readonly StorageView[] | null> {
-  if (known.allStorages !== undefined) return known.allStorages;
-  const { cluster, context } = known;
-  const { flags, invocation, log } = context;
-  const hasRoot = flags.passwordFile !== undefined || (isNode() && isRootIn(cluster));
-  if (!hasRoot) log(why);
-  known.allStorages =
-    hasRoot || (await askOrDecline(context, "Grant access, with root's password?", true))
-      ? (await withRootClient(cluster, context, (root) => root.resources({ signal: invocation.signal })))
-          .storages
-      : null;
-  return known.allStorages;
+/** Whether `init` can act as root without a question. */
+export function hasRoot({ cluster, context }: KnownCluster): boolean {
+  return context.flags.passwordFile !== undefined || (isNode() && isRootIn(cluster));
 }
 
-/** Lets the token use those of the storages that it cannot see, and grants nothing else. */
-export function storageAccessChanges(known: KnownCluster, wanted: readonly string[]): Change[] {
-  const { cluster, context, tokenId } = known;
-  const isIn = (list: readonly StorageView[] | null | undefined, id: string): boolean =>
-    list?.some(({ storage }) => storage === id) === true;
-  const storages = [...new Set(wanted)].filter(
-    (id) => isIn(known.allStorages, id) && !isIn(known.storages, id),
-  );
+/** `why` is shown if that needs the password. Null: the operator has declined. */
+export async function readAsRoot<T>(
+  known: KnownCluster,
+  why: string,
+  read: (root: PveApi) => Promise<T>,
+): Promise<T | null> {
+  const { cluster, context } = known;
+  if (!hasRoot(known)) {
+    context.log(why);
+    if (!(await askOrDecline(context, "Grant access, with root's password?", true))) return null;
+  }
+  return withRootClient(cluster, context, read);
+}
+
+/** Lets the token use these storages, and grants nothing else. */
+export function storageAccessChanges(
+  { cluster, context, tokenId }: KnownCluster,
+  storages: readonly string[],
+): Change[] {
   if (storages.length === 0) return [];
   const [user = tokenId, token = ''] = tokenId.split('!');
   const apply = (): Promise<void> =>

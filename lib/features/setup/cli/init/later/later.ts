@@ -2,17 +2,18 @@
 
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { BlockedError, InputError } from '../../../../../util/errors.ts';
-import { offerWhatGuestsLack, planNewGuests, type NewGuests } from '../add-guests.ts';
-import { joinedNodeChanges, sortUnlistedNodes } from '../add-nodes.ts';
 import { askOrDecline } from '../ask.ts';
 import { resolveEndpoints } from '../connect/addresses.ts';
 import { isRootIn } from '../connect/local-root.ts';
-import { applyChanges, planLines, type Change } from '../plan.ts';
+import { applyChanges, planLines, unreadError, type Change } from '../plan.ts';
 import { serviceChanges, type RunCommand } from '../replacement/equipment.ts';
-import { withReplacements, type Replacement } from '../replacement/replacement.ts';
+import { NO_REPAIRS, planRepairs, withSurveys, type Repairs } from '../replacement/replacement.ts';
+import type { Survey } from '../replacement/survey.ts';
 import type { InitArgs, InitContext, InitResult } from '../types.ts';
+import { planGuests, type GuestPlan } from './guests.ts';
 import { offerPrivileges, storageAccessChanges, withKnownCluster } from './known-cluster.ts';
-import { nodeStorageChanges } from './node-storages.ts';
+import { offerWhatGuestsLack } from './missing-parts.ts';
+import { planNodes, type NodePlan } from './nodes.ts';
 
 export interface LaterOutcome {
   /** `same`: there was no difference. `kept`: the operator has declined, or this is a dry run. */
@@ -24,11 +25,11 @@ export interface LaterOutcome {
   readonly advice: readonly string[];
 }
 
-interface ClusterPlan {
+/** The first part of a cluster's plan, which asks nothing. */
+interface MemberPlan {
   readonly cluster: Cluster;
-  readonly changes: readonly Change[];
-  readonly added: NewGuests | null;
-  readonly unread: readonly string[];
+  readonly nodes: NodePlan;
+  readonly repairs: Repairs;
 }
 
 /** Returns an endpoint instead if the operator enters one of another cluster. */
@@ -39,87 +40,103 @@ export function followChanges(
   run: RunCommand,
 ): Promise<LaterOutcome | string> {
   const { asker, flags } = context;
-  return withReplacements(args, context, run, async (planReplacements) => {
-    const replaced = await planReplacements();
-    const replacing = replaced.flatMap(({ changes }) => changes);
+  return withSurveys(args, context, async (survey) => {
+    const planMembers = async (clusters: readonly Cluster[]): Promise<MemberPlan[]> => {
+      const surveys = (await survey?.()) ?? [];
+      return Promise.all(
+        clusters.map((cluster) => memberPlan(cluster, { inventory, surveys, run }, context)),
+      );
+    };
     let clusters = Object.values(inventory.clusters).filter(({ name }) => (flags.cluster ?? name) === name);
+    // Before the first poll, an operator may be adding a cluster while another is not ready.
+    const early = survey === null ? null : await planMembers(clusters);
     const mayNameAnother = asker !== null && !flags.yes && flags.cluster === undefined;
-    if (mayNameAnother && replacing.length === 0 && !clusters.some(isRootIn)) {
+    if (mayNameAnother && replacementsIn(early ?? []).length === 0 && !clusters.some(isRootIn)) {
       const [endpoint = ''] = await resolveEndpoints(context, inventory);
       clusters = clusters.filter(({ endpoints }) => endpoints.includes(endpoint));
       if (clusters.length === 0) return endpoint;
     }
-    const plans: ClusterPlan[] = [];
-    for (const cluster of clusters) {
-      const replacement = replaced.find((each) => each.cluster === cluster.name);
-      const taken = plans.flatMap(
-        ({ added }) => added?.result.draft.containers.map(({ name }) => name) ?? [],
-      );
-      plans.push(await planCluster(cluster, { inventory, replacement, taken, run }, context));
+    const members =
+      early?.filter(({ cluster }) => clusters.includes(cluster)) ?? (await planMembers(clusters));
+    const plans: GuestPlan[] = [];
+    for (const member of members) {
+      const taken = plans.flatMap(({ result }) => result.draft.containers.map(({ name }) => name));
+      plans.push(await remainingPlan(member, { inventory, taken, run }, context));
     }
-    const changes = plans.flatMap((plan) => plan.changes);
-    const found = {
-      results: plans.flatMap(({ added }) =>
-        added === null || added.changes.length === 0 ? [] : [added.result],
-      ),
-      unread: [...replaced, ...plans].flatMap(({ unread }) => unread),
-      advice: [],
-    };
+    const [replacing, changes] = [replacementsIn(members), plans.flatMap((plan) => plan.changes)];
+    const unread = [...members.map(({ repairs }) => repairs), ...plans].flatMap((plan) => plan.unread);
+    // A repair cannot wait for every read, and the next `init` completes it.
+    if (unread.length > 0 && replacing.length === 0 && flags.allNodes !== true) throw unreadError(unread);
+    const results = plans.map(({ result }) => result).filter(({ draft }) => draft.containers.length > 0);
     if (!(await isAccepted(replacing, changes, context)))
-      return { ...found, status: 'kept', results: flags.dryRun ? found.results : [] };
+      return { status: 'kept', results: flags.dryRun ? results : [], unread, advice: [] };
     // The question may have been open for hours.
-    const fresh = replacing.length === 0 ? [] : await planReplacements();
-    const renewed = fresh.flatMap((each) => each.changes);
-    if (planLines(renewed).join() !== planLines(replacing).join())
+    const fresh = replacing.length === 0 ? [] : await planMembers(clusters);
+    if (planLines(replacementsIn(fresh)).join() !== planLines(replacing).join())
       throw new BlockedError('the cluster has changed in the meantime, so nothing was done', {
         hint: 'run `proxwarden init` again',
       });
-    await applyChanges([...renewed, ...changes], context);
-    let hasChanged = renewed.length + changes.length > 0;
-    for (const { cluster, added } of renewed.length === 0 ? plans : [])
-      if (added !== null && (await offerWhatGuestsLack(cluster, inventory, added.result, context)))
-        hasChanged = true;
-    return {
-      ...found,
-      status: hasChanged ? 'changed' : 'same',
-      advice: fresh.flatMap(({ advice }) => advice),
-    };
+    await applyChanges([...replacementsIn(fresh), ...changes], context);
+    let hasChanged = replacing.length + changes.length > 0;
+    for (const { result } of replacing.length === 0 && flags.allNodes !== true ? plans : [])
+      if (await offerWhatGuestsLack(result, context)) hasChanged = true;
+    const advice = [...fresh.map(({ repairs }) => repairs), ...plans].flatMap((plan) => plan.advice);
+    return { status: hasChanged ? 'changed' : 'same', results, unread, advice };
   });
 }
 
-interface PlanInput {
-  readonly inventory: Inventory;
-  readonly replacement: Replacement | undefined;
-  /** The names of the new guests in other clusters. */
-  readonly taken: readonly string[];
-  readonly run: RunCommand;
+function replacementsIn(plans: readonly MemberPlan[]): Change[] {
+  return plans.flatMap(({ nodes, repairs }) => [...nodes.changes, ...repairs.changes]);
 }
 
-/** What differs besides a replaced node: the nodes that have joined, their storages, and new guests. */
-function planCluster(
+async function memberPlan(
   cluster: Cluster,
-  { inventory, replacement, taken, run }: PlanInput,
+  { inventory, surveys, run }: { inventory: Inventory; surveys: readonly Survey[]; run: RunCommand },
   context: InitContext,
-): Promise<ClusterPlan> {
-  return withKnownCluster(cluster, inventory, context, async (first) => {
+): Promise<MemberPlan> {
+  const survey = surveys.find((each) => each.cluster.name === cluster.name);
+  const nodes = await withKnownCluster(cluster, inventory, context, (known) => planNodes(known, survey));
+  if (nodes.unread.length > 0) throw unreadError(nodes.unread);
+  const changed = nodes.changes.flatMap(({ newNode }) => newNode ?? []);
+  return {
+    cluster,
+    nodes,
+    repairs: survey === undefined ? NO_REPAIRS : await planRepairs(survey, changed, run),
+  };
+}
+
+/** The nodes that have joined, the storages, and the guests. This may ask for root's password. */
+function remainingPlan(
+  member: MemberPlan,
+  { inventory, taken, run }: { inventory: Inventory; taken: readonly string[]; run: RunCommand },
+  context: InitContext,
+): Promise<GuestPlan> {
+  const { members, joining, notes, changes } = member.nodes;
+  const isForNodes = context.flags.allNodes === true;
+  return withKnownCluster(member.cluster, inventory, context, async (first) => {
+    for (const note of notes) context.log(note);
     // The repair of a node comes first, and needs no password.
-    const isRepair = (replacement?.changes.length ?? 0) > 0 || context.flags.allNodes === true;
-    const known = isRepair ? first : await offerPrivileges(first);
-    const succession = replacement?.succession ?? null;
-    const { joined, leftOut } = await sortUnlistedNodes(known, succession?.node);
-    const nodes = await joinedNodeChanges(known, joined);
-    const newNodes = [...(replacement?.newNodes ?? []), ...joined.map(({ name }) => name)];
-    const restores = await nodeStorageChanges(known, { newNodes, succession });
-    // That flag concerns only the nodes.
-    const added = context.flags.allNodes === true ? null : await planNewGuests(known, { leftOut, taken });
-    const changes = [
-      ...nodes,
-      ...storageAccessChanges(known, [...restores.storages, ...(added?.storages ?? [])]),
-      ...restores.changes,
-      ...(added?.changes ?? []),
-      ...serviceChanges(known, joined, run),
+    const known = isForNodes || replacementsIn([member]).length > 0 ? first : await offerPrivileges(first);
+    const newNodes = [
+      ...changes.flatMap(({ newNode }) => newNode ?? []),
+      ...member.repairs.newNodes,
+      ...members.joined,
     ];
-    return { cluster, changes, added, unread: [...restores.unread, ...(added?.unread ?? [])] };
+    const plan = await planGuests(known, {
+      members,
+      newNodes,
+      taken,
+      compares: isForNodes ? 'nodes' : 'all',
+    });
+    return {
+      ...plan,
+      changes: [
+        ...joining,
+        ...storageAccessChanges(known, plan.storages),
+        ...plan.changes,
+        ...serviceChanges(known, members.joined, run),
+      ],
+    };
   });
 }
 

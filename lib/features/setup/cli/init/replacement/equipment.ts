@@ -37,11 +37,10 @@ export function installationChanges(
 /** For nodes that have joined. `--all-nodes` installs them anyway, and `--yes` alone must not. */
 export function serviceChanges(
   known: Pick<Survey, 'context' | 'cluster'>,
-  joined: readonly { readonly name: string }[],
+  names: readonly string[],
   run: RunCommand,
 ): Change[] {
   const { dir, flags, log } = known.context;
-  const names = joined.map(({ name }) => name);
   if (names.length === 0 || !isSharedInventory(dir) || flags.allNodes !== undefined) return [];
   if (!flags.yes) return installationChanges(known, names, run);
   log(`To run ProxWarden on ${listed(names)} too, run \`proxwarden init --all-nodes\`.`);

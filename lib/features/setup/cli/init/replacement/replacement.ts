@@ -1,5 +1,5 @@
 /**
- * `init` after a node was replaced in Proxmox VE. Each change follows from what the cluster shows, so another `init`
+ * What a replaced node needs besides the inventory's edits. Each change follows from what the cluster shows, so another `init`
  * continues after an interruption.
  */
 
@@ -7,46 +7,41 @@ import { observeGuestsFresh } from '../../../../../act/operation/observe-fresh.t
 import { withSession, type Session } from '../../../../../cli/session.ts';
 import { displacedGuests } from '../../../../../decide/copies/home.ts';
 import { assess } from '../../../../../decide/decide.ts';
-import { successionIn, type Succession } from '../../../../../decide/nodes/replaced.ts';
+import { successionIn } from '../../../../../decide/nodes/replaced.ts';
 import { isSharedInventory } from '../../../../../inventory/read/shared-inventory.ts';
 import { lastPollOn } from '../../../../../state/installed-nodes.ts';
-import { BlockedError } from '../../../../../util/errors.ts';
-import { listed } from '../../../../../util/text.ts';
 import { MINUTE_MS } from '../../../../../util/units.ts';
 import { checkRootShells } from '../../../../doctor/observe/shells.ts';
 import { readExistingState } from '../existing-state.ts';
 import { unreadError, type Change } from '../plan.ts';
 import type { InitArgs, InitContext } from '../types.ts';
-import { certificateChanges, endpointChanges, expectedNodes, hostKeyChanges } from './access.ts';
 import { installationChanges, watchdogChanges, type RunCommand } from './equipment.ts';
-import { newNameChanges } from './new-name.ts';
+import { expectedNodes, hostKeyChanges } from './host-keys.ts';
 import { oldConfigChanges } from './old-configs.ts';
 import type { Survey } from './survey.ts';
 
-export interface Replacement {
-  readonly cluster: string;
+export interface Repairs {
   readonly changes: readonly Change[];
+  /** The nodes that were installed again. */
   readonly newNodes: readonly string[];
-  readonly succession: Succession | null;
   readonly unread: readonly string[];
   /** For after the changes. */
   readonly advice: readonly string[];
 }
 
-/** `work` may plan repeatedly, and apply the changes. Planning throws FailedError unless each cluster has quorum. */
-export function withReplacements<T>(
+export const NO_REPAIRS: Repairs = { changes: [], newNodes: [], unread: [], advice: [] };
+
+/** `survey` is null before the first poll, and throws FailedError unless each cluster has quorum. */
+export function withSurveys<T>(
   args: InitArgs,
   context: InitContext,
-  run: RunCommand,
-  work: (plan: () => Promise<Replacement[]>) => Promise<T>,
+  work: (survey: (() => Promise<Survey[]>) | null) => Promise<T>,
 ): Promise<T> {
   const { dir, stateDir, invocation } = context;
-  if (readExistingState(context)?.lastRunAt == null) return work(() => Promise.resolve([]));
+  if (readExistingState(context)?.lastRunAt == null) return work(null);
   const dirs = { ...args, inventory: dir, state: stateDir };
   return withSession(dirs, invocation, { quiet: true, lenient: true }, (session) =>
-    work(async () =>
-      Promise.all((await surveyClusters(session, context)).map((survey) => planCluster(survey, run))),
-    ),
+    work(() => surveyClusters(session, context)),
   );
 }
 
@@ -62,36 +57,22 @@ async function surveyClusters(session: Session, context: InitContext): Promise<S
     if (!view.quorate) throw unreadError([`no node of ${cluster.name} responds with quorum`]);
     if (view.standalone) return [];
     const succession = successionIn(inventory, view);
-    if (succession !== null) assertEvacuated(guests, cluster.name, succession.old);
     return [{ context, session, cluster, api, observation, view, guests, succession, unread: [] }];
   });
 }
 
-/** A failover from the old node needs its entry in the inventory. */
-function assertEvacuated(guests: Survey['guests'], cluster: string, node: string): void {
-  const left = guests.flatMap(({ guest, copies: { current } }) =>
-    guest.mode === 'protect' && current?.cluster === cluster && current.node === node ? [guest.name] : [],
-  );
-  if (left.length > 0)
-    throw new BlockedError(
-      `${node} has left the cluster, but still has the current copy of ${listed(left)}`,
-      {
-        hint: 'run `proxwarden status`, which shows how to recover each guest, and then `proxwarden init` again',
-      },
-    );
-}
-
-async function planCluster(survey: Survey, run: RunCommand): Promise<Replacement> {
+/** `renewed`: the nodes with a new certificate or name. */
+export async function planRepairs(
+  survey: Survey,
+  renewed: readonly string[],
+  run: RunCommand,
+): Promise<Repairs> {
   const { context, session, cluster } = survey;
   const nodes = expectedNodes(survey).flatMap(({ name, ip }) => (ip == null ? [] : [{ name, host: ip }]));
   const shells = (await checkRootShells({ ...session, cluster, nodes })) ?? [];
   const trusted = shells.flatMap(({ node, why }) => (why === null ? [node] : []));
-  const identity = [
-    ...(await certificateChanges(survey)),
-    ...(await hostKeyChanges(survey, trusted)),
-    ...newNameChanges(survey),
-  ];
-  const changed = identity.flatMap(({ newNode }) => newNode ?? []);
+  const hostKeys = await hostKeyChanges(survey, trusted);
+  const changed = [...renewed, ...hostKeys.flatMap(({ newNode }) => newNode ?? [])];
   const usesHold = shells.some(({ hasHold }) => hasHold === true);
   const state = session.state.read();
   const bare = shells
@@ -112,16 +93,13 @@ async function planCluster(survey: Survey, run: RunCommand): Promise<Replacement
   // Elsewhere a storage may only be unmounted, which an operator has to judge.
   const mayLackDisks = trusted.filter((node) => !context.flags.yes || newNodes.has(node));
   const changes = [
-    ...identity,
-    ...endpointChanges(survey, newNodes),
+    ...hostKeys,
     ...(await oldConfigChanges(survey, { mayLackDisks, newNodes })),
     ...installationChanges(survey, bare, run),
     // A node that lacks nothing has only renewed its certificate.
     ...watchdogChanges(survey, (usesHold ? bare : changed).length > 0),
   ];
-  const { succession, unread } = survey;
-  const advice = failbackAdvice(survey);
-  return { cluster: cluster.name, changes, newNodes: [...newNodes], succession, unread, advice };
+  return { changes, newNodes: [...newNodes], unread: survey.unread, advice: failbackAdvice(survey) };
 }
 
 function hasJustPolled({ state, runtime }: Session, node: string): boolean {

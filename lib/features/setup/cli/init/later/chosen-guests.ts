@@ -1,24 +1,15 @@
 /** Decides which guests a later `init` adds: those named by --add, or else all that were never in the inventory. */
 
-import { addGuestsCommand } from '../../../../decide/unlisted-guests.ts';
-import type { GuestView } from '../../../../model/cluster/guest-view.ts';
-import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import { labelWithName } from '../../../../model/rehearsal.ts';
-import type { State } from '../../../../model/state/state.ts';
-import { InputError } from '../../../../util/errors.ts';
-import { listed, plainText } from '../../../../util/text.ts';
-import type { InitContext } from './types.ts';
-
-interface KnownCluster {
-  readonly cluster: string;
-  readonly inventory: Inventory;
-  readonly state: State | null;
-  readonly guests: readonly GuestView[];
-}
+import { addGuestsCommand } from '../../../../../decide/unlisted-guests.ts';
+import { labelWithName } from '../../../../../model/rehearsal.ts';
+import { InputError } from '../../../../../util/errors.ts';
+import { listed, plainText } from '../../../../../util/text.ts';
+import type { InitContext } from '../types.ts';
+import type { KnownCluster } from './known-cluster.ts';
 
 /** Returns the test of whether a vmid is to be added. Throws InputError with every name that cannot be. */
 export function chooseGuests(
-  { cluster, inventory, state, guests }: KnownCluster,
+  { cluster: { name: cluster }, inventory, state, guests }: KnownCluster,
   { flags: { add }, log }: InitContext,
 ): (vmid: number) => boolean {
   const entries = Object.values(inventory.guests).filter((guest) => guest.cluster === cluster);
