@@ -148,6 +148,7 @@ export const WORLDS: readonly Fault[] = [
     'token-refused',
     (p) => void (p.world = { ...p.world, tokens: p.world.tokens.map((t) => ({ ...t, secret: 'another' })) }),
   ],
+  ['endpoint-moved', (p) => yaml(p, '10.0.0.12:8006', '10.0.0.99:8006')],
   ['endpoint-silent', (p) => trap(p, /status @pve2$/, () => 'lost')],
   [
     'endpoint-no-quorum',

@@ -1,7 +1,7 @@
 /** Inspects everything that a failover needs, for `doctor` and `report`. Read-only. */
 
 import type { Invocation } from '../../../cli/command.ts';
-import { connectCluster } from '../../../cli/connect.ts';
+import { connectCluster, withMovedEndpoints } from '../../../cli/connect.ts';
 import { clustersOf } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import { dataOf } from '../../../model/operation.ts';
@@ -101,7 +101,7 @@ async function openAccess(
   invocation: Invocation,
 ): Promise<ClusterAccess> {
   try {
-    const { api, tokenId } = await connectCluster(cluster, invocation);
+    const { api, tokenId } = await connectCluster(withMovedEndpoints(inventory, cluster), invocation);
     return { api: withPresentNames(api, inventory), tokenId };
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;

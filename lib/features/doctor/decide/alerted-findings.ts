@@ -31,6 +31,7 @@ const WARNINGS: readonly FindingId[] = [
   'fence-silent',
   'canary-silent',
   'node-unlisted',
+  'endpoint-moved',
   'drill-failed',
   'standby-touched',
   'backup-directory-shared',

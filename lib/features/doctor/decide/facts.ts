@@ -202,6 +202,7 @@ export const FINDINGS = {
   'endpoint-silent': ['fail', 'an endpoint does not respond'],
   'endpoint-no-quorum': ['fail', 'an endpoint responds but has no quorum'],
   'endpoint-missing': ['fail', 'a node of the cluster is not in api.endpoints'],
+  'endpoint-moved': ['warn', 'a node has another address than in api.endpoints'],
   'endpoint-foreign': ['fail', 'an endpoint belongs to another cluster'],
   'tls-insecure': ['warn', 'certificates are not verified'],
   'tls-mismatch': ['fail', 'the certificate of an endpoint is rejected'],

@@ -185,7 +185,7 @@ async function clusterFacts(
     timeoutMs: Math.min(cluster.timeoutMs, READ_TIMEOUT_MS),
   };
   const seen = await Promise.all(
-    cluster.endpoints.map(async (endpoint) => ({
+    api.endpoints.map(async (endpoint) => ({
       view: await api.endpointView(endpoint, options),
       certificate: await tryReadCertificate(endpoint, input.runtime, input.signal),
     })),

@@ -1,6 +1,9 @@
 /** Checks that the API endpoints respond, belong to this cluster, and present an accepted certificate. Pure. */
 
+import { movedEndpoints } from '../../../../decide/nodes/moved-endpoints.ts';
+import { removedNodes } from '../../../../decide/nodes/replaced.ts';
 import { isEndpointOfNode } from '../../../../model/cluster/node-key.ts';
+import type { NodeView } from '../../../../model/cluster/observation.ts';
 import type { Tls } from '../../../../model/inventory/references.ts';
 import { listed } from '../../../../util/text.ts';
 import { DAY_MS, formatDuration } from '../../../../util/units.ts';
@@ -28,6 +31,19 @@ export function checkEndpoints(context: DoctorContext): DoctorFinding[] {
   ]);
 }
 
+/** The online nodes that have left the address of their endpoint. If the owner uses other addresses than the cluster, that is unknown. */
+function movedNodes({ inventory }: DoctorContext, { config, facts, view }: ClusterContext): NodeView[] {
+  if (view === null || view.standalone || view.nodes.some(({ online }) => !online)) return [];
+  const foreign = facts.endpoints.filter(
+    ({ endpoint }) => !view.nodes.some((node) => isEndpointOfNode(node, endpoint)),
+  );
+  if (foreign.some(({ failure }) => failure !== 'network') || removedNodes(inventory, view).length > 0)
+    return [];
+  const nodes = view.nodes.map(({ name, ip }) => ({ name, ip: ip ?? undefined }));
+  const urls = movedEndpoints(inventory, config, { name: config.name, nodes });
+  return view.nodes.filter((node) => urls.some((url) => isEndpointOfNode(node, url)));
+}
+
 function endpointSubject(cluster: ClusterContext, { endpoint }: Pick<EndpointFacts, 'endpoint'>): Subject {
   return { cluster: cluster.name, kind: 'endpoint', name: endpoint };
 }
@@ -43,6 +59,18 @@ function checkResponse(
     if (endpoint.failure === 'auth' || (endpoint.failure === 'tls' && couldShareCertificate(cluster)))
       return [];
     if (endpoint.failure !== 'tls' && isOfFailedNode(context, cluster, endpoint)) return [];
+    const isOfNode = cluster.view?.nodes.some((node) => isEndpointOfNode(node, endpoint.endpoint));
+    const moved = isOfNode === false ? movedNodes(context, cluster) : [];
+    if (moved.length > 0)
+      return [
+        finding(
+          'endpoint-moved',
+          about,
+          `no node has this address any more (${moved.map(({ name, ip }) => `${name} is at ${ip ?? ''}`).join(', ')})`,
+          'to update the inventory, run:',
+          ['proxwarden init'],
+        ),
+      ];
     const error = endpoint.error ?? 'no response';
     return endpoint.failure === 'tls'
       ? [
