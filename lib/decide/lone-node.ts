@@ -12,6 +12,7 @@ import type { State } from '../model/state/state.ts';
 import { listed } from '../util/text.ts';
 import { canaryShortfall } from './canaries.ts';
 import { nodesThatMissedFailover } from './copies/outdated-view.ts';
+import { stopOtherGuests } from './nodes/address-conflicts.ts';
 import { responseFrom } from './proof/failed-reads.ts';
 import { failOver, ifFailed, unplug } from './remedies/failed-node.ts';
 import { lowerVotes } from './remedies/safeguards.ts';
@@ -73,9 +74,14 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
       ? advice`${unplug(situation, peer)}, then ${failOver(situation, peer, { runOn: node })}`
       : lowerVotes(view, nodes);
   const check = 'check the network between the nodes';
+  const stops = stopOtherGuests(
+    response === null ? [] : Object.values(observation.probes).flat(),
+    observation,
+  );
+  const first = stops.map((step) => `${step}, `).join('');
   const next = {
     next: check,
-    ...nextStep(ifFailed(advice`${check}. To continue without ${other}, ${steps}`)),
+    ...nextStep(ifFailed(advice`${check}. To continue without ${other}, ${first}${steps}`)),
   };
   const outdated = outdatedRefusal(state, nodes);
   if (outdated !== null) return outdated;

@@ -1,5 +1,6 @@
 /** Relates a response at the address of a failed node's guest to other guests that may have sent it. Pure. */
 
+import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { ClusterView, GuestDetail, Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import { parseGuestNotes, roleOf } from '../../model/copies/guest-role.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -80,5 +81,18 @@ export function otherResponderText({ otherGuests = [] }: ProbeResult): string {
   if (responder !== undefined) return `${labelOf(responder)} responds at that address, and needs another one`;
   return otherGuests.length === 0
     ? 'another device may have that address'
-    : `another device may have that address, so remove it from the config of ${listed(otherGuests.map(labelOf))}`;
+    : `another device may have that address, and the config of ${listed(otherGuests.map(labelOf))} has it`;
+}
+
+/** How to silence the running guests that may have sent these responses. Unlike a new address, a stop needs no quorum. */
+export function stopOtherGuests(
+  probes: readonly ProbeResult[],
+  { clusters }: Pick<Observation, 'clusters'>,
+): string[] {
+  const nodes = Object.values(clusters).flatMap((view) => view.nodes);
+  const steps = probes
+    .flatMap(({ answered, otherGuests = [] }) => (answered ? otherGuests : []))
+    .filter(({ node, vmid }) => nodes.some(({ name, netstat }) => name === node && netstat?.includes(vmid)))
+    .map((other) => `run \`${guestCommand(other, 'stop')}\` on ${other.node}`);
+  return [...new Set(steps)];
 }

@@ -97,5 +97,6 @@ for (const size of [2, 3])
 test('a response from an unknown MAC address remains a sign of life', async (t) => {
   const play = await withConflict(t, 2, null);
   await play('expect said /another device may have/', 'expect 0 calls of /lower-votes/');
-  await play('expect nothing runs of db');
+  await play('expect nothing runs of db', 'expect said /`pct stop 104` on pve2/');
+  await play('stop 104 by hand', 'at 10.0.0.101:80 lab', ...WITHOUT_PVE1, 'expect answers web');
 });
