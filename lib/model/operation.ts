@@ -239,6 +239,8 @@ export const Operation = z.object({
     /** When the outage began. Earlier than `detectedAt` if a check passed in between, or runs were missed. */
     downSince: z.number().optional(),
     verifiedAt: z.number().nullable(),
+    /** When the outage ended, if the polls saw that while the operation was held up. */
+    answeredAt: z.number().optional(),
     tried: z.array(z.string()),
     /**
      * How long (ms) the operation has waited to continue or roll back, and when that was last recorded; absent: it has

@@ -10,11 +10,11 @@ export interface FailoverCost {
 }
 
 export function failoverCost({ kind, status, data }: Operation): FailoverCost {
-  const { detectedAt, downSince, verifiedAt, backupAt } = data;
+  const { detectedAt, downSince, verifiedAt, answeredAt, backupAt } = data;
   if (kind !== 'failover' || status !== 'done' || detectedAt === null)
     return { outageMs: null, lostMs: null };
   return {
-    outageMs: verifiedAt === null ? null : verifiedAt - (downSince ?? detectedAt),
+    outageMs: verifiedAt === null ? null : (answeredAt ?? verifiedAt) - (downSince ?? detectedAt),
     lostMs: backupAt === null ? null : Math.max(detectedAt - backupAt, 0),
   };
 }

@@ -47,6 +47,17 @@ test('an outage has one length', async (t) => {
   assert.deepEqual({ events, availability }, { events: history, availability: history });
 });
 
+test('an outage has one length, even if the failover cannot read its copy for a while', async (t) => {
+  const blind = 'after /POST .*1000101.status.start/: always /1000101.status.current/ answers 500 busy';
+  const stage = await play(t, ['cron', 'wait 20s', 'kill pve1', 'cron 2', blind, 'cron --detach']);
+  for (let n = 0; n < 60 && stage.lab.running().length < 2; n += 1) await carryOut(stage, 'wait 10s');
+  for (const step of ['run check-and-failover --for 55s --every 10s', 'no faults', 'wait 10m'])
+    await carryOut(stage, step);
+  const { history, events } = lengths(stage);
+  assert.equal(history.length, 1);
+  assert.deepEqual(events, history);
+});
+
 test('an outage has one length, even if runs were missed before the failover', async (t) => {
   const paused = ['cron', 'run pause --reason test', 'wait 20s', 'kill pve1', 'cron 5', 'wait 20m'];
   const stage = await play(t, [...paused, 'run unpause', 'cron 10', 'expect running web on pve2']);

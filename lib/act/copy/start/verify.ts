@@ -58,6 +58,7 @@ export async function verifyCopy(
     passingSince = detail?.status === 'running' && probesPass(guest, probes) ? (passingSince ?? now) : null;
     if (passingSince !== null && now - passingSince >= (isStatusOnly ? MIN_UPTIME_MS : 0)) {
       markVerified(op, now);
+      recordEarlierRecovery(context);
       if (isStatusOnly)
         return {
           note: `${guestLabel(copy)} keeps running on ${copy.node}; ${STATUS_ONLY_TEXT}`,
@@ -93,6 +94,14 @@ export async function verifyCopy(
       signal,
     );
   }
+}
+
+/** Checks need no API, so the polls may have seen the copy up while a stalled node kept this operation waiting. */
+function recordEarlierRecovery({ op, state }: OperationContext): void {
+  const { down, streak } = state.read().containers[op.container] ?? {};
+  const since = streak?.kind === 'healthy' ? (streak.answeredAt ?? streak.since) : -Infinity;
+  if (down === false && op.data.detectedAt !== null && since >= (op.data.live?.since ?? Infinity))
+    op.data.answeredAt = since;
 }
 
 /**
