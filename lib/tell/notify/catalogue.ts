@@ -5,10 +5,13 @@ import type { ConditionKind } from '../../model/conditions.ts';
 import { getOwn } from '../../util/lists.ts';
 import { counted, listed, plainText } from '../../util/text.ts';
 import { formatDuration, formatMoment, formatSpan } from '../../util/units.ts';
-import { EARLIER, RESOLVED } from '../progress/group-messages.ts';
 
 /** A lock screen shows this much of a title. */
 export const TITLE_MAX = 50;
+/** The start of a title with good news. */
+export const RESOLVED = 'Resolved: ';
+/** The start of the title of an alert that ended before its delivery. */
+export const EARLIER = 'Earlier: ';
 
 interface Facts extends Omit<About, 'guests' | 'name'> {
   /** `hass and web`, or `5 guests` where the names do not fit. */

@@ -4,8 +4,7 @@ import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
 import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../model/conditions.ts';
 import { sentOf, type Need } from '../../model/state/need.ts';
 import { listed } from '../../util/text.ts';
-import { RESOLVED } from '../progress/group-messages.ts';
-import type { KnownAbout } from './catalogue.ts';
+import { RESOLVED, type KnownAbout } from './catalogue.ts';
 import { failbackAdvice, worded, type AlertContent, type Notice } from './notices.ts';
 
 export interface Present {
@@ -19,7 +18,9 @@ export interface Present {
   readonly hasNodeReturned: boolean;
   /** The node that has just returned, as `cluster/node`. */
   readonly returnedNode?: string | undefined;
-  readonly hasOfflineNode?: boolean | undefined;
+  readonly offlineNodes?: readonly string[];
+  /** The online nodes whose API does not respond, although they have not just booted. */
+  readonly silentNodes?: readonly string[];
   /** The other instance of a mutual pair may have warnings that this one does not know. */
   readonly hasPeer?: boolean | undefined;
   /** The keys of the alerts that remain. */
@@ -100,15 +101,24 @@ function nodeIsBack(place: string): Ending {
 }
 
 function monitoringResumed(need: Need, present: Present): Ending {
-  const { up, movedAt, hasNodeReturned, hasOfflineNode = false } = present;
+  const { up, movedAt, hasNodeReturned, offlineNodes = [], silentNodes = [] } = present;
   const { at: toldAt = 0, parts = [] } = sentOf(need) ?? {};
   const monitoring = { about: { state: 'ended' } } as const;
+  if (silentNodes.length > 0)
+    return {
+      ...monitoring,
+      text: `the API of ${listed(silentNodes)} does not respond`,
+      next: `run \`systemctl restart pveproxy pvedaemon\` on ${listed(silentNodes)}`,
+      joins: 'recovery',
+    };
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
-  if ((hasOfflineNode || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
+  if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
     return { ...monitoring, follows: 'failover' };
   const place = parts.find((part) => part.includes('/') && up.has(part));
-  const ending = place === undefined ? (hasOpen(present, 'ahead') ? monitoring : {}) : nodeIsBack(place);
-  return { ...ending, joins: 'recovery' };
+  if (place !== undefined) return { ...nodeIsBack(place), joins: 'recovery' };
+  if (offlineNodes.length > 0)
+    return { ...monitoring, text: `still offline: ${listed(offlineNodes)}`, joins: 'recovery' };
+  return { joins: 'recovery' };
 }
 
 function hasOpen({ open }: Present, kind: ConditionKind): boolean {

@@ -38,6 +38,9 @@ const CLAIM_MS = 30_000;
 /** How long a node counts as having just returned. */
 const RETURN_MS = 600_000;
 
+/** A node joins its cluster before its API responds. */
+const STARTUP_SECONDS = 180;
+
 interface Deps {
   readonly inventory: Inventory;
   readonly state: StateStore;
@@ -206,6 +209,7 @@ function presentOf(
   const recovering = decisions.flatMap(({ container }) =>
     state.containers[container]?.down === true ? [container] : [],
   );
+  const nodes = Object.values(observation.clusters).flatMap((view) => view.nodes);
   const [returnedNode] =
     Object.entries(state.returned ?? {}).findLast(([, { at }]) => Math.abs(now - at) < RETURN_MS) ?? [];
   return {
@@ -220,8 +224,9 @@ function presentOf(
           : (lastFailoverAt ?? 0),
       ]),
     ),
-    hasOfflineNode: Object.values(observation.clusters).some(({ nodes }) =>
-      nodes.some(({ online }) => !online),
+    offlineNodes: nodes.flatMap(({ name, online }) => (online ? [] : name)),
+    silentNodes: nodes.flatMap(({ name, online, apiAnswers, uptimeSeconds }) =>
+      online && apiAnswers === false && (uptimeSeconds ?? Infinity) > STARTUP_SECONDS ? name : [],
     ),
     returnedNode,
     hasNodeReturned:

@@ -32,6 +32,7 @@ import type { Alert } from './notices.ts';
 type Input = WatchdogInput & Pick<RunResult, 'state'>;
 
 /** A node arms itself within about two minutes of a reboot or an update. */
+const ARMING_MS = 3 * MINUTE_MS;
 const UNARMED_MS = 10 * MINUTE_MS;
 
 export function watchdogAlerts(
@@ -128,19 +129,17 @@ function slowPollsAlert({ state, view: { cluster } }: Input): Alert | null {
   };
 }
 
-function nodeAlert(input: Input, { name: node, online, isIsolated }: NodeView): Alert | null {
+function nodeAlert(input: Input, { name: node, online, isIsolated, uptimeSeconds }: NodeView): Alert | null {
   const { view } = input;
   const place = nodeKey({ cluster: view.cluster, node });
   const { power, detail, isArmed, needsFasterPolls } = readWatchdog(input, node);
   const common = { container: null, reminderMs: DAY_MS };
-  if (online && isArmed !== true && needsFasterPolls !== true)
-    return {
-      ...common,
-      key: `unarmed ${place}`,
-      text: detail,
-      next: armingAdvice(view, node),
-      delayMs: UNARMED_MS,
-    };
+  if (online && isArmed !== true && needsFasterPolls !== true) {
+    const key = `unarmed ${place}` as const;
+    // `status` would advise a repair at once.
+    if ((uptimeSeconds ?? Infinity) * 1000 < ARMING_MS && !Object.hasOwn(input.state.needs, key)) return null;
+    return { ...common, key, text: detail, next: armingAdvice(view, node), delayMs: UNARMED_MS };
+  }
   const reset = { ...common, key: `reset ${place}`, joins: 'move' } as const;
   // Neither a failed read nor another host's slower poll ends the alert.
   const isOpen = !online && Object.hasOwn(input.state.needs, reset.key);

@@ -1,16 +1,11 @@
 /** Merges messages about several guests into one line, however many failed with their node. Pure. */
 
-import { getOwn } from '../../util/lists.ts';
+import { getOwn, groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
-
-/** The start of a title with good news. */
-export const RESOLVED = 'Resolved: ';
-/** The start of the title of an alert that ended before its delivery. */
-export const EARLIER = 'Earlier: ';
 
 export interface GuestMessage {
   readonly container: string | null;
-  /** Starts with the guest's name, or with such a prefix and the name: `web is down`, `web: failover started`. */
+  /** May start with the guest's name: `web is down`. */
   readonly title: string;
   readonly text: string;
   /** The operator's next step. */
@@ -27,18 +22,12 @@ export interface MessageGroup<T extends GuestMessage> {
 
 /** Groups messages whose titles differ only in the guest, in order of first appearance. */
 export function groupMessages<T extends GuestMessage>(all: readonly T[]): MessageGroup<T>[] {
-  const groups = new Map<string, T[]>();
-  for (const message of all) {
-    const predicate = predicateOf(message);
-    const key = `${predicate === message.title ? '' : `${prefixOf(message)}-`}${predicate}`;
-    groups.set(key, [...(groups.get(key) ?? []), message]);
-  }
-  return [...groups.values()].flatMap((group) => {
+  return [...groupBy(all, predicateOf).values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined) return [];
     const predicate = predicateOf(first);
     const names = [...new Set(group.map(({ container }) => container ?? ''))];
-    const subject = predicate === first.title ? null : `${prefixOf(first)}${listed(names)}`;
+    const subject = predicate === first.title ? null : listed(names);
     return [{ subject, said: names.length > 1 ? pluralize(predicate) : predicate, all: group }];
   });
 }
@@ -88,14 +77,8 @@ export function nextSteps(all: readonly GuestMessage[]): string[] {
   );
 }
 
-function prefixOf({ title }: GuestMessage): string {
-  return [RESOLVED, EARLIER].find((prefix) => title.startsWith(prefix)) ?? '';
-}
-
-function predicateOf(message: GuestMessage): string {
-  const { container, title } = message;
-  const start = `${prefixOf(message)}${container ?? ''}`;
-  const rest = container !== null && title.startsWith(start) ? title.slice(start.length) : '';
+function predicateOf({ container, title }: GuestMessage): string {
+  const rest = container !== null && title.startsWith(container) ? title.slice(container.length) : '';
   return /^[ :]/.test(rest) ? rest : title;
 }
 

@@ -251,6 +251,11 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
   figures: {
     'a wrong downtime': (isWrong) =>
       failover(news(12, `web\nDown for ${isWrong ? 5 : 10} min. Data loss: 1 h 1 min.`)),
+    'a reminder that counts from a later alert': (isWrong) =>
+      trace(
+        [[1], [300, 'down web']],
+        [tell(3), tell(290, {}, { text: `web\n→ Act.\nOpen for ${isWrong ? 1 : 5} h.` })],
+      ),
     'a denied data loss': (isWrong) =>
       failover(news(12, `web\nData loss: ${isWrong ? 'none' : '1 h 1 min'}.`)),
     'an omitted data loss': (isWrong) =>

@@ -23,6 +23,7 @@ const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: MINUTE_MS
 const DURATION = String.raw`(?:up to |about |the last |of )*((?:[\d.]+ (?:ms|s|min|h|d)\b ?)+|no(?:ne)?\b)`;
 const FIGURES = {
   downtime: /(?:Downtime:|Down for) /,
+  age: /Open for /,
   loss: /(?:Data loss:|The changes) /,
   'predicted loss': /(?:would lose|loses(?: the changes)?) /,
   'predicted wait': /moves to \S+ in /,

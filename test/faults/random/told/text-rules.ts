@@ -187,11 +187,17 @@ function rangesOf(
 ): (readonly [number, number])[] | null {
   const outages = outagesOf(trace, guest).filter(({ from }) => from <= told.at);
   const ended = outages.filter(({ to }) => to <= told.at + TICK_MS);
-  const last = kind.startsWith('predicted') ? outages.find(({ to }) => to > told.at) : ended.at(-1);
+  const last =
+    kind.startsWith('predicted') || kind === 'age' ? outages.find(({ to }) => to > told.at) : ended.at(-1);
   if (last === undefined) return null;
   const during = between(trace, last.from, told.at);
   // A planned move loses nothing, and may be over between two truths.
   if (during.some((truth) => has(truth, `${BLIND} moving`))) return null;
+  // A reminder counts from the outage, or from an earlier alert.
+  if (kind === 'age')
+    return during.some((truth) => has(truth, 'quorum-lost'))
+      ? null
+      : [[told.at - last.from - HOUR_MS, Infinity]];
   // A late message reports an earlier outage, and one with a short break counts as one.
   if (kind === 'downtime') {
     // Without quorum, no failure is counted. If a story skips hours then, the service cannot know what happened in them.

@@ -86,11 +86,20 @@ test('regained quorum is no all-clear while a node is offline, even if another h
     resolutionOf(
       'sight',
       { since: 1, toldAt: 1, container: null, title: '', text: '' },
-      { ...present, hasNodeReturned, hasOfflineNode },
+      { ...present, hasNodeReturned, offlineNodes: hasOfflineNode ? ['pve1'] : [] },
     )?.title;
   assert.equal(titleWith(true, true), 'ProxWarden is monitoring again');
   assert.equal(titleWith(false, true), 'ProxWarden is monitoring again');
   assert.equal(titleWith(true, false), 'Resolved: ProxWarden is working normally');
+});
+
+test('ProxWarden is not working normally while a node is offline or does not respond', () => {
+  const present = { up: new Set<string>(), open: [], down: [], movedAt: new Map(), hasNodeReturned: false };
+  const need = { since: 1, toldAt: 1, container: null, title: '', text: '' };
+  for (const nodes of [{ offlineNodes: ['pve1'] }, { silentNodes: ['pve1'] }]) {
+    const { title, text = '' } = resolutionOf('sight', need, { ...present, ...nodes }) ?? {};
+    assert.deepEqual([title, text.includes('pve1')], ['ProxWarden is monitoring again', true]);
+  }
 });
 
 test('in a mutual pair, the end of a daily warning is no all-clear', () => {
