@@ -35,7 +35,7 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
   if (!hasOwnVmid(context, copy))
     return {
       notes: [],
-      followUp: `to return ${name} to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`,
+      followUp: `to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`,
     };
   const archive = dataOf(op, 'failover')?.archive;
   const cleanup = `run \`proxwarden cleanup ${name} --now\`${there} to delete the old copies`;

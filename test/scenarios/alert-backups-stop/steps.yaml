@@ -19,5 +19,5 @@
 - run backup web db dns
 - wait 1h
 - cron
-- expect mail /daily check passes/
+- expect mail /the risk to web and db is gone/
 - expect page ok

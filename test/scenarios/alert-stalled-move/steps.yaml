@@ -9,4 +9,4 @@
 - expect page bad
 - join
 - cron 3
-- expect subjects web is up
+- expect subjects web has moved to pve2

@@ -5,7 +5,7 @@
 - wait 5s
 - 'expect mail /Expect web in about \d+ s, wiki in about \d+ s and cloud in about \d+ min[^]*This takes about/'
 - cron 5 --detach
-- expect subjects are down
+- expect subjects pve1 is down, with
 - cron --detach
 - 'expect mail /web and wiki are up again[^]*Still to come, by about 12:1\d: cloud\./'
 - cron 7 --detach

@@ -5,4 +5,4 @@
 - join
 - plug pve1 on
 - cron 3
-- expect subjects are down | up again | pve1 is back
+- expect subjects pve1 is down, with | up again | pve1 is back
