@@ -91,13 +91,15 @@ export function statusLabel(op: Pick<Operation, 'kind' | 'status' | 'steps'>): s
 /** What decides how the end of an operation is reported. */
 export interface Ending {
   readonly statusLabel: string;
-  readonly hasWarning?: boolean;
+  /** The notes of the steps that have ended with one. */
+  readonly warnings?: readonly string[];
   /** How long the guest had been up again. */
   readonly upForMs?: number;
   /** The guest had been reported as down. */
   readonly wasDown?: boolean;
   /** The operator has moved the guest from an online node. */
   readonly isPlanned?: boolean | undefined;
+  readonly isAutomatic?: boolean | undefined;
   /** As in the outcome. */
   readonly followUp?: string | undefined;
 }
@@ -105,9 +107,10 @@ export interface Ending {
 export function endingOf(op: Operation): Ending {
   return {
     statusLabel: statusLabel(op),
-    hasWarning: op.steps.some(isWarning),
+    warnings: op.steps.filter(isWarning).map(({ note }) => note),
     upForMs: op.endedAt === null ? 0 : op.endedAt - (op.data.verifiedAt ?? op.endedAt),
     wasDown: op.data.downSince !== undefined,
     isPlanned: op.action?.mode === 'planned',
+    isAutomatic: op.kind === 'restart' || op.action?.mode === 'automatic',
   };
 }

@@ -39,6 +39,12 @@ const OF_DAILY_CHECK = {
   todo: () => 'run `proxwarden doctor`, which shows the fix',
   quotesTitle: true,
 } as const;
+/** For an operation that ProxWarden has begun during an outage, and that has not ended it. */
+const DECIDES_AGAIN: Pick<Wording, 'todo' | 'effect'> = {
+  todo: ({ recovery }) => (recovery === undefined ? SEE_STATUS : null),
+  effect: ({ recovery }) =>
+    recovery === undefined ? '' : 'If the outage lasts, ProxWarden acts again or alerts you.',
+};
 const NOTHING = (): null => null;
 
 const are = ({ guests, n }: Facts): string => `${guests} ${n('is', 'are')}`;
@@ -74,7 +80,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     over: ({ guests }) => `the backup of ${guests} needs no action`,
   },
   sight: {
-    title: () => 'ProxWarden cannot monitor your guests',
+    title: ({ state }) => `ProxWarden ${state === 'past' ? 'could not' : 'cannot'} monitor your guests`,
     todo: () => 'run `proxwarden doctor` to find the cause',
     over: ({ state }) => `ProxWarden is ${state === 'resolved' ? 'working normally' : 'monitoring again'}`,
   },
@@ -207,8 +213,8 @@ const EVENTS = {
   'not-moved-back': { title: ({ guests, n }) => `${guests} ${n('has', 'have')} not moved back` },
   started: { title: ({ guests, n }) => `${guests} ${n('has', 'have')} been started`, todo: readWarning },
   failed: { title: ({ guests, name }) => `the ${name} of ${guests} has FAILED` },
-  cancelled: { title: ({ guests, name }) => `the ${name} of ${guests} was cancelled` },
-  'no-help': { title: (facts) => `${are(facts)} still down after a ${facts.name}` },
+  cancelled: { title: ({ guests, name }) => `the ${name} of ${guests} was cancelled`, ...DECIDES_AGAIN },
+  'no-help': { title: (facts) => `${are(facts)} still down after a ${facts.name}`, ...DECIDES_AGAIN },
   'old-copy-stopped': { title: ({ guests }) => `the old ${guests} ran, and was stopped`, todo: NOTHING },
   'old-copy-kept': { title: ({ guests, n }) => `the old ${guests} ${n('stays', 'stay')} stopped` },
   'old-copies': { title: ({ guests }) => `old copies of ${guests} still take up space` },

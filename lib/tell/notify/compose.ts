@@ -136,6 +136,7 @@ function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
   const since = all.slice(all.indexOf(notice) + 1);
   if (about?.kind === 'request') return since.some((other) => RECOVERIES.has(other.about?.kind));
   const later = since.filter((other) => other.container === container);
+  if (about?.kind === 'node-back') return later.some((other) => other.about?.kind === 'failed-back');
   if (about?.kind === 'failover-started') return later.some((other) => other.topic === 'failover');
   return (
     (topic === 'down' || about?.kind === 'no-help' || about?.kind === 'cancelled') &&

@@ -259,7 +259,7 @@ function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 
 
 function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
   if (status === 'failed' || status === 'error') return 'urgent';
-  return status === 'cancelled' || ending?.hasWarning === true ? 'warning' : 'info';
+  return status === 'cancelled' || (ending?.warnings?.length ?? 0) > 0 ? 'warning' : 'info';
 }
 
 function endedNotice(event: Ended, at: number): Notice | null {
@@ -269,7 +269,7 @@ function endedNotice(event: Ended, at: number): Notice | null {
   const topic = of === 'failover' ? 'failover' : 'restart';
   return {
     ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
-    ...resultText(event, at),
+    ...(status === 'done' ? resultText(event, at) : { text: event.text }),
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),
@@ -286,14 +286,18 @@ function aboutEnd(event: Ended): KnownAbout {
   const { of, status, failback, [INTERNAL]: ending } = event;
   const name = failback === true ? 'failback' : of;
   if (status === 'cancelled')
-    return { kind: (ending?.statusLabel ?? status) === status ? 'cancelled' : 'no-help', name };
+    return {
+      kind: (ending?.statusLabel ?? status) === status ? 'cancelled' : 'no-help',
+      name,
+      recovery: ending?.isAutomatic === true && event.next === undefined ? 'wait' : undefined,
+    };
   if (status !== 'done') return { kind: 'failed', name };
   if (of === 'failover') return aboutArrival(event);
   return { kind: of === 'start' && ending?.wasDown === false ? 'started' : 'up-again' };
 }
 
 type Result = Pick<Ended, 'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'lostMs' | 'backupAt'> & {
-  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'followUp'>;
+  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'followUp' | 'warnings'>;
 };
 
 function aboutArrival({
@@ -314,14 +318,18 @@ function aboutArrival({
 }
 
 function resultText(result: Result, now: number): Pick<Notice, 'text' | 'next'> {
-  const { text, next } = splitOffStep({ text: result.text, next: result[INTERNAL]?.followUp });
-  return { text: `${text}${costText(result, now)}`, ...(next === undefined ? {} : { next }) };
+  const { followUp, warnings = [] } = result[INTERNAL] ?? {};
+  // For several warnings, the catalogue's step points to the details.
+  const warning = warnings.length === 1 ? warnings[0] : undefined;
+  const { text, next } = splitOffStep({ text: result.text, next: warning ?? followUp });
+  const step = next === undefined ? {} : { next: warning === undefined ? next : `note this ${next}` };
+  return { text: `${text}${costText(result, now)}`, ...step };
 }
 
 function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
-  const { hasWarning = true, upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
+  const { warnings, upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
   if (event.of === 'failover')
-    return hasWarning || event.next !== undefined
+    return warnings?.length !== 0 || event.next !== undefined
       ? { joins: upForMs < UP_DELAY_MS ? 'move' : 'backups' }
       : { joins: 'move', repeats: `${event.operation} answers` };
   // The start after a boot ends no outage.

@@ -103,6 +103,9 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
     waiting: () => read().waiting,
     add(notices, targets) {
       if (notices.length === 0) return;
+      // Each run offers the notices of the last day's journals again, which needs neither the lock nor a write.
+      const { known } = read();
+      if (notices.every(({ key, outage = key }) => known.includes(key) && known.includes(outage))) return;
       change((outbox) => {
         for (const given of notices) {
           const notice: Notice = outbox.known.includes(given.repeats ?? '')

@@ -31,7 +31,7 @@ const moved = (container: string, more: Partial<Extract<Event, { kind: 'operatio
       node: 'pve2',
       outageMs: 197_000,
       lostMs: 900_000,
-      [INTERNAL]: { statusLabel: 'done', hasWarning: false },
+      [INTERNAL]: { statusLabel: 'done', warnings: [] },
       ...more,
     },
     NOW + 1000,

@@ -61,7 +61,7 @@ for (const [what, failback, isPlanned, title] of [
   ['a recovery', undefined, false, 'dns and web are up again, on pve1'],
 ] as const)
   test(`${what} is reported ${isPlanned ? 'when its last guest has arrived' : 'while guests are still down'}`, () => {
-    const ending = { statusLabel: 'done', hasWarning: false, isPlanned };
+    const ending = { statusLabel: 'done', warnings: [], isPlanned };
     const arrived = ['dns', 'web'].map((name) => ended(name, { failback, [INTERNAL]: ending }));
     const progress = { state: world().state, now: NOW + HOUR_MS };
     assert.equal(sent(arrived, { ...progress, running: [failover] })[0], isPlanned ? undefined : title);
@@ -71,7 +71,7 @@ for (const [what, failback, isPlanned, title] of [
 test('what is left after a failback is its step, with one command for all guests', () => {
   const arrived = ['dns', 'web'].map((name) => {
     const followUp = `later, run \`proxwarden cleanup ${name} --now\``;
-    const ending = { statusLabel: 'done', hasWarning: false, followUp };
+    const ending = { statusLabel: 'done', warnings: [], followUp };
     return ended(name, { failback: true, text: `it runs; ${followUp}`, [INTERNAL]: ending });
   });
   assert.deepEqual(sent(arrived, { state: world().state, running: [], now: NOW }).slice(1), [
@@ -132,4 +132,42 @@ test('the warning about a missing node waits for the recovery, comes once, and e
   assert.deepEqual(poll(['dns', 'cloud'], []), []);
   state.returned = { 'home/pve1': { at: NOW } };
   assert.deepEqual(poll(['dns', 'cloud'], [], 'home/pve1'), ['pve1 is back online']);
+});
+
+test('the only warning of a failover is on its first line', () => {
+  const note = 'warning: its backup is only on pve1';
+  const arrived = ended('dns', {
+    text: `it runs; ${note}`,
+    [INTERNAL]: { statusLabel: 'done', warnings: [note] },
+  });
+  assert.deepEqual(sent([arrived], { state: world().state, running: [], now: NOW }).slice(1), [
+    '→ Note this warning: its backup is only on pve1.',
+    'Details: it runs',
+  ]);
+});
+
+test('an automatic attempt that has not helped asks for nothing, because the next poll decides again', () => {
+  const firstLines = [true, false].map((isAutomatic) => {
+    const attempt = ended('dns', {
+      status: 'cancelled',
+      [INTERNAL]: { statusLabel: 'cancelled', isAutomatic },
+    });
+    return sent([attempt], { state: world().state, running: [], now: NOW })[1];
+  });
+  assert.deepEqual(firstLines, ['Nothing to do.', '→ Run `proxwarden status` for the next step.']);
+});
+
+test('a late message does not advise a failback that it reports', () => {
+  const oldCopy = {
+    label: 'CT 101',
+    node: 'pve1',
+    epoch: 0,
+    wasAway: true,
+    wasRunning: false,
+    isAtHome: true,
+  };
+  const back = notice({ kind: 'reconciled', container: 'dns', text: '', oldCopy }, NOW - HOUR_MS);
+  const progress = { state: world().state, running: [], now: NOW };
+  assert.match(sent([back], progress).join(), /proxwarden failback/);
+  assert.doesNotMatch(sent([back, ended('dns', { failback: true })], progress).join(), /proxwarden failback/);
 });

@@ -40,7 +40,7 @@ const KINDS: Record<Notice['urgency'], Record<string, Notice>> = {
     'a failover with a warning': ofEvent({
       ...ENDED,
       status: 'done',
-      [INTERNAL]: { statusLabel: 'done', hasWarning: true },
+      [INTERNAL]: { statusLabel: 'done', warnings: ['one', 'two'] },
     }),
   },
   info: {
