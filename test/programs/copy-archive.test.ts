@@ -65,6 +65,15 @@ describe('copying an archive', { skip, concurrency: true }, () => {
     ],
     ['nothing arrives', /no data arrived for 3 s/, (nodes) => nodes.setSsh('#!/bin/sh\nexec sleep 60')],
     [
+      'it cannot be flushed to the disk',
+      /fsync failed/,
+      (nodes) =>
+        nodes.setProgram(
+          'rsync',
+          '#!/bin/sh\n"$(PATH=${PATH#*:} command -v rsync)" "$@" || exit\ncase $* in *--fsync*) echo fsync failed; exit 23 ;; esac',
+        ),
+    ],
+    [
       'the data is changed on its way',
       /./,
       // Changes one byte value after the first block, which leaves the handshake intact.
@@ -87,6 +96,15 @@ describe('copying an archive', { skip, concurrency: true }, () => {
       assert.match(end.kind === 'failed' && end.name === copy.name ? end.why : '', why);
       assert.deepEqual(filesOf(nodes), []);
     });
+
+  test('it takes at most half of the link', async (t) => {
+    const nodes = directories(t);
+    // The source reports a port of 100 Mbit/s.
+    nodes.setSsh('#!/bin/sh\necho 100');
+    nodes.setProgram('rsync', '#!/bin/sh\necho "$*" | grep -o "bwlimit=[0-9]*"; exit 1');
+    await nodes.start(nodes.archive(101, 1));
+    assert.match(JSON.stringify(await nodes.end()), /"bwlimit=6100"/);
+  });
 
   test('one copy runs at a time, and an urgent one ends a background copy', async (t) => {
     const nodes = directories(t);

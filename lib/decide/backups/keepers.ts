@@ -97,8 +97,11 @@ export function reserveOf(total: number): number {
 export function sharesSpace(a: StorageView, b: StorageView | undefined): boolean {
   if (b === undefined || ![a, b].every(({ type, shared }) => !shared && FILE_SYSTEMS.includes(type ?? 'dir')))
     return false;
-  const [freeA = 0, freeB = 0] = [a, b].map(({ total, used }) => (total ?? 0) - (used ?? 0));
-  return a.total === b.total || Math.abs(freeA - freeB) <= freeA / 100;
+  return a.total === b.total || Math.abs(freeBytes(a) - freeBytes(b)) <= freeBytes(a) / 100;
+}
+
+export function freeBytes({ total, used }: StorageView): number {
+  return (total ?? 0) - (used ?? 0);
 }
 
 /** A file system, and what else will be written to it. All in bytes. */
@@ -111,19 +114,13 @@ export interface SpaceBudget {
   readonly restores: number;
 }
 
-/** The bytes that archives may still take; negative: that much is lacking already. */
-export function spareBytes({ total, used, job, restores }: SpaceBudget): number {
-  return total - used - reserveOf(total) - job - restores;
-}
-
 /** Why an archive of that size must not be written; null: it fits. */
 export function spaceProblem(
   { node, storage }: NodeStorage,
-  budget: SpaceBudget,
+  { total, used, job, restores }: SpaceBudget,
   bytes: number,
 ): string | null {
-  const { total, used, job, restores } = budget;
-  if (spareBytes(budget) >= bytes) return null;
+  if (total - used - bytes >= reserveOf(total) + job + restores) return null;
   const kept = [
     `${formatSize(reserveOf(total))} as a reserve`,
     ...(job > 0 ? [`${formatSize(job)} for the next backup job`] : []),

@@ -40,7 +40,11 @@ export class TwoDirectories {
   }
 
   setSsh(script: string): void {
-    writeFileSync(join(this.#root, 'bin', 'ssh'), script, { mode: 0o755 });
+    this.setProgram('ssh', script);
+  }
+
+  setProgram(name: string, script: string): void {
+    writeFileSync(join(this.#root, 'bin', name), script, { mode: 0o755 });
   }
 
   /** Writes an archive of random data with its log, and returns the order that copies it. */

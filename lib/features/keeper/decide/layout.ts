@@ -1,6 +1,13 @@
 /** Plans the storages and the job with which the nodes of a cluster keep each other's backups, and what fits. Pure. */
 
-import { GROWTH_FACTOR, sharesSpace, spareBytes } from '../../../decide/backups/keepers.ts';
+import {
+  freeBytes,
+  GROWTH_FACTOR,
+  reserveOf,
+  sharesSpace,
+  type NodeStorage,
+} from '../../../decide/backups/keepers.ts';
+import type { GuestView } from '../../../model/cluster/observation.ts';
 import type { StorageDefinition, StorageView } from '../../../model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
 import { sum } from '../../../util/lists.ts';
@@ -12,9 +19,7 @@ export function isKeeperStorage({ storage, type }: Pick<StorageDefinition, 'stor
 }
 
 /** A node's own storage. */
-export interface NodePlace {
-  readonly node: string;
-  readonly storage: string;
+export interface NodePlace extends NodeStorage {
   /** A storage on the same file system. */
   readonly disk: StorageView;
   /** The parameters that create it; null: it exists. */
@@ -66,15 +71,9 @@ export function placeOn(
   return { node, storage, disk: base.view, params };
 }
 
-export function freeBytes({ total, used }: StorageView): number {
-  return (total ?? 0) - (used ?? 0);
-}
-
 /** A guest whose backups would fail with its node. */
-export interface ExposedGuest {
+export interface ExposedGuest extends Pick<GuestView, 'vmid' | 'node'> {
   readonly name: string;
-  readonly vmid: number;
-  readonly node: string;
   readonly keeper: string;
   /** Bytes: of one archive, and of its disks on the keeper's `restoreStorage`. */
   readonly archiveBytes: number;
@@ -126,10 +125,7 @@ export function sizeCopies(
     places.every((place) =>
       [place.disk, viewOf(place.node, from) ?? place.disk].every((disk) => {
         const bytes = bytesOn(disk, place, some, keep);
-        return (
-          bytes === 0 ||
-          bytes <= spareBytes({ total: disk.total ?? 0, used: disk.used ?? 0, job: 0, restores: 0 })
-        );
+        return bytes === 0 || bytes <= freeBytes(disk) - reserveOf(disk.total ?? 0);
       }),
     );
   const fitting: ExposedGuest[] = [];

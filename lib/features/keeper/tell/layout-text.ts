@@ -1,9 +1,10 @@
 /** Describes the plan of `init` for `backup.copy`, in lines for a terminal. Pure. */
 
+import { freeBytes } from '../../../decide/backups/keepers.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
 import { listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
-import { freeBytes, type NodePlace, type Sizing } from '../decide/layout.ts';
+import type { NodePlace, Sizing } from '../decide/layout.ts';
 
 /** At the default rate, a move keeps a guest with a larger archive stopped for about ten more minutes. */
 const LARGE_BYTES = 10 * 60 * DEFAULT_COPY.bytesPerSecond;

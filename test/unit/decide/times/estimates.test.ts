@@ -181,6 +181,9 @@ test('the recovery time is the restore by size plus start and first response, fr
     11_500 + 2_000,
     'it is backed up first',
   );
+  const takes = { memory: null, disks: {}, backups: 'own', copy: { storage: 'keeper', bytesPerSecond: MB } };
+  const copied = createEstimator([drill]).wayBack({ ...alive, takes }, 105 * MB);
+  assert.equal(copied?.restoreMs, 11_500 + 2_000 + 105_000, 'and then copied to the target');
 });
 
 test('the estimate for a standby includes no restore, whatever its size', () => {
