@@ -48,6 +48,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   'boot-order': { holds: any('quorum-lost'), isUrgent: true },
   'node-reset': { holds: own(ABSENT), persists: own('off cut link') },
   'low-space': exactly(any('full')),
+  'backup-not-copied': { holds: any('copying') },
   'stopped-manually': exactly(own('stopped')),
   inventory: { ...exactly(any('inventory')), isUrgent: true },
   paused: { holds: any('paused state'), persists: any('paused') },

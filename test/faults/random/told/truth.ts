@@ -30,7 +30,7 @@ export function truthOf(
   for (const name of names) {
     const copy = silence.serving(name);
     const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
-    const backupAt = backups.findLast(({ unfinished }) => !unfinished)?.at;
+    const backupAt = backups.findLast(({ unfinished, node }) => !unfinished && node !== copy?.node)?.at;
     if (copy !== undefined) copies[name] = { node: copy.node, vmid: copy.vmid, backupAt };
     add(name, {
       down:
