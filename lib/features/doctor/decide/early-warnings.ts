@@ -254,7 +254,7 @@ function reasonOf(ones: readonly Obstacle[], findings: Diagnosis['findings']): s
   if (gate.gate === 'proof' && fence !== undefined)
     return `${node}: ${fence.text}${detailsHint(ones)} → ${fixText(fence)}`;
   const supposed = { ...first, stuck: gate };
-  const fix = remedy(supposed);
+  const fix = remedy(supposed, fence === undefined);
   return `the obstacle after a failure of ${node} would be: ${blockReason(supposed)}${detailsHint(ones)}${fix === null ? '' : ` → ${fix}`}`;
 }
 

@@ -66,7 +66,8 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   'backup-job-disabled': exactly(any('job')),
   target: { holds: any(`full nas targets ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
-  proof: { holds: any(`disarmed sentinel fences auto ${ABSENT}`) },
+  // The response of a guest whose copies are in doubt counts as a sign of life of their nodes.
+  proof: { holds: any(`disarmed sentinel fences auto cluster-name ${ABSENT}`) },
   quorum: { holds: any(`${ABSENT} silent auto`) },
   restore: { holds: any('mount') },
   'restore-blocked': { holds: any('mount targets') },

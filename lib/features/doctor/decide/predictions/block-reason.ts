@@ -7,6 +7,8 @@ import { INTERNAL } from '../../../../model/internal.ts';
 import { listed } from '../../../../util/text.ts';
 import type { Consequence } from './consequence.ts';
 
+const SEE_STATUS = 'run `proxwarden status`, and fix what it reports';
+
 /** The evidence of the blocking gate. The evidence of the proof gate is long, so only its first copy is named. */
 export function blockReason(consequence: Consequence): string {
   const { stuck, node, cause } = consequence;
@@ -36,7 +38,8 @@ function losesQuorum({ stuck, event }: Consequence): boolean {
   return event === 'node-dies' && stuck?.gate === 'quorum';
 }
 
-export function remedy(consequence: Consequence): string | null {
+/** `hasFence`: the node's fences are known to be in order. */
+export function remedy(consequence: Consequence, hasFence = false): string | null {
   const { cause, stuck, isDown, node } = consequence;
   if (cause !== undefined) return cause.fix;
   if (stuck === null) return null;
@@ -44,7 +47,9 @@ export function remedy(consequence: Consequence): string | null {
   if (isDown) return stuck.flip;
   // `fence confirm` only works if the inventory lists `manual` as a fence.
   if (stuck.gate === 'proof' && !isBlockedByOlderCopy(consequence))
-    return `add a fence for ${node} to the inventory (a smart plug, or \`manual\` to confirm it yourself)`;
+    return hasFence
+      ? SEE_STATUS
+      : `add a fence for ${node} to the inventory (a smart plug, or \`manual\` to confirm it yourself)`;
   const isHarmless = ruleOf(stuck).helpsInAdvance === true && adviceOf(stuck)?.remedies.length === 0;
   return isHarmless ? stuck.flip : precaution(consequence, stuck);
 }
@@ -57,7 +62,7 @@ function precaution({ offline, container }: Consequence, stuck: Gate): string | 
   if (stuck.gate === 'return')
     return `set failover.autostart: proxwarden for ${container}, and disable its "Start at boot"`;
   if (stuck.gate === 'clusters') return `make all clusters of ${container} reachable`;
-  return 'run `proxwarden status`, and fix what it reports';
+  return SEE_STATUS;
 }
 
 function quorumRemedy(consequence: Consequence): string {
