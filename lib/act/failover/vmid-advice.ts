@@ -39,7 +39,7 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
     };
   const archive = dataOf(op, 'failover')?.archive;
   const cleanup = `run \`proxwarden cleanup ${name} --now\`${there} to delete the old copies`;
-  if (archive === undefined) return { notes, followUp: cleanup };
+  if (archive === undefined) return { notes, followUp: `if everything works, ${cleanup}` };
   return {
     notes: [
       ...notes,

@@ -121,9 +121,13 @@ function expiredConfirmationError(
 }
 
 /** Advice that ends with a command, so that a request never ends without one. */
-export function withRetryCommand(advice: string | null | undefined, guest: string, when = ''): string {
+export function withRetryCommand(
+  advice: string | null | undefined,
+  guest: string,
+  condition = `${guest} is still down`,
+): string {
   if (advice?.includes('`proxwarden ') === true) return advice;
-  const retry = `if ${guest} is still down${when}, run \`proxwarden failover ${guest}\``;
+  const retry = `if ${condition}, run \`proxwarden failover ${guest}\``;
   return advice == null || advice === '' ? retry : `${advice}; ${retry}`;
 }
 
@@ -132,6 +136,6 @@ export function withNextStep(op: Operation, outcome: OperationOutcome): Operatio
   if (!isConfirmedFailover(op) || (outcome.status !== 'cancelled' && outcome.status !== 'failed'))
     return outcome;
   // The return of a node cancels failovers while its guests, which have the newer data, are still booting.
-  const when = outcome.status === 'cancelled' ? ' in 5 min' : '';
-  return { ...outcome, next: withRetryCommand(outcome.next, op.container, when) };
+  const condition = outcome.status === 'cancelled' ? 'the outage lasts another 5 min' : undefined;
+  return { ...outcome, next: withRetryCommand(outcome.next, op.container, condition) };
 }

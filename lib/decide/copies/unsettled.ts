@@ -3,7 +3,7 @@
  * command that settles it, and blocks every action on the guest until then. Pure.
  */
 
-import { guestCommand, isSameKind } from '../../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
@@ -87,7 +87,7 @@ export function mismatchProblem(
   return {
     text: `${whyLeftAlone(subject, current) ?? ''}, so that guest is left alone and ${guest.name} is not protected`,
     next: canAdopt
-      ? `choose one: if that guest is ${guest.name}, run ${adoptCommand(guest, current)}; otherwise ${replace}`
+      ? `choose one: if ${guestLabel(detail ?? current)} is ${guest.name}, run ${adoptCommand(guest, current)}; otherwise ${replace}`
       : replace,
   };
 }

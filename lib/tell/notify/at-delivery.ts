@@ -2,7 +2,7 @@
 
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import type { Progress } from './bundling.ts';
@@ -22,6 +22,7 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
       const { lastRunAt, lastSeenOnline } = present.state;
       const past = asPast(notice, (place) => (lastSeenOnline[place] ?? 0) <= notice.at);
       if (isAnswered(notice, present)) return past;
+      if (isOvertakenByReturn(notice, present)) return withoutAdvice(notice);
       const current = isAlert(notice) && (lastRunAt ?? 0) > notice.at ? refresh(notice, present) : notice;
       return current === null ? past : withOutlook(current, present);
     });
@@ -33,20 +34,7 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
  */
 export function asPast(notice: Notice, isOffline: (place: string) => boolean): Notice {
   if (!isAlert(notice)) return notice;
-  const {
-    next: _next,
-    remedies: _remedies,
-    action: _action,
-    replacesDown: _replacesDown,
-    claims,
-    ...rest
-  } = notice;
-  const earlier = {
-    ...rest,
-    urgency: 'info',
-    title: `${EARLIER}${notice.title}`,
-    about: notice.about && { ...notice.about, state: 'past' as const },
-  } as const;
+  const { claims, ...earlier } = withoutAdvice(notice);
   // The end of an alert proves nothing about the guests that it could not see.
   const past = claims
     ?.filter(({ state }, index) => index === 0 || state !== 'unknown')
@@ -66,6 +54,27 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
     // The guests may still be down. Their failovers report when they are up.
     claims: [...(past ?? []).filter(({ subject }) => subject === null), outage],
   };
+}
+
+function withoutAdvice(notice: Notice): Notice {
+  const { next: _next, remedies: _remedies, action: _action, replacesDown: _replacesDown, ...rest } = notice;
+  return {
+    ...rest,
+    urgency: 'info',
+    title: `${EARLIER}${notice.title}`,
+    about: notice.about && { ...notice.about, state: 'past' },
+  };
+}
+
+/** The report of a cancelled failover advises how to continue without a node, which may have returned since. */
+function isOvertakenByReturn(
+  { about, joins, container, remedies = [], at }: Notice,
+  { state }: Progress,
+): boolean {
+  if (joins !== 'return' || (about?.kind !== 'cancelled' && about?.kind !== 'request')) return false;
+  const current = getOwn(state.containers, container ?? '')?.current;
+  const places = [...remedies.map(({ subject }) => subject), ...(current == null ? [] : [nodeKey(current)])];
+  return places.some((place) => (getOwn(state.lastSeenOnline, place) ?? 0) > at);
 }
 
 /** The key in `needs` of an alert or its all-clear. In every release, their own keys are `KEY [over] TIME`. */

@@ -115,7 +115,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     title: ({ name }) => `no automatic failover from ${name}`,
     over: ({ name }) => `${name}'s fence is no longer distrusted`,
   },
-  reset: { title: ({ name }) => `${name} is running, but cut off from the cluster`, over: nodeNeedsNoAction },
+  reset: { title: ({ name }) => `${name} is cut off from the cluster`, over: nodeNeedsNoAction },
   unarmed: {
     title: ({ name }) => `the watchdog would not fence ${name}`,
     over: ({ name }) => `the watchdog of ${name} requires no action`,
@@ -215,8 +215,13 @@ const EVENTS = {
   failed: { title: ({ guests, name }) => `the ${name} of ${guests} has FAILED` },
   cancelled: { title: ({ guests, name }) => `the ${name} of ${guests} was cancelled`, ...DECIDES_AGAIN },
   'no-help': { title: (facts) => `${are(facts)} still down after a ${facts.name}`, ...DECIDES_AGAIN },
-  'old-copy-stopped': { title: ({ guests }) => `the old ${guests} ran, and was stopped`, todo: NOTHING },
-  'old-copy-kept': { title: ({ guests, n }) => `the old ${guests} ${n('stays', 'stay')} stopped` },
+  'old-copy-stopped': {
+    title: ({ guests }) => `an old copy of ${guests} ran, and was stopped`,
+    todo: NOTHING,
+  },
+  'old-copy-kept': {
+    title: ({ guests, n }) => `the old ${n('copy', 'copies')} of ${guests} ${n('stays', 'stay')} stopped`,
+  },
   'old-copies': { title: ({ guests }) => `old copies of ${guests} still take up space` },
   restarted: { title: ({ name }) => `${name} has restarted unexpectedly` },
   corrected: { title: ({ guests }) => `ProxWarden has made a change for ${guests}` },

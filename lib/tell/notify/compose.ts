@@ -116,6 +116,9 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
     if (repeated.has(key)) return false;
     if (topic === 'down') return !reported.has(container);
     if (about?.kind === 'failover-started') return !recovering.has(container);
+    if (about?.kind === 'request') return !notices.some((other) => other.about?.kind === 'cancelled');
+    if (about?.kind === 'corrected' && follows !== undefined)
+      return notices.every((other) => other.follows !== undefined);
     if (topic !== 'needs-person' || urgency !== 'info') return true;
     if (follows === 'failover' && moved.has(container)) return false;
     if (about?.kind === 'sight' && about.state !== 'past' && explainsEnd) return false;
@@ -132,7 +135,7 @@ function sectionKey({ about, title }: Notice): string {
 /** Whether the notice is past, or a later one reports how its outage or its operation has ended. */
 function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
   const { claims, about, topic, container } = notice;
-  if (claims?.[0]?.state === 'past') return true;
+  if (claims?.[0]?.state === 'past' || about?.state === 'past') return true;
   const since = all.slice(all.indexOf(notice) + 1);
   if (about?.kind === 'request') return since.some((other) => RECOVERIES.has(other.about?.kind));
   const later = since.filter((other) => other.container === container);

@@ -3,6 +3,7 @@
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import type { State } from '../../model/state/state.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
@@ -19,6 +20,7 @@ import { unlessFlapping } from './flapping.ts';
 import { withHost, type Button, type Message } from './message.ts';
 import type { Notice } from './notices.ts';
 import type { OutboxEntry, OutboxStore } from './outbox.ts';
+import { unlessAllClearFollows } from './pause-alerts.ts';
 import { isMailQueued, isResendDue, MailQueuedError, severityOf } from './proxmox.ts';
 
 const TEXT_MAX = 2000;
@@ -166,8 +168,9 @@ export function createNotifier({
 
   function put(notices: readonly Notice[], recipients: () => readonly NotifyTarget[]): void {
     if (targets.length === 0 || notices.length === 0) return;
+    const readState = (): State | undefined => tolerate(() => progress?.().state);
     const clean = notices.map((notice) =>
-      sanitize(unlessFlapping(notice, () => tolerate(() => progress?.().state))),
+      sanitize(unlessAllClearFollows(unlessFlapping(notice, readState), readState)),
     );
     try {
       outbox.add(clean, recipients());

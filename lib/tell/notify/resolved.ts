@@ -88,7 +88,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
         return nodeIsBack(present.returnedNode);
       // Obstacles share a title, and differ in the reason before their step. A finding's title is its reason.
       const reason = need.next === undefined ? need.title : need.text;
-      return { about: { guests: need.about?.guests }, text: `no longer applies: ${reason}`, joins: 'return' };
+      return { about: { guests: need.about?.guests }, text: `no longer applies: ${reason}` };
     },
     sight: () => monitoringResumed(need, present),
   };
@@ -115,7 +115,7 @@ function monitoringResumed(need: Need, present: Present): Ending {
   if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
     return { ...monitoring, follows: 'failover' };
   const place = parts.find((part) => part.includes('/') && up.has(part));
-  if (place !== undefined) return { ...nodeIsBack(place), joins: 'recovery' };
+  if (place !== undefined) return nodeIsBack(place);
   if (offlineNodes.length > 0)
     return { ...monitoring, text: `still offline: ${listed(offlineNodes)}`, joins: 'recovery' };
   return { joins: 'recovery' };

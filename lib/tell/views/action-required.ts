@@ -106,7 +106,7 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
         // The operator has answered the alert about a node whose guests are being recovered.
         !(kindOf(key) === 'sight' && about?.guests?.some((name) => busy.has(name)) === true),
     )
-    .map(([key, need]) => [key, { ...need, title: sentTitle(key, need) }] as const);
+    .map(([key, need]) => [key, { ...need, title: sentTitle(need) }] as const);
   const elsewhere = sent.flatMap(([key, { title, next }]) =>
     conditionOf(key)?.inStatus === 'own-line' && next !== undefined && !hasBeenLifted(state, key)
       ? [title]
@@ -116,9 +116,9 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
   return [...atTop.map(groupHeadline), ...elsewhere];
 }
 
-/** The title that the operator has seen, unless the stored one is more exact. */
-function sentTitle(key: string, { container, about, title }: Need): string {
-  return about === undefined || kindOf(key) === 'ahead' ? title : worded(container, about).title;
+/** The title that the operator has seen. */
+function sentTitle({ container, about, title }: Need): string {
+  return about === undefined ? title : worded(container, about).title;
 }
 
 /** The alert of a pause or a maintenance stays until the next run. */

@@ -1,6 +1,6 @@
 - expect audit web stays-down
 - run doctor web
-- 'expect said /→ choose one: if that guest is web, run .proxwarden adopt web 101/'
+- 'expect said /→ choose one: if CT 101 is web, run .proxwarden adopt web 101/'
 - expect not said /proxwarden ack/
 - cron
 - expect audit web stays-down

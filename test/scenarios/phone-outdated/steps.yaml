@@ -39,7 +39,7 @@
 - cron
 - at 10.0.0.11:0 ok
 - join
-- expect mail /request not completed.*responds to ping/
+- expect mail /was cancelled.*responds to ping/
 - at 10.0.0.11:0 lab
 - run failover web
 - expect said /--confirm-off/

@@ -7,9 +7,11 @@ import { INTERNAL } from '../../../lib/model/internal.ts';
 import type { NotifyTarget } from '../../../lib/model/inventory/notify.ts';
 import { Operation } from '../../../lib/model/operation.ts';
 import { alertsOf } from '../../../lib/tell/notify/alerts.ts';
+import { atDelivery } from '../../../lib/tell/notify/at-delivery.ts';
 import { bundle, isEventOpen, type Progress } from '../../../lib/tell/notify/bundling.ts';
 import { composeMessage } from '../../../lib/tell/notify/compose.ts';
 import { noticeOf, type Notice } from '../../../lib/tell/notify/notices.ts';
+import { unlessAllClearFollows } from '../../../lib/tell/notify/pause-alerts.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
 import { draftOperation, elsewhere } from '../../integration/state/fixtures.ts';
@@ -17,7 +19,7 @@ import { dueWorld, world } from '../decide/world.ts';
 
 const PHONE: NotifyTarget = {
   name: 'phone',
-  topics: ['down', 'up', 'failover', 'returned', 'needs-person'],
+  topics: ['down', 'up', 'failover', 'returned', 'needs-person', 'brake'],
   via: { kind: 'ntfy', url: { kind: 'url', url: 'http://notify.invalid/' } },
 };
 const { now: NOW } = world();
@@ -170,4 +172,40 @@ test('a late message does not advise a failback that it reports', () => {
   const progress = { state: world().state, running: [], now: NOW };
   assert.match(sent([back], progress).join(), /proxwarden failback/);
   assert.doesNotMatch(sent([back, ended('dns', { failback: true })], progress).join(), /proxwarden failback/);
+});
+
+test('a cancellation that has waited does not advise powering off a node that has returned', () => {
+  const remedies = [{ kind: 'power-off' as const, subject: 'home/pve1' }];
+  const cancelled = ended('dns', { status: 'cancelled', since: NOW, next: 'power off pve1', remedies });
+  const request = { ...cancelled, container: null, about: { kind: 'request', name: 'pve1: not completed' } };
+  for (const report of [cancelled, request])
+    for (const [seenAt, first, advised] of [
+      [NOW - 1, '→ Power off pve1.', remedies],
+      [NOW + 1, 'Nothing to do.', []],
+    ] as const) {
+      const { state } = dueWorld();
+      state.lastSeenOnline['home/pve1'] = seenAt;
+      const { text, items } = composeMessage(atDelivery([report], { state, running: [], now: NOW }), NOW);
+      assert.equal(text.split('\n')[0], first);
+      assert.deepEqual(
+        items?.flatMap((item) => item.remedies),
+        advised,
+      );
+    }
+});
+
+test('the end of a pause is reported once', () => {
+  const { state } = world();
+  const event = {
+    kind: 'brake',
+    container: null,
+    text: '',
+    [INTERNAL]: { key: 'paused', isOver: true },
+  } as const;
+  const titleNow = (): string | undefined =>
+    sent([unlessAllClearFollows(notice(event), () => state)], { state, running: [], now: NOW })[0];
+  assert.equal(titleNow(), 'ProxWarden is no longer paused');
+  const fold = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
+  state.needs = reconcileAlerts({}, [{ key: 'paused', container: null, text: '' }], fold).ledger;
+  assert.equal(titleNow(), undefined);
 });
