@@ -1,6 +1,7 @@
 /** Finds the storages for a new backup, and records when a guest still lacks one that would survive its node. */
 
 import { knownMacs } from '../../decide/backups/identity.ts';
+import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { runningBackupText } from '../../decide/backups/node-busy.ts';
 import {
   backupDestinations,
@@ -60,7 +61,10 @@ export async function findDestinations(
         hint: `run \`pvesm status\` on ${node}, and \`proxwarden doctor\``,
       },
     );
-  await assertNotStuck(context, copy, unreachableStorages(guest, copy, observation));
+  // No job on this node can write to another node's own storage.
+  const ofNodes = nodeStoragesOf(guest, observation.clusters[cluster]).map(({ storage }) => storage);
+  const unreachable = unreachableStorages(guest, copy, observation).filter((id) => !ofNodes.includes(id));
+  await assertNotStuck(context, copy, unreachable);
   return [first, ...others];
 }
 

@@ -86,6 +86,14 @@ test('a failover in mid-copy restores the archive that has arrived, and states i
   await play('expect said /proxwarden-pve2:\\S+, 1 h \\d+ min old; data written/', 1, CLEAN);
 });
 
+test('a keeper that is down, or still catching up, causes no advice to back up or to stop a job', async (t) => {
+  const play = await keepers(t);
+  await play('wait 2m', 'kill pve1', 3, 'as pve2', 'answer yes', 'run failover --node pve1');
+  await play('expect no finding backup-missing', 'api POST /nodes/pve2/vzdump vmid=1000101 storage=local');
+  await play('run backup db', 'expect exit 0', 'wait 24h', 'copying stuck', 'revive pve1', 4);
+  await play('expect 1 mails of /since ProxWarden is copying it/', 'expect 0 mails of /proxwarden backup/');
+});
+
 test('a job that runs during a copy, and a migration, are followed without a command', async (t) => {
   const play = await keepers(t);
   await play('back up 101 on local', 5, 'expect 2 archives of 101 on proxwarden-pve2');

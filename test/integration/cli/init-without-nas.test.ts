@@ -93,5 +93,6 @@ test('a declined offer changes nothing, and a later init repeats it until it is 
   await steps('cron on pve1', 'join');
   const later = await run('init');
   assert.deepEqual([later.code, inventory().guests['web']?.backup.storages], [0, OWN], later.text);
+  assert.match(later.text, /protected only once its first archive has arrived/);
   assert.doesNotMatch((await run('init')).text, /keep each other/);
 });

@@ -223,9 +223,14 @@ function groupText(
 }
 
 /** Data loss is still avoidable, since there is time for a new backup. */
-function backupReason(ones: readonly Obstacle[], findings: Diagnosis['findings']): string {
+function backupReason(all: readonly Obstacle[], findings: Diagnosis['findings']): string {
+  const ones = all.filter(
+    ({ container }) => !findings.some(({ id, name }) => id === 'backup-not-copied' && name === container),
+  );
   const [first] = ones;
-  if (first?.gate === undefined) return '';
+  if (first === undefined)
+    return 'the newest backup has not yet arrived on another node → wait, since ProxWarden is copying it';
+  if (first.gate === undefined) return '';
   const job = findings.find(({ id, name }) => name === first.container && JOB_FINDINGS.includes(id));
   // No backup can be started on a node whose API does not respond.
   const silent = findings.find(

@@ -24,5 +24,7 @@ export function largeGuestsText({ fitting, tooLarge }: Sizing): string | null {
   const large = fitting.filter(({ archiveBytes }) => archiveBytes > LARGE_BYTES).map(({ name }) => name);
   const names = tooLarge.map(({ name, archiveBytes }) => `${name} (up to ${formatSize(archiveBytes)})`);
   if (names.length > 0) return `The nodes have no space for the archives of ${listed(names, Infinity)}.`;
-  return large.length > 0 ? `Each backup and each move would copy all of ${listed(large)}.` : null;
+  return large.length > 0
+    ? `Each backup and each move would copy all of ${listed(large)}. That works, but there is a faster alternative.`
+    : null;
 }

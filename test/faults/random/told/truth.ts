@@ -29,8 +29,10 @@ export function truthOf(
   const copies: Record<string, ServingCopy> = {};
   for (const name of names) {
     const copy = silence.serving(name);
-    const backups = lab.storages.archives.filter(({ vmid }) => vmid === copy?.vmid);
-    const backupAt = backups.findLast(({ unfinished, node }) => !unfinished && node !== copy?.node)?.at;
+    const backups = lab.storages.archives.filter(
+      ({ vmid, node }) => vmid === copy?.vmid && node !== copy.node,
+    );
+    const backupAt = backups.findLast(({ unfinished }) => !unfinished)?.at;
     if (copy !== undefined) copies[name] = { node: copy.node, vmid: copy.vmid, backupAt };
     add(name, {
       down:

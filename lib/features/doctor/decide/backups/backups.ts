@@ -7,9 +7,11 @@ import {
   writesToBackupStorage,
 } from '../../../../decide/backups/job-coverage.ts';
 import { jobIntervalMs } from '../../../../decide/backups/job-interval.ts';
+import { keeperOf } from '../../../../decide/backups/keepers.ts';
 import { longestScheduleGap } from '../../../../decide/backups/schedule.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import { apiResponds } from '../../../../model/cluster/node-online.ts';
 import type { BackupJob, Retention } from '../../../../model/cluster/storage.ts';
 import {
   backupStoragesIn,
@@ -43,6 +45,9 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
       const local = backupStoragesIn(guest, cluster.name).every((id) =>
         cluster.view?.storages.some((s) => s.storage === id && s.node === at?.node && !s.shared),
       );
+      // A keeper that is down has its own finding, and its backups are not missing.
+      const keeper = at === null ? null : keeperOf(guest, cluster.view ?? undefined, at.node);
+      const isKeeperDown = keeper !== null && !apiResponds(cluster.view ?? undefined, keeper.node);
       const passed = checkPassthroughDisks(guestContext, about);
       const isListed = backupListProblem(context.facts.observation, guest, at ?? guest) === null;
       // The usual advice, to back up the guest, would copy the passthrough disks.
@@ -54,7 +59,7 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         }));
       return [
         ...passed,
-        ...(local ? [] : checkNewestBackup(guestContext, context.facts, about)),
+        ...(local || isKeeperDown ? [] : checkNewestBackup(guestContext, context.facts, about)),
         ...checkCopiedBackup(context, guestContext, about),
         ...checkDamagedBackups(guestContext, about),
         ...checkBackupJobs(cluster, guestContext, about, gaps.get(name)),

@@ -91,6 +91,7 @@ async function offer(
   // The inventory is changed last, since a run must be able to read each storage that it lists.
   editInventory(edits);
   log(`The nodes now keep each other's backups in ${listed(places.map(({ storage }) => storage))}.`);
+  log('A guest is protected only once its first archive has arrived there, which `proxwarden audit` shows.');
   return true;
 }
 
