@@ -77,7 +77,7 @@ test('the lab starts in the background, simulates faults and stops', async (t) =
   assert.match(await ok('lab status'), /^pve1 +on +up +up +yes$[^]*no split-brain recorded$/m);
   assert.match(await ok('lab break web'), /web/);
   assert.equal((await type('check web --inventory inventory/example')).code, 3);
-  assert.match(await ok('lab mend web'), /web/);
+  assert.match(await ok('lab fix web'), /web/);
   await ok('check web --inventory inventory/example');
   assert.match(await ok('lab fill nas'), /nas/);
   const full = await type('backup db --inventory inventory/example');

@@ -58,7 +58,7 @@ async function runtimeOnNode(
     throw new FailedError(
       `${node} is ${status.power === 'off' ? 'off' : 'disconnected'}, so it runs no commands`,
       {
-        hint: `run \`proxwarden lab ${status.power === 'off' ? 'revive' : 'mend'} ${node}\`, or set ${VARIABLE} to another node`,
+        hint: `run \`proxwarden lab ${status.power === 'off' ? 'revive' : 'fix'} ${node}\`, or set ${VARIABLE} to another node`,
       },
     );
   const self = thisProcess();

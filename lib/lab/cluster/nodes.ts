@@ -150,7 +150,7 @@ export class Nodes extends Membership {
     const node = this.get(name);
     if (node.network === 'up') return;
     node.network = 'up';
-    this.core.event(`node ${name}: network mended`);
+    this.core.event(`node ${name}: network reconnected`);
     if (node.power === 'on')
       this.#later(name, TIMES.heal, () => {
         if (node.network !== 'up' || !node.corosync) return;
@@ -165,7 +165,7 @@ export class Nodes extends Membership {
     const node = this.get(name);
     if (node.linked === linked) return;
     node.linked = linked;
-    this.core.event(`node ${name}: link to the other nodes ${linked ? 'mended' : 'cut'}`);
+    this.core.event(`node ${name}: link to the other nodes ${linked ? 'reconnected' : 'cut'}`);
     if (!linked) this.#silence(node);
     this.#later(name, linked ? TIMES.heal : this.loss, () => {
       if (!connected(node)) return this.#leave(node);

@@ -127,7 +127,7 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
       const before = nodes.find((entry) => entry.name === node());
       if (before?.power === 'on')
         return before.network === 'cut'
-          ? `${name} is powered on, but disconnected from the network; run \`lab mend ${name}\` to reconnect it`
+          ? `${name} is powered on, but disconnected from the network; run \`lab fix ${name}\` to reconnect it`
           : `${name} is already powered on`;
       lab.revive(name);
       return `${name} is powered on and booting`;
@@ -154,6 +154,7 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
       return `${name} is reconnected to the network, and its API responds`;
     case 'break':
       return breakService(lab, name, hostnames, nodeNames);
+    case 'fix':
     case 'mend':
       if (nodeNames.includes(name)) return perform(options, 'mend-network', name);
       lab.mendService(hostname());
@@ -242,7 +243,7 @@ function copyOf(containers: LabStatus['containers'], text: string): LabStatus['c
 /** Switches the QDevice host on or off. */
 function performOnDevice(lab: LabControl, verb: LabVerb): string {
   const gone = ['kill', 'shutdown', 'cut'].includes(verb);
-  if (!gone && !['revive', 'mend', 'mend-network'].includes(verb))
+  if (!gone && !['revive', 'fix', 'mend', 'mend-network'].includes(verb))
     throw new InputError(`\`lab ${verb}\` does not apply to the QDevice`, {
       hint: 'run `lab kill qdevice` to stop it, or `lab revive qdevice` to start it',
     });

@@ -10,10 +10,9 @@ export const LAB_VERBS = [
   'reboot',
   'cut',
   'expect-one',
-  'mend-network',
   'hang',
   'break',
-  'mend',
+  'fix',
   'fill',
   'drain',
   'unmount',
@@ -22,6 +21,9 @@ export const LAB_VERBS = [
   'spoil',
   'start-by-hand',
   'stop-by-hand',
+  // Earlier names of `fix`.
+  'mend',
+  'mend-network',
 ] as const;
 export type LabVerb = (typeof LAB_VERBS)[number];
 

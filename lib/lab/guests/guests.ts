@@ -251,7 +251,7 @@ export class Guests {
     if (broken) this.#broken.set(hostname, node);
     else this.#broken.delete(hostname);
     this.#world.core.event(
-      `service of ${hostname}: ${broken ? 'broken' : 'mended'}${node === null ? '' : ` on ${node}`}`,
+      `service of ${hostname}: ${broken ? 'broken' : 'fixed'}${node === null ? '' : ` on ${node}`}`,
     );
     this.#world.core.changed();
   }

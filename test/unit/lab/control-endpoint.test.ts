@@ -75,6 +75,7 @@ test('each verb acts on the named target and reports what it did', { timeout }, 
     'mend-network': 'pve2',
     hang: 'pve1',
     break: 'web@pve1',
+    fix: 'web',
     mend: 'web',
     fill: 'nas',
     drain: 'nas',
@@ -93,8 +94,6 @@ test('each verb acts on the named target and reports what it did', { timeout }, 
     'reboot pve1',
     'cut pve2',
     'expect-one pve2',
-    'mend-network pve2',
-    'unhang pve2',
     'hang pve1',
     'break web pve1',
     'mend web',
@@ -106,6 +105,9 @@ test('each verb acts on the named target and reports what it did', { timeout }, 
     'verify pbs:backup/ct/101/2026-11-22T20:16:47Z failed',
     'start 102',
     'stop 1000101',
+    'mend web',
+    'mend-network pve2',
+    'unhang pve2',
   ]);
   assert.equal(settled(), LAB_VERBS.length);
   for (const verb of LAB_VERBS) {
@@ -114,11 +116,11 @@ test('each verb acts on the named target and reports what it did', { timeout }, 
   }
 });
 
-test('mend with a node name restores its network and its API', { timeout }, async (t) => {
+test('fix with a node name restores its network and its API', { timeout }, async (t) => {
   const { lab, dir } = await start(t);
   const client = await connectLab(dir);
   await client.perform('cut', 'pve1');
-  assert.match(await client.perform('mend', 'pve1'), /reconnected to the network/);
+  assert.match(await client.perform('fix', 'pve1'), /reconnected to the network/);
   assert.deepEqual(lab.calls, ['cut pve1', 'mend-network pve1', 'unhang pve1']);
 });
 
@@ -128,7 +130,7 @@ test('revive of a node that was never off explains how to recover it', { timeout
   await client.perform('cut', 'pve1');
   assert.match(
     await client.perform('revive', 'pve1'),
-    /powered on, but disconnected from the network; run `lab mend pve1`/,
+    /powered on, but disconnected from the network; run `lab fix pve1`/,
   );
   assert.match(await client.perform('revive', 'pve2'), /^pve2 is already powered on$/);
   assert.deepEqual(lab.calls, ['cut pve1']);
