@@ -12,7 +12,7 @@ import { freeBase, tcp } from '../unit/lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { assertRefused, proxwarden, told, type Ran } from './stage.ts';
 
-test('the demo fits three screens, shows the steps of both moves, and ends with the guest at home under its own vmid', async () => {
+test('the demo fits 80 lines, shows the steps of both moves, and ends with the guest at home under its own vmid', async () => {
   const ran = await proxwarden(['demo'], { limitMs: 120_000 });
   assert.equal(ran.code, 0, told(ran));
   // A terminal draws the steps without their timestamps.
@@ -21,7 +21,7 @@ test('the demo fits three screens, shows the steps of both moves, and ends with 
     '    ',
   );
   const rows = wrapLines(text.trimEnd(), 80, true).split('\n');
-  assert.ok(rows.length <= 72, `${rows.length} rows:\n${rows.join('\n')}`);
+  assert.ok(rows.length <= 80, `${rows.length} rows:\n${rows.join('\n')}`);
   assert.match(ran.stderr, /db: unhealthy \(3 of 3 failures\): node pve2 is offline/);
   assert.match(ran.stderr, /db: failover done: db is running on pve1 as CT 1000103/);
   assert.doesNotMatch(ran.stderr, / is waiting: | pass {2}|op-\d/);

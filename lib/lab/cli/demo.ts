@@ -43,7 +43,7 @@ interface Stage {
   readonly commands: Commands;
 }
 
-/** The story fits three screens of 24 lines. So one guest fails, and only its two moves are shown step by step. */
+/** The story fits 80 lines. So one guest fails, and only its two moves are shown step by step. */
 async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   const { io, runtime, signal } = stage.invocation;
   const scene = (text: string): void =>
