@@ -118,7 +118,6 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
   const nodeNames = nodes.map((entry) => entry.name);
   const hostnames = containers.map((entry) => entry.hostname);
   const node = (): string => known('node', nodeNames, name);
-  const hostname = (): string => known('guest', hostnames, name);
   switch (verb) {
     case 'kill':
       lab.kill(node());
@@ -149,16 +148,12 @@ async function perform(options: ControlOptions, verb: LabVerb, name: string): Pr
       lab.hang(node());
       return `the API of ${name} hangs: it accepts connections, but never responds`;
     case 'mend-network':
-      lab.mendNetwork(node());
-      lab.unhang(name);
-      return `${name} is reconnected to the network, and its API responds`;
+      return reconnect(lab, node());
     case 'break':
       return breakService(lab, name, hostnames, nodeNames);
     case 'fix':
     case 'mend':
-      if (nodeNames.includes(name)) return perform(options, 'mend-network', name);
-      lab.mendService(hostname());
-      return `the services of ${name} respond again`;
+      return fix(lab, name, hostnames, nodeNames);
     case 'fill':
       lab.fill(known('storage', storages, name));
       return `storage ${name} is full`;
@@ -238,6 +233,18 @@ function copyOf(containers: LabStatus['containers'], text: string): LabStatus['c
   throw new InputError(`there are ${which.length} copies of ${name}`, {
     hint: `use one of ${which.join(', ')}`,
   });
+}
+
+function fix(lab: LabControl, name: string, hostnames: readonly string[], nodes: readonly string[]): string {
+  if (nodes.includes(name)) return reconnect(lab, name);
+  lab.mendService(known('guest', hostnames, name));
+  return `the services of ${name} respond again`;
+}
+
+function reconnect(lab: LabControl, node: string): string {
+  lab.mendNetwork(node);
+  lab.unhang(node);
+  return `${node} is reconnected to the network, and its API responds`;
 }
 
 /** Switches the QDevice host on or off. */
