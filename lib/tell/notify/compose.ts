@@ -105,22 +105,22 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const guestsOf = (matches: (notice: Notice) => boolean): Set<string | null> =>
     new Set(notices.filter(matches).map(({ container }) => container));
   const up = guestsOf(({ topic }) => topic === 'up');
-  const moved = guestsOf(({ topic }) => topic === 'failover');
+  const hasNews = notices.some(({ topic, follows }) => topic === 'failover' || follows === undefined);
   const reported = guestsOf(({ replacesDown }) => replacesDown === true);
   const recovering = guestsOf(({ about }) => about?.kind === 'down' && about.recovery === 'failover');
   const returned = new Set(notices.filter(({ topic }) => topic === 'returned').map(sectionKey));
   const repeated = new Set(notices.map(({ repeats }) => repeats));
-  const explainsEnd = notices.some(({ about }) => about?.state === 'past' || RECOVERIES.has(about?.kind));
+  const explainsEnd = notices.some(
+    ({ about, follows }) => follows === undefined && (about?.state === 'past' || RECOVERIES.has(about?.kind)),
+  );
   return notices.filter((notice) => {
     const { key, topic, urgency, container, about, follows } = notice;
     if (repeated.has(key)) return false;
     if (topic === 'down') return !reported.has(container);
     if (about?.kind === 'failover-started') return !recovering.has(container);
     if (about?.kind === 'request') return !notices.some((other) => other.about?.kind === 'cancelled');
-    if (about?.kind === 'corrected' && follows !== undefined)
-      return notices.every((other) => other.follows !== undefined);
+    if (follows === 'failover' && topic !== 'failover' && hasNews) return false;
     if (topic !== 'needs-person' || urgency !== 'info') return true;
-    if (follows === 'failover' && moved.has(container)) return false;
     if (about?.kind === 'sight' && about.state !== 'past' && explainsEnd) return false;
     return container === null ? !returned.has(sectionKey(notice)) : !up.has(container);
   });

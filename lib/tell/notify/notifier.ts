@@ -91,8 +91,14 @@ export function createNotifier({
     const queued = present === undefined ? [] : expectedArrivals(present.running, present.state).keys();
     const busy = new Set([...(present?.running.map(({ container }) => container) ?? []), ...queued]);
     const open = present === undefined ? [] : openAlerts(present.state, busy);
+    // A notice is news to a target that does not get the one that it follows.
+    const own = notices.map((notice) =>
+      notice.follows === undefined || target.topics.includes(notice.follows)
+        ? notice
+        : { ...notice, follows: undefined },
+    );
     const message = withHost(
-      composeMessage(notices, runtime.clock.now(), open),
+      composeMessage(own, runtime.clock.now(), open),
       host ?? ownHost(),
       runsOnAllNodes,
     );

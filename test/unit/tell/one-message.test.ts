@@ -209,3 +209,28 @@ test('the end of a pause is reported once', () => {
   state.needs = reconcileAlerts({}, [{ key: 'paused', container: null, text: '' }], fold).ledger;
   assert.equal(titleNow(), undefined);
 });
+
+test('notices that stand in for each other never leave a message empty', () => {
+  const base = {
+    ...notice({ kind: 'reconciled', container: 'dns', text: '' }),
+    topic: 'needs-person',
+  } as const;
+  const variants: Partial<Notice>[] = [
+    { container: null, about: { kind: 'sight', state: 'ended' } },
+    { container: null, about: { kind: 'sight', state: 'ended' }, follows: 'failover' },
+    { container: null, about: { kind: 'sight', state: 'past' } },
+    { container: null, about: { kind: 'node-back', name: 'pve1' } },
+    { container: null, about: { kind: 'request', name: 'pve1: request not completed' }, urgency: 'warning' },
+    { about: { kind: 'up', state: 'resolved' }, follows: 'failover' },
+    { about: { kind: 'up', state: 'resolved' }, topic: 'up' },
+    { about: { kind: 'node-back', name: 'pve1' }, topic: 'returned' },
+    { about: { kind: 'corrected' }, topic: 'returned', follows: 'failover' },
+    { about: { kind: 'cancelled', name: 'failover' }, topic: 'failover' },
+  ];
+  for (let subset = 1; subset < 2 ** variants.length; subset += 1) {
+    const notices = variants.flatMap((more, n) =>
+      subset & (2 ** n) ? { ...base, key: String(n), ...more } : [],
+    );
+    assert.notEqual(composeMessage(notices, NOW).title, '');
+  }
+});
