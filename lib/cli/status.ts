@@ -7,6 +7,7 @@ import { runningTwice } from '../decide/copies/old-copies.ts';
 import { assess } from '../decide/decide.ts';
 import { countLifetimeMs } from '../decide/health/poll-rate.ts';
 import { failoversWithinHour } from '../decide/limits.ts';
+import { rejectedNodes } from '../decide/nodes/replaced.ts';
 import { blockerFromObservation, standbyOverview, standbyText } from '../decide/standby/overview.ts';
 import type { InventoryError } from '../inventory/problems.ts';
 import { nodeKey } from '../model/cluster/node-key.ts';
@@ -123,7 +124,10 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
             row.lacksQuorum === true &&
             [home, current].some((at) => at != null && nodeKey(at) === nodeKey(row)),
         );
-        const canReturn = isAway && isHomeOnline && !isCutOff && verdict?.kind === 'healthy';
+        // After a new installation, `init` comes first.
+        const view = observation?.clusters[home?.cluster ?? ''];
+        const isReplaced = view !== undefined && rejectedNodes(view).some((node) => node === home?.node);
+        const canReturn = isAway && isHomeOnline && !isCutOff && !isReplaced && verdict?.kind === 'healthy';
         return home !== null && canReturn && !busy.has(container) && isSelected(container)
           ? [{ container, home: nodeKey(home) }]
           : [];

@@ -126,12 +126,20 @@ export function returnedCopyFinding(
     // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running
     // (docs/dev/proxmox.md, “Autostart block”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
-    act: (context) => {
+    act: async (context) => {
       const isReplaced = async (): Promise<boolean> =>
         !oldCopy.wasRunning &&
         (rejectedNodes(view).includes(old.node) ||
           ((await readMissingDisks(context, view, detail))?.length ?? 0) > 0);
-      return keepStopped(context, guest, { old, current, unlock, oldCopy, runsTwice }, isReplaced);
+      const isDone = await keepStopped(
+        context,
+        guest,
+        { old, current, unlock, oldCopy, runsTwice },
+        isReplaced,
+      );
+      // For a minute, the other nodes reject a new node's certificate too. That has its own alert, and the next run retries.
+      const staysStopped = detail.status === 'stopped' && !detail.onboot && !isHaStartRequested(guard?.entry);
+      return isDone || (staysStopped && rejectedNodes(view).includes(old.node));
     },
     neverTwo: true,
   };
