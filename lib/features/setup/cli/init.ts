@@ -238,7 +238,7 @@ async function continueGuided(
 }
 
 function shown(path: string, { invocation: { cwd } }: InitContext): string {
-  return relative(cwd, path).startsWith('..') ? path : relative(cwd, path);
+  return cwd === '/' || relative(cwd, path).startsWith('..') ? path : relative(cwd, path);
 }
 
 /** The flag that other commands need to find this inventory, or an empty text. */

@@ -33,7 +33,7 @@ export function checkEndpoints(context: DoctorContext): DoctorFinding[] {
 
 /** The online nodes that have left the address of their endpoint. If the owner uses other addresses than the cluster, that is unknown. */
 function movedNodes({ inventory }: DoctorContext, { config, facts, view }: ClusterContext): NodeView[] {
-  if (view === null || view.standalone || view.nodes.some(({ online }) => !online)) return [];
+  if (view === null || view.standalone) return [];
   const foreign = facts.endpoints.filter(
     ({ endpoint }) => !view.nodes.some((node) => isEndpointOfNode(node, endpoint)),
   );
@@ -41,7 +41,10 @@ function movedNodes({ inventory }: DoctorContext, { config, facts, view }: Clust
     return [];
   const nodes = view.nodes.map(({ name, ip }) => ({ name, ip: ip ?? undefined }));
   const urls = movedEndpoints(inventory, config, { name: config.name, nodes });
-  return view.nodes.filter((node) => urls.some((url) => isEndpointOfNode(node, url)));
+  const unreached = view.nodes.filter((node) => !config.endpoints.some((url) => isEndpointOfNode(node, url)));
+  // The endpoint may be that of an offline node.
+  if (unreached.some(({ online }) => !online)) return [];
+  return unreached.filter((node) => urls.some((url) => isEndpointOfNode(node, url)));
 }
 
 function endpointSubject(cluster: ClusterContext, { endpoint }: Pick<EndpointFacts, 'endpoint'>): Subject {

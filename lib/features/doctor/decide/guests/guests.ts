@@ -223,7 +223,7 @@ function checkHealth(
         'check-elsewhere',
         about,
         `the checks use ${listed(foreignHosts)}, but the guest's address is ${listed(detail.ips)}; ${foreignHosts.every(isLoopback) ? 'a port forward on the ProxWarden host' : 'a proxy'} could respond while the guest is down, which can hide a failure or block a failover`,
-        "point the checks at the guest's own address",
+        "point the checks at the guest's own address; if that has changed, run `proxwarden init`",
       ),
     );
   return found;

@@ -152,8 +152,9 @@ export function endpointDifferences(
     .filter((node) => node.online && endpointsOf(node, access).length === 0)
     .filter((node) => (node.responds || newNodes.includes(node.name)) && isVerifiable(node, tls));
   const hasLostNode = succession !== null || departed.length > 0;
-  // A name follows its node, and a node that is offline or awaited may own an address.
-  const isComplete = awaited.length === 0 && access.nodes.every(({ online }) => online);
+  // A name follows its node, and an absent node without an endpoint may own an address.
+  const isComplete =
+    awaited.length === 0 && access.nodes.every((node) => node.online || endpointsOf(node, access).length > 0);
   const spare = dead.filter(({ url }) => isComplete && (hasLostNode || isIP(hostIn(url)) !== 0));
   // With fewer places than nodes, the owner has left an endpoint out.
   const [moved, places] =
