@@ -11,6 +11,7 @@ import { loadInventory } from '../../../lib/inventory/load.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { DrillResult } from '../../../lib/model/copies/drill.ts';
 import type { Event } from '../../../lib/model/events.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { recordDrillResult } from '../../../lib/state/drill-results.ts';
 import { appendEvents } from '../../../lib/state/events.ts';
 import { openState } from '../../../lib/state/store.ts';
@@ -77,11 +78,15 @@ test('notifies once after a week, and init --auto enables only guests that passe
     );
     return true;
   });
-  const began = clock.now();
+  // The first run was a day before the first daily check.
+  const began = clock.now() - DAY_MS;
+  await state.update((s) => void (s.ahead = { at: began, found: [] }));
   for (let day = 0; day < 10; day += 1) {
+    await state.update((s) => void (s.containers['db'] = { ...emptyGuestState(), down: day < 8 }));
     await look();
+    assert.equal(told.length, day < 8 ? 0 : 1, 'the report waits for the end of an outage');
     if (day === 3) {
-      const since = began + 2 * DAY_MS;
+      const since = began + 60_000;
       const outage = { kind: 'availability', container: 'web', text: 'web is up again', since };
       appendEvents(state.local, [{ ...outage, at: since, until: since + 600_000 }]);
       for (const name of ['web', 'own']) recordDrillResult(stateDir, clock, name, PASSED);

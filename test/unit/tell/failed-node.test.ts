@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { RunResult } from '../../../lib/act/check-and-failover.ts';
 import { decisionEntry, stopAt, until, waitGate } from '../../../lib/decide/gate.ts';
+import { expectedArrivals } from '../../../lib/decide/times/forecast.ts';
 import { Operation } from '../../../lib/model/operation.ts';
 import { alertsOf } from '../../../lib/tell/notify/alerts.ts';
 import { atDelivery } from '../../../lib/tell/notify/at-delivery.ts';
@@ -14,12 +16,16 @@ import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 import { draftOperation, elsewhere } from '../../integration/state/fixtures.ts';
 import { dueWorld, world, type World } from '../decide/world.ts';
 
+function resultOf(w: World): RunResult {
+  const { observation, state } = w;
+  return { observation, state, decisions: w.decisions(), problems: [], outcomes: [], findings: [] };
+}
+
 /** The message of the run in which dns counts as down. Its alerts are stored. */
 function sent(w: World): Message {
-  const { observation, state, inventory, now } = w;
-  const result = { observation, state, decisions: w.decisions(), problems: [], outcomes: [], findings: [] };
+  const { state, inventory, now } = w;
   const fold = { now, repeatMs: null, unsettled: new Set<string>() };
-  const { ledger, notices } = reconcileAlerts(state.needs, alertsOf(result, inventory, now), fold);
+  const { ledger, notices } = reconcileAlerts(state.needs, alertsOf(resultOf(w), inventory, now), fold);
   state.needs = ledger;
   const event = { kind: 'availability', container: 'dns', down: true, reason: '' } as const;
   const down = noticeOf({ ...event, since: null, lastedMs: null }, now) ?? assert.fail('no notice');
@@ -116,4 +122,38 @@ test('a reminder counts from the start of the outage', () => {
   sent(w);
   w.now += 4 * 3_600_000;
   assert.match(sent(w).text, /Open for 6 h/);
+});
+
+test('a failover is no longer promised once its node has returned', () => {
+  const w = dueWorld().record('dns', { current: dueWorld().decides().current });
+  const { state, now } = w;
+  const op = Operation.parse({
+    ...draftOperation('op-1', 'web', now),
+    action: w.decides().action,
+    lease: { ...elsewhere, heartbeatAt: now },
+  });
+  op.data.outlook = { upInMs: 1, downMs: 1, isLong: true, behind: [{ container: 'dns', upInMs: 2 }] };
+  assert.ok(expectedArrivals([op], state).has('dns'));
+  state.lastSeenOnline['home/pve1'] = now + 60_000;
+  assert.ok(!expectedArrivals([op], state).has('dns'));
+});
+
+test('a doubt about a guest is reported only if it lasts, and not while its node is booting', () => {
+  const delayOf = (uptimeSeconds: number): number | undefined => {
+    const w = world().failed('dns', 30);
+    w.record('dns', { verdict: { kind: 'inconclusive', reason: 'no response' } });
+    w.node('pve1').uptimeSeconds = uptimeSeconds;
+    return alertsOf(resultOf(w), w.inventory, w.now).find(({ key }) => key === 'down dns')?.delayMs;
+  };
+  assert.deepEqual([delayOf(3600), delayOf(60)], [45_000, undefined]);
+});
+
+test('an operation on a guest does not end the alert about its copies', () => {
+  const w = world();
+  w.record('dns', { current: w.decides().current, verdict: { kind: 'healthy', reason: '' } });
+  const need = { since: 0, toldAt: 0, container: 'dns', title: '', text: '', isAboutCopies: true } as const;
+  w.state.needs['container dns'] = need;
+  const openWith = (busy: [string, string][]): unknown[] =>
+    alertsOf({ ...resultOf(w), busy: new Map(busy) }, w.inventory, w.now).map(({ isUnknown }) => isUnknown);
+  assert.deepEqual([openWith([['dns', 'op-1']]), openWith([])], [[true], []]);
 });
