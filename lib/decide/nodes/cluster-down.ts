@@ -3,7 +3,7 @@
  * step. Pure.
  */
 
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
+import { fencesOf, isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -25,11 +25,10 @@ export interface ClusterDownInput {
 
 /** The nodes whose API does not respond, although ProxWarden has just polled on them. */
 export function stalledNodes({ state, observation }: ClusterDownInput, view: ClusterView): string[] {
-  return view.remembered === undefined || view.standalone
-    ? []
-    : view.nodes.flatMap(({ name }) =>
-        (lastPollOn(state, name) ?? 0) > observation.at - MINUTE_MS ? name : [],
-      );
+  if (view.remembered === undefined || view.standalone) return [];
+  return view.nodes
+    .filter((node) => view.endpoints.some(({ endpoint }) => isEndpointOfNode(node, endpoint)))
+    .flatMap(({ name }) => ((lastPollOn(state, name) ?? 0) > observation.at - MINUTE_MS ? name : []));
 }
 
 /** Null: something in the cluster responds, or this host's network may be at fault. */

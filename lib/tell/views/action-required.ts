@@ -1,6 +1,7 @@
 /** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
 
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
+import { nodeOfHost, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { conditionOf, kindOf } from '../../model/conditions.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Claim, Item } from '../../model/items.ts';
@@ -33,7 +34,7 @@ export type RequiredAction = GuestMessage & {
  * guests.
  */
 export function requiredActions(
-  { containers, needs, lastRunAt, ahead, returned, ownNode, failedRuns, runners }: State,
+  { containers, needs, lastRunAt, ahead, returned, ownNode, failedRuns, runners, silent }: State,
   busy: ReadonlySet<string>,
   only?: ReadonlySet<string>,
 ): RequiredAction[] {
@@ -90,7 +91,7 @@ export function requiredActions(
           ]
         : [],
   );
-  return [...failedRunActions({ failedRuns, runners }), ...errors, ...others].filter(
+  return [...failedRunActions({ failedRuns, runners, silent }), ...errors, ...others].filter(
     ({ container }) => container === null || (!busy.has(container) && (only?.has(container) ?? true)),
   );
 }
@@ -127,13 +128,15 @@ function hasBeenLifted({ paused, maintenance }: State, key: string): boolean {
   return kind === 'paused' ? paused === null : kind === 'maintenance' && !Object.hasOwn(maintenance, name);
 }
 
-/** The hosts whose runs cannot finish, unless ProxWarden has been removed from them since. */
+/** The hosts whose runs cannot finish, unless ProxWarden has been removed from them since, or they are offline. */
 export function failedRunActions({
   failedRuns = {},
   runners,
-}: Pick<State, 'failedRuns' | 'runners'>): RequiredAction[] {
+  silent,
+}: Pick<State, 'failedRuns' | 'runners' | 'silent'>): RequiredAction[] {
+  const offline = Object.keys(silent).map((place) => parseNodeKey(place).node);
   return Object.entries(failedRuns)
-    .filter(([host]) => Object.hasOwn(runners, host))
+    .filter(([host]) => Object.hasOwn(runners, host) && !offline.includes(nodeOfHost(host)))
     .map(([host, { since, container, title, text, next }]) => ({
       since,
       container,

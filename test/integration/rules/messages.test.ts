@@ -245,7 +245,11 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
   unwarned: {
     'a cleanup that deletes the lost data': (isWrong) =>
       failover(
-        news(16, `News\n${isWrong ? '' : 'It has the lost data. '}\`proxwarden cleanup web --now\``, EVENT),
+        news(
+          16,
+          `News\n${isWrong ? 'There is an archive. ' : 'The archive has the lost data. '}\`proxwarden cleanup web --now\``,
+          EVENT,
+        ),
       ),
   },
   figures: {

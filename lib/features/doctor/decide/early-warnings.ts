@@ -56,6 +56,8 @@ export function earlyWarnings(
   // In a mutual pair, the instance that would fail the guest over warns, as long as it can.
   const hasPeer =
     mutual !== undefined && unreachable.length === 0 && !findings.some(({ id }) => id === 'instance-silent');
+  const hasConflict = (guest: string): boolean =>
+    findings.some(({ id, name }) => id === 'drift' && name === guest);
   const blocked: Obstacle[] = [];
   for (const consequence of consequences) {
     const { event, outcome, container, cause, decision } = consequence;
@@ -74,7 +76,7 @@ export function earlyWarnings(
     for (const gate of gatesInTheWay(consequence, expectsAutomatic))
       obstacles.set(cause?.kind ?? gate?.gate ?? decision.verdict.kind, gate);
     // The polls alert for a conflict that exists now.
-    if (findings.some(({ id, name }) => id === 'drift' && name === container)) obstacles.delete('lineage');
+    if (hasConflict(container)) obstacles.delete('lineage');
     // Without a target, as after `pvecm delnode`, no setting for the original's return would help.
     const alone = findings.find(({ id, name }) => id === 'candidate-none' && name === container);
     if (alone !== undefined && obstacles.delete('return'))
@@ -82,9 +84,10 @@ export function earlyWarnings(
     const backup = findings.find(({ id, name }) => name === container && BACKUP_FINDINGS.includes(id));
     if (backup !== undefined && !obstacles.has('backup'))
       obstacles.set('backup', fail('backup', backup.text, null));
-    // The copying has its own alert, which names the cause.
+    // A conflict and the copying have their own alerts, which name the cause.
     const guest = guests[container];
-    if (guest !== undefined && copyProblemOf(state, guest)?.isAlerted === true) obstacles.delete('backup');
+    if (hasConflict(container) || (guest !== undefined && copyProblemOf(state, guest)?.isAlerted === true))
+      obstacles.delete('backup');
     for (const [key, gate] of obstacles) blocked.push({ ...consequence, key, gate });
   }
   const groups = groupBy(
@@ -94,6 +97,7 @@ export function earlyWarnings(
   const alerted = findings.filter(
     (found) =>
       needsAlert(found, blocked, state) &&
+      !(BACKUP_FINDINGS.includes(found.id) && hasConflict(found.name)) &&
       (mutual === undefined || isForInstance(found, inventory, consequences)),
   );
   return [

@@ -147,7 +147,8 @@ export function* unfounded(trace: Trace): Found {
 
 /** By an advised command: what its message must say about its cost. */
 const WARNINGS: readonly (readonly [RegExp, RegExp])[] = [
-  [/^proxwarden cleanup .*--now/, /\b(lost|missing)\b/],
+  // A planned move loses nothing, and so keeps no archive.
+  [/^proxwarden cleanup .*--now/, /\b(lost|missing)\b|^(?![^]*archive)/],
   [/^proxwarden fence disarm/, /needs your confirmation/],
 ];
 
@@ -200,9 +201,10 @@ function rangesOf(
       : [[told.at - last.from - HOUR_MS, Infinity]];
   // A late message reports an earlier outage, and one with a short break counts as one.
   if (kind === 'downtime') {
-    // Without quorum, no failure is counted. If a story skips hours then, the service cannot know what happened in them.
+    // If a story skips time before the failures are counted, the service cannot know what happened in it.
     const resumed = during.filter(
-      (truth, index) => has(truth, 'quorum-lost') && truth.at - (during[index - 1]?.at ?? truth.at) > HOUR_MS,
+      (truth, index) =>
+        has(truth, 'quorum-lost cut') && truth.at - (during[index - 1]?.at ?? truth.at) > 5 * MINUTE_MS,
     );
     const starts = [...ended.map(({ from }) => from), ...resumed.map(({ at }) => at)];
     return starts.flatMap((from) => ended.map(({ to }) => [to - from, to - from] as const));

@@ -273,7 +273,11 @@ function checkTargets(
         [`proxwarden cleanup ${guest.name}`],
       ),
     );
-  if (taken !== undefined)
+  // What a cancelled failover has left there is reused or deleted.
+  if (
+    taken !== undefined &&
+    ![...context.copies.kept, ...context.copies.pending].some((own) => own.vmid === vmid)
+  )
     found.push(
       finding(
         'vmid-taken',

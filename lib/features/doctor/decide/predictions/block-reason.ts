@@ -44,6 +44,8 @@ export function remedy(consequence: Consequence, hasFence = false): string | nul
   if (cause !== undefined) return cause.fix;
   if (stuck === null) return null;
   if (losesQuorum(consequence)) return quorumRemedy(consequence);
+  if (consequence.isUnseen === true && stuck.gate === 'proof')
+    return `make cluster ${consequence.cluster} reachable`;
   if (isDown) return stuck.flip;
   // `fence confirm` only works if the inventory lists `manual` as a fence.
   if (stuck.gate === 'proof' && !isBlockedByOlderCopy(consequence))

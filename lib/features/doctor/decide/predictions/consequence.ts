@@ -29,6 +29,8 @@ export interface Consequence {
    * service may be responding.
    */
   readonly askedByApi: boolean;
+  /** No API of the cluster responds, so the node may be running although it counts as down. */
+  readonly isUnseen?: true;
   /** The node's watchdog resets it without quorum. */
   readonly isArmed?: boolean;
   /** The guest is first started or restarted on its own node. */

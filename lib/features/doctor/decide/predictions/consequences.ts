@@ -194,7 +194,12 @@ function simulateDecisions(
     const guest = asked.get(decision.container);
     if (guest === undefined) continue;
     const cluster = decision.current?.cluster ?? guest.cluster;
-    const { standalone = false, nodes = [], lrms = null } = facts.observation.clusters[cluster] ?? {};
+    const {
+      standalone = false,
+      nodes = [],
+      lrms = null,
+      remembered,
+    } = facts.observation.clusters[cluster] ?? {};
     const offline = nodes.flatMap((member) => (member.online || member.name === node ? [] : [member.name]));
     const common = {
       cluster,
@@ -207,6 +212,7 @@ function simulateDecisions(
       container: guest.name,
       askedByApi: guest.checks.length > 0 && guest.checks.every((check) => 'container' in check),
       ...(nodesWithArmedWatchdog({ nodes, lrms }).includes(node) ? { isArmed: true } : {}),
+      ...(remembered === undefined || standalone ? {} : { isUnseen: true as const }),
       restarts: false,
       ...(runOn === undefined ? {} : { runOn }),
     };
