@@ -10,7 +10,7 @@ const CLEAN = 'expect no partial file on proxwarden-pve2 of pve2';
 /** The archive of web takes two minutes to copy, and those of the job's last run are `age` old. */
 function keepers(
   t: TestContext,
-  { age = '1h', usedMiB = 10_000, size = 2, sizeMiB = 100_000 } = {},
+  { age = '1h', usedMiB = 10_000, size = 2, sizeMiB = 100_000, throughputMiB = 5000 } = {},
 ): Promise<Play> {
   const own = ['pve1', 'pve2', 'pve3'].slice(0, size).map((node) => ({
     id: `proxwarden-${node}`,
@@ -22,7 +22,7 @@ function keepers(
   return clusterOf(t, size, {
     storage: `[${own.map(({ id }) => id).join(', ')}], copy: { from: local }`,
     world: {
-      throughputMiB: 5000,
+      throughputMiB,
       storages: [{ id: 'local', content: ['rootdir', 'backup'], sizeMiB }, ...own],
       containers: [
         { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], diskMiB: 20_000, usedMiB },
@@ -87,7 +87,7 @@ test('a failover in mid-copy restores the archive that has arrived, and states i
 });
 
 test('a keeper that is down, or still catching up, causes no advice to back up or to stop a job', async (t) => {
-  const play = await keepers(t);
+  const play = await keepers(t, { throughputMiB: 300 });
   await play('wait 2m', 'kill pve1', 3, 'as pve2', 'answer yes', 'run failover --node pve1');
   await play('expect no finding backup-missing', 'api POST /nodes/pve2/vzdump vmid=1000101 storage=local');
   await play('run backup db', 'expect exit 0', 'wait 24h', 'copying stuck', 'revive pve1', 4);
