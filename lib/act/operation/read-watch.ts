@@ -1,5 +1,6 @@
 /** Notices stale and failed reads during one try of an operator's request, and whether the request still stands. */
 
+import { stopOtherGuests } from '../../decide/nodes/address-conflicts.ts';
 import {
   isStaleOrBlind,
   responseFrom,
@@ -94,8 +95,11 @@ export class ReadWatch<Context extends ActContext> {
     await deleteConfirmation(this.context, request);
     const unpause = state.read().paused === null ? '' : ' and `proxwarden unpause`';
     const again = failOverIfFailed({ inventory, state: state.read(), target: request, since: request.since });
+    const stops = this.#observations
+      .slice(-1)
+      .flatMap((last) => stopOtherGuests(Object.values(last.probes).flat(), last));
     throw new RequestEndedError(`the request is void because ${why}`, {
-      hint: advice`run \`proxwarden status\`${unpause}${advice`; ${again}` ?? ''}`,
+      hint: advice`${stops.map((step) => `${step}, then `).join('')}run \`proxwarden status\`${unpause}${advice`; ${again}` ?? ''}`,
     });
   }
 }

@@ -93,6 +93,18 @@ export function stopOtherGuests(
   const steps = probes
     .flatMap(({ answered, otherGuests = [] }) => (answered ? otherGuests : []))
     .filter(({ node, vmid }) => nodes.some(({ name, netstat }) => name === node && netstat?.includes(vmid)))
-    .map((other) => `run \`${guestCommand(other, 'stop')}\` on ${other.node}`);
+    .map(stopStep);
   return [...new Set(steps)];
+}
+
+function stopStep(other: OtherGuest): string {
+  return `run \`${guestCommand(other, 'stop')}\` on ${other.node}`;
+}
+
+/** How an operator ends a response at the address of a failed node's guest. */
+export function silenceResponder({ probe, otherGuests = [] }: ProbeResult): string {
+  const responder = otherGuests.find(({ isResponder }) => isResponder);
+  if (responder !== undefined) return `${stopStep(responder)}, or give that guest another address`;
+  const tests = otherGuests.map((other) => `; if ${labelWithName(other)} is running, ${stopStep(other)}`);
+  return `find out what responds at ${probe}${tests.join('')}`;
 }

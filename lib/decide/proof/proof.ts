@@ -7,7 +7,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { advice, type Advice, type AdvicePart } from '../../model/remedy.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
-import { otherResponderText } from '../nodes/address-conflicts.ts';
+import { otherResponderText, silenceResponder } from '../nodes/address-conflicts.ts';
 import { poweredNodeAdvice } from '../nodes/prove-off.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import {
@@ -110,7 +110,7 @@ export const TRUTH_TABLE: readonly Row[] = [
         ? [otherResponderText(answering)]
         : []),
     ],
-    raise: ({ answering }) => [`find out what responds at ${answering?.probe ?? ''}`],
+    raise: ({ answering }) => (answering === null ? [] : [silenceResponder(answering)]),
   },
   {
     // This also overrides a manual confirmation: the node may have been powered on since.

@@ -51,9 +51,10 @@ for (const [what, { is, detail: patch, mac = OTHER_MAC, but }] of Object.entries
     const copy = at('pve1/101@0');
     assert.equal(responseFrom(copy, situation, new Set()) === null, is === 'the responder');
     w.reads('pve1', 'off', 'manual');
-    const { level, rests } = proofOf({ ...situation, copy, probes });
+    const { level, rests, raise } = proofOf({ ...situation, copy, probes });
     assert.equal(level, 0);
     assert.equal(rests.join().includes('CT 104 (tools) on pve2'), is !== 'ignored');
+    assert.equal(raise.join().includes('`pct stop 104` on pve2'), is !== 'ignored');
     assert.equal(rests.join().includes('another device may have'), is !== 'the responder');
   });
 
