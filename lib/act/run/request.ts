@@ -10,6 +10,7 @@ import { fail, stopAt, stoppingGate } from '../../decide/gate.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { withConfirmation } from '../../decide/nodes/simulate-confirmation.ts';
 import { withDroppedSettings } from '../../decide/target/dropped-settings.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
@@ -222,7 +223,17 @@ export async function decideRequests(
 ): Promise<Decision[]> {
   const guests = failbackRequests.map(([guest]) => guest);
   const seen = await observeGuests(context, guests);
-  return decideAll(context, assumingOff(context, seen, assumedOff), failbackRequests);
+  // Without quorum this only predicts. The moves from the failed node are rolled back before its guests are failed over.
+  const isPrediction =
+    assumedOff !== undefined && seen.observation.clusters[assumedOff.cluster]?.quorate === false;
+  const ending = context.operations
+    .running()
+    .flatMap(({ container, action }) =>
+      isPrediction && action?.sourceAlive === true && nodeKey(action.from) === nodeKey(assumedOff)
+        ? container
+        : [],
+    );
+  return decideAll(context, assumingOff(context, seen, assumedOff), failbackRequests, { ending });
 }
 
 async function observeGuests(context: ActContext, guests: readonly ProtectedGuest[]): Promise<Snapshot> {
@@ -232,11 +243,18 @@ async function observeGuests(context: ActContext, guests: readonly ProtectedGues
   return { observation, state: await applyObservation(context, observation, { count: false }) };
 }
 
+interface DecideOptions {
+  readonly consentOf?: ConsentOf;
+  readonly isLimited?: boolean;
+  /** The guests whose operations will have ended. */
+  readonly ending?: readonly string[];
+}
+
 async function decideAll(
   context: ActContext,
   { observation, state }: Snapshot,
   failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
-  { consentOf, isLimited = true }: { readonly consentOf?: ConsentOf; readonly isLimited?: boolean } = {},
+  { consentOf, isLimited = true, ending = [] }: DecideOptions = {},
 ): Promise<Decision[]> {
   const { inventory, runtime } = context;
   const now = runtime.clock.now();
@@ -257,6 +275,7 @@ async function decideAll(
   // The move waits for that backup.
   for (const [{ name }, { mode }] of failbackRequests)
     if (mode === 'planned' && ownBackupOf(context, name) !== undefined) busy.delete(name);
+  for (const name of ending) busy.delete(name);
   return decideBatch(
     { inventory, observation, state, now, busy, pendingCopies },
     new Map([...prepared].map(([name, { request }]) => [name, request])),

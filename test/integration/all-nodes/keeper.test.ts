@@ -172,6 +172,25 @@ test('a move is rolled back if its target fails in mid-copy', async (t) => {
   );
 });
 
+test('if the source of a move fails in mid-copy, the failover states the data loss before and after', async (t) => {
+  const play = await keepers(t);
+  await play(
+    4,
+    `expect ${COPIED}`,
+    'as pve2',
+    'after /SHELL copy-archive/: in 30s: kill pve1',
+    'run failover web --planned --yes',
+    3,
+  );
+  await play(
+    'answer no',
+    'run failover --node pve1',
+    'expect said /web: .*1 h.* old; data written since then is lost/',
+  );
+  await play('answer yes', 'run failover --node pve1', 'expect running web on pve2', 1);
+  await play('expect mail /web is up again.*The changes of the last 1 h/');
+});
+
 for (const [how, steps] of [
   [
     'still runs',
