@@ -9,6 +9,7 @@ import { guestForTarget } from '../../../lib/decide/copies/clusters-and-vmids.ts
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { backupStoragesIn } from '../../../lib/model/inventory/backup-storages.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
+import type { Runtime } from '../../../lib/model/runtime.ts';
 import { LOCAL, LVM, NAS, nodeHome } from './init-node-stage.ts';
 
 process.umask(0o077);
@@ -104,6 +105,14 @@ const CHANGES: Record<string, (home: Home) => Promise<unknown>> = {
     stage.network.outside.add('10.0.0.8:8007');
     return steps('api PUT /cluster/backup/nightly storage=pbs');
   },
+  'the gateway gets another address, and the NAS is switched off': ({ steps, stage }) => {
+    for (const canary of CANARIES) stage.network.outside.delete(canary);
+    stage.network.outside.add('10.0.1.1:0');
+    return steps(
+      `api PUT /nodes/pve1/lxc/101/config ${nic(101, '10.0.0.111', 'gw=10.0.1.1,')}`,
+      `api PUT /nodes/pve2/lxc/102/config ${nic(102, '10.0.0.102', 'gw=10.0.1.1,')}`,
+    );
+  },
   'all nodes get other addresses': ({ steps }) =>
     steps(...['pve1', 'pve2', 'pve4'].map((node) => `${node} gets the address 10.0.1.${node.at(-1)}`)),
 };
@@ -159,4 +168,24 @@ test('it keeps what the owner has edited, and refuses after any failed read', as
     Object.values(inventory().guests).map(({ nodes }) => nodes.map(({ node }) => node).join()),
     ['pve3,pve2,pve1,pve4', 'pve1,pve2'],
   );
+});
+
+test('a certificate of a public CA is trusted by its name, in place of the old one', async (t) => {
+  const { run, steps, stage, nodes, inventory } = await afterSetup(t);
+  await steps(...leaving('pve3'), ...joining('pve3'));
+  const { program } = stage;
+  const withName = (runtime: Runtime): Runtime => ({
+    ...runtime,
+    certificate: async (url, options) => ({
+      ...(await runtime.certificate(url, options)),
+      ...(url.includes('10.0.0.13') ? { vouchedNames: ['pve3.example.org'] } : {}),
+    }),
+  });
+  stage.program = (start) => program({ ...start, runtime: withName(start.runtime) });
+  assert.equal((await run('init --yes', null)).code, 0);
+  assert.deepEqual(inventory().clusters['home']?.tls, {
+    kind: 'fingerprint',
+    sha256: ['pve2', 'pve1'].map((node) => nodes.pins.get(node)),
+    names: ['pve3.example.org'],
+  });
 });
