@@ -133,6 +133,7 @@ for (const node of ['pve1', 'pve4'])
     assert.doesNotMatch((await run('status')).text, /failback/);
     const commands = stage.mails.flatMap(({ text }) => text.match(/(?<=`proxwarden )[^`]+/g) ?? []);
     assert.deepEqual(new Set(commands), new Set(['init']));
+    assert.doesNotMatch(stage.mails.map(({ subject }) => subject).join(), /requires action/);
     if (node === 'pve4')
       for (const line of ['doctor', 'audit']) {
         const { text } = await run(line);
