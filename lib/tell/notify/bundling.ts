@@ -6,7 +6,7 @@ import type { Decision } from '../../model/decision.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
-import { HOUR_MS } from '../../util/units.ts';
+import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { UP_DELAY_MS, type Notice } from './notices.ts';
 
 /** How long a notice may wait for the rest of its event. */
@@ -23,8 +23,7 @@ const PLANNED = {
   kinds: new Set<string | undefined>(['failed-back', 'moved']),
   maxWaitMs: 6 * HOUR_MS,
 } as const;
-/** A node joins its cluster before its API responds, and its old copies are found by the next run of any host. */
-const RETURN_STAGES_MS = { guest: 30_000, node: 70_000 } as const;
+const STAGES_MS = 30_000;
 
 export interface Progress {
   readonly state: State;
@@ -56,14 +55,21 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
       return progress.running.some(({ kind }) => kind === 'failover');
     case 'recovery':
       return onNode.some(([name, record]) => isRecovering(state, name, record));
-    case 'return': {
-      const hasStages = state.everyMs !== undefined || Object.keys(state.runners).length > 1;
-      if (hasStages && ageMs < RETURN_STAGES_MS[container === null ? 'node' : 'guest']) return true;
-      return onNode.some(
-        ([name, record]) => hasNodeAgain(state, record, at) && isRecovering(state, name, record),
+    case 'return':
+      return (
+        ageMs < returnStagesMs(state, container) ||
+        onNode.some(([name, record]) => hasNodeAgain(state, record, at) && isRecovering(state, name, record))
       );
-    }
   }
+}
+
+/** A node joins its cluster before its API responds, so frequent polls, or those of several hosts, see that in stages. */
+function returnStagesMs({ everyMs, runners, containers }: State, guest: string | null): number {
+  if (everyMs === undefined) return guest !== null && Object.keys(runners).length > 1 ? STAGES_MS : 0;
+  // Only a full run, once a minute, finds the old copies on that node.
+  const awaitsRun =
+    guest === null && Object.values(containers).some(({ lastFailoverAt }) => lastFailoverAt !== null);
+  return awaitsRun ? MINUTE_MS + everyMs : STAGES_MS;
 }
 
 /** A blocked guest is awaited only if its failure has changed, as it does when its node boots. */
@@ -76,7 +82,7 @@ function isRecovering(state: State, name: string, { down, verdict, streak }: Gue
 
 /** Whether the guest's node has been seen online around `at` or since. */
 function hasNodeAgain({ lastSeenOnline }: State, { current }: GuestState, at: number): boolean {
-  return current !== null && (lastSeenOnline[nodeKey(current)] ?? 0) > at - RETURN_STAGES_MS.guest;
+  return current !== null && (lastSeenOnline[nodeKey(current)] ?? 0) > at - STAGES_MS;
 }
 
 /** Whether a guest has yet to arrive on its new node. */
