@@ -33,7 +33,7 @@ export interface ManualRestoreRequest {
   readonly backup: BackupView;
   readonly to: Target;
   readonly vmid: number;
-  readonly type?: GuestKind | undefined;
+  readonly type: GuestKind | undefined;
   /** The copy that the new one supersedes when it starts; null: restore without starting. */
   readonly startAfter: Copy | null;
   /** The epoch of the copy if it is started, above that of `startAfter`; else 0. */

@@ -109,6 +109,7 @@ export async function planRestore(
     backup: chosen,
     to,
     vmid,
+    type: chosen.type,
     startAfter: start ? current : null,
     epoch: start ? epoch : 0,
     sourceAlive,

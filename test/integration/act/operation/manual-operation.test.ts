@@ -131,6 +131,7 @@ test('an interrupted restore continues, and the next run records its result', as
       backup: backupOf({ volid: BACKUP }),
       to: { cluster: 'home', node: 'pve2' },
       vmid: 901,
+      type: undefined,
       startAfter: null,
       epoch: 0,
       sourceAlive: true,

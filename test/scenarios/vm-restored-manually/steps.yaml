@@ -1,0 +1,5 @@
+- cron
+- run restore home --vmid 901
+- expect exit 0
+- expect said /as VM 901, stopped/
+- expect not said /CT \d/
