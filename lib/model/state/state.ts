@@ -224,6 +224,8 @@ export const StoredState = z.object({
           title: z.string().default('ProxWarden requires action'),
           text: z.string(),
           guests: z.array(z.string()).optional(),
+          /** A node is down, and its return ends the problem. */
+          awaitsNode: z.literal(true).optional(),
           /** The last check could neither see the problem nor rule it out. */
           isUnknown: z.literal(true).optional(),
         }),

@@ -4,7 +4,7 @@ import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { copyProblemOf } from '../../decide/backups/keepers.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
-import { isAboutMissingNode, isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
+import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -14,8 +14,10 @@ import { splitOffStep, type Alert } from './notices.ts';
 import { unverifiedAlert } from './unverified.ts';
 
 export function dailyCheckAlerts({ state }: RunResult, running: readonly Operation[], now: number): Alert[] {
-  const found = (state.ahead?.found ?? []).filter(({ key }) => !isEndedByReturn(`ahead ${key}`, state));
-  return found.map(({ key, title, text, guests, isUnknown }) => {
+  const found = (state.ahead?.found ?? []).filter(
+    ({ key, awaitsNode }) => awaitsNode !== true || !isEndedByReturn(`ahead ${key}`, state),
+  );
+  return found.map(({ key, title, text, guests, awaitsNode, isUnknown }) => {
     const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
     const alert = {
       key: `ahead ${key}` as const,
@@ -24,7 +26,7 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
       about: { kind: isBlocked ? 'no-failover' : 'ahead', guests } as const,
       ...splitOffStep({ text, next: stepOfWarning(text) }),
       // A missing node is one piece of news, however many guests have recovered since.
-      parts: isAboutMissingNode(`ahead ${key}`) ? undefined : guests,
+      parts: awaitsNode === true ? undefined : guests,
       // Risks can wait until the outage is over.
       delayMs: isMoving({ state, running, now }) ? HOUR_MS : 0,
       reminderMs: 7 * DAY_MS,

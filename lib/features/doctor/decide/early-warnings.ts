@@ -178,7 +178,7 @@ function groupText(
   ones: readonly Obstacle[],
   findings: Diagnosis['findings'],
   unreachable: readonly string[],
-): { readonly title: string; readonly text: string } {
+): Pick<EarlyWarning, 'title' | 'text' | 'awaitsNode'> {
   const names = listed(ones.map(({ container }) => container));
   const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} failed now`;
   const storage = findings.find(
@@ -223,6 +223,7 @@ function groupText(
     : {
         title: `${down} is down: if another node failed, no failover would be possible`,
         text: `${names} would stay down because the remaining nodes would have no quorum → bring ${down} back online`,
+        awaitsNode: true,
       };
 }
 
