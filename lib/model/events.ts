@@ -165,7 +165,7 @@ export type Event =
       readonly outageMs: number | null;
       readonly lostMs: number | null;
       readonly backupAt?: number | null;
-      readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'followUp'>;
+      readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp'>;
     }
   | {
       readonly kind: 'reconciled';

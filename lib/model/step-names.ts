@@ -99,6 +99,8 @@ export interface Ending {
   readonly wasDown?: boolean;
   /** The operator has moved the guest from an online node. */
   readonly isPlanned?: boolean | undefined;
+  /** The node whose failure the guest has escaped. */
+  readonly failedNode?: string | undefined;
   readonly isAutomatic?: boolean | undefined;
   /** As in the outcome. */
   readonly followUp?: string | undefined;
@@ -111,6 +113,7 @@ export function endingOf(op: Operation): Ending {
     upForMs: op.endedAt === null ? 0 : op.endedAt - (op.data.verifiedAt ?? op.endedAt),
     wasDown: op.data.downSince !== undefined,
     isPlanned: op.action?.mode === 'planned',
+    failedNode: op.action?.sourceAlive === false ? op.action.from.node : undefined,
     isAutomatic: op.kind === 'restart' || op.action?.mode === 'automatic',
   };
 }

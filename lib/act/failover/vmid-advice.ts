@@ -45,6 +45,6 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
       ...notes,
       `the original's data is archived in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}`,
     ],
-    followUp: `once you need none of the changes that the failover lost, ${cleanup} and release the archive with those changes`,
+    followUp: `unless you need the changes that the failover lost, ${cleanup} and release the archive with those changes`,
   };
 }

@@ -74,6 +74,7 @@ export async function recordServiceUp(
     { shallow: true },
   );
   const cost = { ...failoverCost({ ...op, status: 'done' }), backupAt: op.data.backupAt };
+  const { isPlanned, failedNode } = endingOf(op);
   reporter.report({
     kind: 'answers',
     operation: op.id,
@@ -81,7 +82,7 @@ export async function recordServiceUp(
     text,
     ...cost,
     ...arrivalOf(op),
-    [INTERNAL]: { isPlanned: endingOf(op).isPlanned, followUp },
+    [INTERNAL]: { isPlanned, failedNode, followUp },
   });
 }
 

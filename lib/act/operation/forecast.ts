@@ -66,6 +66,7 @@ export function announceIfLong(
     [INTERNAL]: {
       about: {
         kind: 'failover-started',
+        name: action.sourceAlive ? undefined : action.from.node,
         guests,
         recovery: 'failover',
         dueAt: runtime.clock.now() + times.totalMs,

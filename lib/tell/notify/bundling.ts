@@ -65,11 +65,11 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
 
 /** A node joins its cluster before its API responds, so frequent polls, or those of several hosts, see that in stages. */
 function returnStagesMs({ everyMs, runners, containers }: State, guest: string | null): number {
-  if (everyMs === undefined) return guest !== null && Object.keys(runners).length > 1 ? STAGES_MS : 0;
   // Only a full run, once a minute, finds the old copies on that node.
   const awaitsRun =
     guest === null && Object.values(containers).some(({ lastFailoverAt }) => lastFailoverAt !== null);
-  return awaitsRun ? MINUTE_MS + everyMs : STAGES_MS;
+  if (everyMs !== undefined) return awaitsRun ? MINUTE_MS + everyMs : STAGES_MS;
+  return (guest !== null || awaitsRun) && Object.keys(runners).length > 1 ? STAGES_MS : 0;
 }
 
 /** A blocked guest is awaited only if its failure has changed, as it does when its node boots. */

@@ -159,7 +159,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   inventory: { title: () => 'the inventory is invalid', over: () => 'the inventory is valid' },
 };
 
-/** More exact wordings of a condition. The all-clear is that of the condition. */
+/** More exact wordings of a condition. The all-clear is that of the condition, unless it has its own. */
 const CAUSES = {
   'node-down': { title: nodeIsDown, effect: failoverCost },
   'node-shut-down': {
@@ -174,7 +174,10 @@ const CAUSES = {
   stopped: { title: (facts) => `${are(facts)} stopped` },
   unprotected: { title: (facts) => `${are(facts)} not protected` },
   'no-failover': { ...OF_DAILY_CHECK, title: ({ guests }) => `${guests} would not survive a node failure` },
-  'no-quorum': { title: ({ name, state }) => `${name} ${state === 'past' ? 'had' : 'has'} no quorum` },
+  'no-quorum': {
+    title: ({ name, state }) => `${name} ${state === 'past' ? 'had' : 'has'} no quorum`,
+    over: ({ name }) => `${name} has quorum again`,
+  },
   'no-cluster-fs': { title: ({ name }) => `/etc/pve is unavailable on ${name}` },
   unreachable: {
     title: ({ name }) => `${name} ${name.includes(' ') ? 'are' : 'is'} unreachable`,
@@ -184,7 +187,7 @@ const CAUSES = {
   'reset-with-qdevice': { title: ({ name }) => `${name} could start old copies of its guests` },
   certificate: { title: ({ name }) => `the certificate of ${name} has changed` },
   'inventory-missing': { title: () => 'the inventory is missing' },
-} as const satisfies Record<string, Wording>;
+} as const satisfies Record<string, Wording & Partial<Alarm>>;
 
 const EVENTS = {
   up: { title: (facts) => `${are(facts)} up` },
@@ -193,7 +196,11 @@ const EVENTS = {
     effect: ({ guests, name }) =>
       guests === '' ? '' : `Do not start the old ${guests} on ${name} yourself.`,
   },
-  'failover-started': { title: (facts) => `${are(facts)} being failed over`, todo: NOTHING, effect: outlook },
+  'failover-started': {
+    title: (facts) => `${are(facts)} being failed over`,
+    todo: NOTHING,
+    effect: (facts, now) => `${cause(facts)}${outlook({ ...facts, name: '' }, now)}`,
+  },
   'up-again': {
     title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
     todo: readWarning,
@@ -252,8 +259,13 @@ function failoverCost({ lostMs, obstacle, guests, n }: Facts): string {
   return guests === '' ? '' : 'A failover loses the changes since the last backup.';
 }
 
+/** A quick failover may be the first message about its outage. */
+function cause({ name }: Facts): string {
+  return name === '' ? '' : `Cause: ${name} went down. `;
+}
+
 function arrival(facts: Facts, now: number): string {
-  return `${outageCost(facts)} ${stillToCome(facts, now)}`;
+  return `${cause(facts)}${outageCost(facts)} ${stillToCome(facts, now)}`;
 }
 
 function stillToCome({ pending = [], dueAt }: Facts, now: number): string {

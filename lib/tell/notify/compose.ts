@@ -121,7 +121,8 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
     if (about?.kind === 'request') return !notices.some((other) => other.about?.kind === 'cancelled');
     if (follows === 'failover' && topic !== 'failover' && hasNews) return false;
     if (topic !== 'needs-person' || urgency !== 'info') return true;
-    if (about?.kind === 'sight' && about.state !== 'past' && explainsEnd) return false;
+    if ((about?.kind === 'sight' || about?.kind === 'no-quorum') && about.state !== 'past' && explainsEnd)
+      return false;
     return container === null ? !returned.has(sectionKey(notice)) : !up.has(container);
   });
 }
@@ -174,6 +175,8 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
   return {
     ...first,
     guests: [...new Set(notices.flatMap(({ about, container }) => about?.guests ?? container ?? []))],
+    // Guests from two failed nodes share a title that names neither.
+    name: first.kind === 'up-again' ? common('name') : first.name,
     to: common('to'),
     recovery: all.every(({ recovery }) => recovery !== undefined) ? first.recovery : undefined,
     downMs: most('downMs'),
@@ -203,7 +206,7 @@ function stepLines({ steps, about }: Section, subject?: string): string[] {
 
 function noStepLine([title, ...more]: readonly string[]): string {
   if (title === undefined) return 'Nothing to do.';
-  return `This needs no action. Still open: ${title}${more.length === 0 ? '' : ` (+${more.length})`}.`;
+  return `→ Follow the earlier alert, which is still open: ${title}${more.length === 0 ? '' : ` (+${more.length})`}.`;
 }
 
 function effectLines({ about }: Section, now: number): string[] {

@@ -262,6 +262,8 @@ function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
   return status === 'cancelled' || (ending?.warnings?.length ?? 0) > 0 ? 'warning' : 'info';
 }
 
+const REPEAT_MOVE = 'fix the cause that the details name, then repeat your command';
+
 function endedNotice(event: Ended, at: number): Notice | null {
   const { operation, of, container, status, text, next, remedies } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
@@ -278,6 +280,9 @@ function endedNotice(event: Ended, at: number): Notice | null {
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
     // The usual reason is that the guest's node has returned, and then the guest is about to be up.
     ...(status === 'cancelled' && of === 'failover' && event.since != null ? { joins: 'return' } : {}),
+    ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true
+      ? { joins: 'move', next: REPEAT_MOVE }
+      : {}),
     ...(next === undefined ? {} : { next, remedies }),
   };
 }
@@ -297,7 +302,7 @@ function aboutEnd(event: Ended): KnownAbout {
 }
 
 type Result = Pick<Ended, 'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'lostMs' | 'backupAt'> & {
-  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'followUp' | 'warnings'>;
+  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp' | 'warnings'>;
 };
 
 function aboutArrival({
@@ -311,6 +316,7 @@ function aboutArrival({
   const hasMoved = isStopped === true || ending?.isPlanned === true;
   return {
     kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : 'up-again',
+    name: ending?.failedNode,
     to: node,
     downMs: outageMs ?? undefined,
     lostMs: lostMs ?? undefined,

@@ -82,9 +82,10 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     reset: () => (isUp ? nodeIsBack(name) : null),
     // The alert also ends when the node fails, or all watchdogs are disarmed.
     unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),
+    'no-spare-vote': () => (present.returnedNode === undefined ? {} : { joins: 'return' }),
     split: () => ({ next: 'check the changes that were made during the split' }),
     ahead: () => {
-      if (isAboutMissingNode(key) && present.returnedNode !== undefined)
+      if (isAboutMissingNode(key) && need.parts === undefined && present.returnedNode !== undefined)
         return nodeIsBack(present.returnedNode);
       // Obstacles share a title, and differ in the reason before their step. A finding's title is its reason.
       const reason = need.next === undefined ? need.title : need.text;
@@ -116,9 +117,16 @@ function monitoringResumed(need: Need, present: Present): Ending {
     return { ...monitoring, follows: 'failover' };
   const place = parts.find((part) => part.includes('/') && up.has(part));
   if (place !== undefined) return nodeIsBack(place);
+  const { kind, name } = need.about ?? {};
+  const quorum =
+    kind === 'no-quorum' && [...up].some((one) => one.endsWith(`/${name}`)) ? ({ kind, name } as const) : {};
   if (offlineNodes.length > 0)
-    return { ...monitoring, text: `still offline: ${listed(offlineNodes)}`, joins: 'recovery' };
-  return { joins: 'recovery' };
+    return {
+      about: { ...quorum, state: 'ended' },
+      text: `still offline: ${listed(offlineNodes)}`,
+      joins: 'recovery',
+    };
+  return { about: quorum, joins: 'recovery' };
 }
 
 function hasOpen({ open }: Present, kind: ConditionKind): boolean {

@@ -105,7 +105,10 @@ test('good news does not say that there is nothing to do while another alert nee
     'web is up again, on pve2 (+1)',
     '→ pve1 is powered off: repair it.',
   ]);
-  assert.equal(linesOf([moved('web')], ['db is down'])[1], 'This needs no action. Still open: db is down.');
+  assert.equal(
+    linesOf([moved('web')], ['db is down'])[1],
+    '→ Follow the earlier alert, which is still open: db is down.',
+  );
 });
 
 test('an alarm without advice still begins with a step, which its items list', () => {

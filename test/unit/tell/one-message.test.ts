@@ -121,7 +121,7 @@ test('the warning about a missing node waits for the recovery, comes once, and e
   const poll = (guests: string[], running: Operation[], returnedNode?: string): string[] => {
     state.ahead = {
       at: NOW,
-      found: [{ key: 'quorum', title: 'pve1 is down', text: 'no quorum → fix it', guests }],
+      found: [{ key: 'quorum', title: 'pve1 is down', text: 'no quorum → fix it', guests, awaitsNode: true }],
     };
     const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
     const fold = { now: NOW, repeatMs: null, unsettled: new Set<string>(), returnedNode };
@@ -233,4 +233,26 @@ test('notices that stand in for each other never leave a message empty', () => {
     );
     assert.notEqual(composeMessage(notices, NOW).title, '');
   }
+});
+
+test('a failover names the failed node, since it may be the first message of the outage', () => {
+  const arrived = ended('dns', {
+    node: 'pve2',
+    [INTERNAL]: { statusLabel: 'done', warnings: [], failedNode: 'pve1' },
+  });
+  assert.deepEqual(sent([arrived], { state: world().state, running: [], now: NOW }).slice(0, 3), [
+    'dns is up again, on pve2',
+    'Nothing to do.',
+    'Cause: pve1 went down.',
+  ]);
+});
+
+test('the alarm about a lost quorum ends with its return', () => {
+  const fold = { now: NOW, repeatMs: null, unsettled: new Set<string>(), up: new Set(['home/pve1']) };
+  const about = { kind: 'no-quorum', name: 'pve1' } as const;
+  const { ledger } = reconcileAlerts({}, [{ key: 'sight', container: null, about, text: '' }], fold);
+  assert.equal(
+    composeMessage(reconcileAlerts(ledger, [], fold).notices, NOW).title,
+    'Resolved: pve1 has quorum again',
+  );
 });

@@ -23,7 +23,7 @@ import {
 
 /** A lock screen shows no more. */
 const TITLE_MAX = 50;
-const NO_ACTION = /^(Nothing to do|This needs no action)\./;
+const NO_ACTION = /^Nothing to do\./;
 
 /** The title fits a lock screen, and the first line says what to do. A question's answers are its buttons. */
 export function* shape(trace: Trace): Found {

@@ -162,3 +162,4 @@
 'HA: ProxWarden sentinel of pve*: the owner accepts watchdog resets, and the node has the boot hold': watchdog-qdevice
 'failover: unblock original': kept-copy-makes-room
 'failover: transfer backup': lib/act/backup/copy-archive.ts
+'notes: restored by hand from nas:backup/vzdump-qemu-*-*_*_*-*_*_*.vma.zst (*); it is not managed.': vm-restored-manually
