@@ -22,6 +22,6 @@ test('the result and the notification of a failback name it, and those of a fail
   const ends = b.events.filter(({ kind }) => kind === 'operation-ended');
   assert.deepEqual(
     [...ends.map((event) => noticeOf(event, 0)), ...noticesOfOperation(op)].map((notice) => notice?.title),
-    ['dns is up again, on pve2', 'dns is back on pve1', 'dns is back on pve1'],
+    ['dns has moved to pve2', 'dns is back on pve1', 'dns is back on pve1'],
   );
 });

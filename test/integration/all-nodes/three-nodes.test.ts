@@ -65,7 +65,7 @@ test('the last node alerts, shows the guests that are down, and changes nothing'
 
 test('an alert that a disconnected node could not send arrives later', async (t) => {
   const play = await clusterOf(t, 3);
-  await play('cut pve3', 4, 'expect no mail', 'mend pve3', 3, 'expect 1 mails of /pve3 has no quorum/');
+  await play('cut pve3', 4, 'expect no mail', 'mend pve3', 3, 'expect 1 mails of /pve3 had no quorum/');
 });
 
 test('without /etc/pve, a node alerts with its copy of the inventory and the secrets', async (t) => {
@@ -92,14 +92,14 @@ test('without /etc/pve, a node alerts with its copy of the inventory and the sec
     'expect said /unavailable on pve3/',
   );
   clusterFs?.stopped.clear();
-  await play(2, 'expect phone /audit|working normally/', 'expect no calls');
+  await play(2, 'expect phone /working normally/', 'expect no calls');
 });
 
 test('a node that cannot write its record reports the end of its isolation only once', async (t) => {
   const play = await clusterOf(t, 3);
   await play('link of pve3 cut', 4, 'expect subjects pve3 has no quorum');
   await play('disk full for pve3:/var/lib/', 'link of pve3 mended', 4);
-  await play('expect 1 mails of /monitoring again|working normally/');
+  await play('expect 1 mails of /pve3 has quorum again/');
 });
 
 test('an old copy that cannot start requires no action while its node has yet to rejoin', async (t) => {

@@ -132,7 +132,7 @@ export function* unfounded(trace: Trace): Found {
     const recent = notifications(trace).filter((one) => one.at <= at && one.at >= at - LAG_MS);
     const isBack = (node = ''): boolean =>
       between(trace, at - TICK_MS, at).every((truth) => isSound(truth, node) && !has(truth, 'moving')) &&
-      recent.some((one) => new RegExp(`${node} (is back|was reset)`).test(one.text));
+      recent.some((one) => new RegExp(`${node} (is back|has restarted)`).test(one.text));
     const arrives = (guest: string): boolean =>
       trace.truths.some(
         (truth) =>
