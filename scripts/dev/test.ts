@@ -33,11 +33,15 @@ if (files.length === 0) {
 }
 /**
  * The slowest test files, slowest first. Each gets a separate process, and they start first so that none is left
- * running alone at the end.
+ * running alone at the end. The year needs that also because it changes the time zone of its process.
  */
-const LONGEST = ['scenarios/scenarios', 'faults/acceptance', 'faults/typed', 'faults/kill'].map(
-  (name) => `test/${name}.test.ts`,
-);
+const LONGEST = [
+  'scenarios/scenarios',
+  'faults/acceptance',
+  'faults/typed',
+  'faults/kill',
+  'faults/random/year',
+].map((name) => `test/${name}.test.ts`);
 /**
  * The other files run eight to a process, since each process needs half a second to load the program and longer to warm
  * up.
