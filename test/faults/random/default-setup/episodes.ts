@@ -27,7 +27,9 @@ export const EPISODES: Readonly<Record<string, Episode>> = {
     const titles = home.inbox
       .slice(before)
       .flatMap(({ title, text }) =>
-        /`pve(sh|cm) /.test(text) || (home.setup.isLarge && title.startsWith('web would not')) ? [] : [title],
+        /`pve(sh|cm) /.test(text) || (home.setup.isLarge && /^web would not|risk to web is gone/.test(title))
+          ? []
+          : [title],
       );
     home.expect(
       titles.length <= 4 + owner.presses - presses + secondFailback,
