@@ -35,9 +35,12 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
   });
 }
 
-/** All releases store a warning as `REASON → FIX`. A fix that begins with a condition needs its reason before it. */
+/**
+ * All releases store a warning as `REASON → FIX`. A fix that begins with a condition needs its reason before it. An arrow
+ * before a capital is part of a menu path, such as `Datacenter → Backup`.
+ */
 function stepOfWarning(text: string): string | undefined {
-  return / → (?!if )(.+)$/i.exec(text)?.[1];
+  return / → (?!if |[A-Z])(.+)$/.exec(text)?.[1];
 }
 
 /** Alerts for copies that a backup or replication job misses. */

@@ -256,3 +256,16 @@ test('the alarm about a lost quorum ends with its return', () => {
     'Resolved: pve1 has quorum again',
   );
 });
+
+test('a menu path in a warning is not taken for its step', () => {
+  const { observation, state, inventory } = world();
+  const steps = [
+    'enable it (Datacenter → Storage)',
+    'it is off (Datacenter → Backup) → run it (Hardware → CPU)',
+  ].map((text) => {
+    state.ahead = { at: NOW, found: [{ key: 'storage', title: 'nas', text }] };
+    const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
+    return alertsOf(result, inventory, NOW).find(({ key }) => key === 'ahead storage')?.next;
+  });
+  assert.deepEqual(steps, [undefined, 'run it (Hardware → CPU)']);
+});
