@@ -3,3 +3,10 @@
 - expect exit 0
 - expect said /as VM 901, stopped/
 - expect not said /CT \d/
+- api PUT /nodes/pve1/qemu/201/config onboot=0
+- stop 201 by hand
+- wait 30s
+- run restore home --start
+- expect exit 0
+- expect said /as VM 1000201, started and verified/
+- expect not said /CT \d/

@@ -269,3 +269,14 @@ test('a menu path in a warning is not taken for its step', () => {
   });
   assert.deepEqual(steps, [undefined, 'run it (Hardware → CPU)']);
 });
+
+test('the return of a node does not end the warning about a missing QDevice', () => {
+  const { observation, state, inventory } = world();
+  state.ahead = {
+    at: NOW,
+    found: [{ key: 'quorum', title: 'no quorum', text: 'no quorum → add a QDevice' }],
+  };
+  state.returned = { 'home/pve1': { at: NOW } };
+  const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
+  assert.ok(alertsOf(result, inventory, NOW).some(({ key }) => key === 'ahead quorum'));
+});
