@@ -102,8 +102,12 @@ export function detailMethods(
       const isBeingBackedUp = isPrelaunch && facts.lock === 'backup';
       const power =
         reportedStatus === 'stopped' || isPrelaunch ? await powerTasksOf(node, vmid, options) : NO_TASKS;
-      const isStillPrelaunch = async (): Promise<boolean> =>
-        (await statusOf(node, guest, options))?.qmpstatus === 'prelaunch';
+      // A backup may end between the reads, and its QEMU process with it.
+      let latest = reported;
+      const isStillPrelaunch = async (): Promise<boolean> => {
+        latest = await statusOf(node, guest, options);
+        return latest?.qmpstatus === 'prelaunch';
+      };
       const savedStopped =
         isPrelaunch &&
         (await isBackupOnlyQemu(
@@ -111,7 +115,7 @@ export function detailMethods(
           { runningTasks, taskLog, isEmpty: isStillPrelaunch },
           options,
         ));
-      const status = savedStopped ? 'stopped' : reportedStatus;
+      const status = savedStopped || latest?.status === 'stopped' ? 'stopped' : reportedStatus;
       const standby = standbyFrom({ cluster, node, ...guest, readAt }, config, facts, {
         status: isBeingBackedUp ? 'stopped' : status,
         tasks: power.tasks,

@@ -237,6 +237,17 @@ test('guestDetail returns the config, the status, and who stopped the guest', as
   });
 });
 
+test('guestDetail reports a VM as stopped if its backup ends between two reads', async (t) => {
+  const statuses = [{ status: 'running', qmpstatus: 'prelaunch' }, { status: 'stopped' }];
+  const server = await started(t, ({ url = '' }, response) => {
+    if (url.includes('/config')) return json(response, { name: 'home', lock: 'backup' });
+    return json(response, url.includes('/status/current') ? statuses.shift() : []);
+  });
+  const api = client([server.endpoint]);
+  t.after(() => api.close());
+  assert.equal((await api.guestDetail('pve1', 101)).status, 'stopped');
+});
+
 test('guestDetail reports a VM in a backup as stopped only if the backup found it stopped', async (t) => {
   let found = 'running';
   let lock: string | undefined = 'backup';
