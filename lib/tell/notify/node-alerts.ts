@@ -31,6 +31,8 @@ const LIST_MAX = 30;
 /** Nodes that are online and do not poll. Any poll of such a node ends the delay, so rare polls raise no alert. */
 export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[] {
   const nodes = Object.values(observation.clusters).flatMap((view) => view.nodes);
+  // After a gap in all polls, the hosts resume one after another within a minute.
+  const watchedUntil = state.recentRuns.findLast((at) => observation.at - at >= MINUTE_MS) ?? observation.at;
   return nodes.flatMap(({ name, online }) => {
     const key = `service ${name}` as const;
     const polledAt = lastPollOn(state, name) ?? Infinity;
@@ -40,7 +42,7 @@ export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[]
       container: null,
       text: `${name} has not polled since ${formatMoment(polledAt, observation.at)}, so it would not act if another node failed`,
       next: `on ${name}, find the cause with \`journalctl -u proxwarden\`, then run \`systemctl enable --now proxwarden.timer\`. If ${name} was reinstalled, run \`proxwarden init\` on another node instead`,
-      delayMs: STARTUP_MS,
+      delayMs: watchedUntil - polledAt < STARTUP_MS ? Infinity : STARTUP_MS,
       reminderMs: DAY_MS,
     };
   });

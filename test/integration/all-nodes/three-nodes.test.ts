@@ -45,6 +45,12 @@ test('nodes that poll rarely do not report each other', async (t) => {
   await play('wait 10m', 1, 'wait 10m', 1, 'wait 10m', 1, 'expect no mail');
 });
 
+test('a node is not reported as stopped for a time in which no node has polled', async (t) => {
+  const play = await clusterOf(t, 3);
+  await play('cron on pve1 pve2, 2 times', 'join', 'wait 70m', 'cron on pve1 pve2, 1 times', 'join');
+  await play(1, 'expect no mail');
+});
+
 test('the last node alerts, shows the guests that are down, and changes nothing', async (t) => {
   const play = await clusterOf(t, 3);
   await play(
