@@ -36,7 +36,7 @@ export function clusterDownAlert(
   { inventory, observation, state }: ClusterDownInput,
   view: ClusterView,
 ): { readonly text: string; readonly next: string } | null {
-  const { cluster, remembered, nodes } = view;
+  const { cluster, remembered, nodes, endpoints } = view;
   if (remembered === undefined || nodes.length < 2) return null;
   const { canaries } = observation;
   if (
@@ -44,6 +44,11 @@ export function clusterDownAlert(
     canaryShortfall(inventory, observation, cluster, { state }) !== null
   )
     return null;
+  if (endpoints.length < nodes.length)
+    return {
+      text: `none of its endpoints responds (${listed(endpoints.map(({ endpoint }) => endpoint))}), but the canaries do; the cluster has ${nodes.length} nodes, and the others may be running`,
+      next: 'check which nodes have power, and list every node in api.endpoints',
+    };
   const off = nodes.flatMap(({ name }) => {
     const place = nodeKey({ cluster, node: name });
     const at = poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0);

@@ -28,6 +28,15 @@ test('the alert names the unresponsive nodes, the fenced node and the first step
   assert.match(clusterDownAlert(w, w.view)?.next ?? '', /`proxwarden fence status`/);
 });
 
+test('the alert claims nothing about the nodes that have no endpoint', () => {
+  const w = dead();
+  w.state.fenced = {};
+  w.view.endpoints = w.view.endpoints.slice(0, 1).map((one) => ({ ...one, endpoint: 'https://pve1:8006' }));
+  const { text = '', next = '' } = clusterDownAlert(w, w.view) ?? {};
+  assert.match(text, /^none of its endpoints responds \(https:..pve1:8006\).* has 3 nodes/);
+  assert.match(next, /api\.endpoints/);
+});
+
 test('of two nodes, the alert starts with the one that continued alone', () => {
   const w = dead(['pve1', 'pve2']);
   assert.match(
