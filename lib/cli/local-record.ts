@@ -28,8 +28,9 @@ import { quorateMembers } from '../state/lone-record.ts';
 import type { StateStore } from '../state/store.ts';
 import { localCopyOf } from '../system/shared-files.ts';
 import { asPast } from '../tell/notify/at-delivery.ts';
+import type { Notice } from '../tell/notify/notices.ts';
 import type { Notifier } from '../tell/notify/notifier.ts';
-import { openOutbox, type OutboxEntry } from '../tell/notify/outbox.ts';
+import { openOutbox, usableOutbox, type OutboxEntry } from '../tell/notify/outbox.ts';
 import { fileExists, isOnClusterFs, settleReplacements } from '../util/cluster-files.ts';
 import { createDirectory } from '../util/directory.ts';
 import { LockedError, StateError } from '../util/errors.ts';
@@ -40,6 +41,8 @@ import { printWarnings } from './terminal/print.ts';
 
 /** A power cut may cost pmxcfs its last writes, which is not worth an alert. */
 const TOLERATED_LOSS_MS = 2 * MINUTE_MS;
+/** A node that has booted joins its cluster within this time. */
+const JOIN_MS = 2 * MINUTE_MS;
 
 /** Opens the state directory. `report` gets the alert if a shared state has gone back in time. */
 export function openSharedState(dir: string, runtime: Runtime, report: Reporter['report']): StateStore {
@@ -88,13 +91,30 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
     for (const { notice, target } of unsent) {
       const to = inventory.notify.to.find(({ name }) => name === target);
       if (to !== undefined)
-        notifier.add([{ ...asPast(notice, isOffline), key: `${notice.key} ${target}` }], to);
+        notifier.add([{ ...withOtherNodes(asPast(notice, isOffline)), key: `${notice.key} ${target}` }], to);
     }
     // The quorum may be lost again, and then the entries must stay here.
     const [failure] = unsent.length === 0 ? [] : notifier.failures();
     if (failure !== undefined) throw new StateError(failure);
     outbox.settle(unsent, null);
   });
+}
+
+/** The other nodes are passing on their alerts too, and the next poll reports the return. */
+function withOtherNodes(notice: Notice): Notice {
+  return notice.about?.state === 'past' ? { ...notice, joins: 'return' } : notice;
+}
+
+/**
+ * Whether an isolated node leaves its retries to `rejoin`. What has kept them from being sent usually ends together
+ * with the isolation, so they would arrive as urgent alerts about what is over.
+ */
+export async function isAboutToRejoin(dir: string, { state, runtime }: ActContext): Promise<boolean> {
+  const waiting = usableOutbox(state, runtime).waiting();
+  if (waiting.length === 0 || waiting.some(({ failure }) => failure === null)) return false;
+  if ((await findIsolation(dir, runtime)) === null) return true;
+  const bootedAt = await hostBootTime(runtime);
+  return runtime.clock.now() - bootedAt < JOIN_MS && waiting.every(({ notice }) => notice.at < bootedAt);
 }
 
 /** An undelivered alert is sent again if it still applies, or the isolation returns. Otherwise it gets its all-clear. */

@@ -30,6 +30,7 @@ import { recordEvents, toEventRecord } from './event-log.ts';
 import { lastValidSaver } from './last-valid.ts';
 import {
   findIsolation,
+  isAboutToRejoin,
   openSharedState,
   rejoin,
   settleWithoutSession,
@@ -251,7 +252,9 @@ export async function openSession(
       delayedNotices.close();
       if (keepsRecord) await updateRecord(session);
       await reporter.end();
-      if (options.onlyQueues !== true) await notifier.flush(signal);
+      const isHeld =
+        options.onlyQueues === true || (isolation !== null && (await isAboutToRejoin(dir, session)));
+      if (!isHeld) await notifier.flush(signal);
       printWarnings(io, notifier.failures());
       await Promise.all([...apis.values()].map((api) => api.close()));
     },

@@ -115,7 +115,7 @@ export function unprovenCheckGate({ guest, copies, record, observation }: GuestC
     : fail(
         'answers',
         `${guest.name} is not restarted or moved for a check that has never passed (${failed.probe}: ${failed.reason})`,
-        `correct the check, or fix the service or the firewall, then run \`proxwarden check ${guest.name}\``,
+        `correct its check (${guest.file}:${guest.line}), or fix the service or the firewall, then run \`proxwarden check ${guest.name}\``,
       );
 }
 

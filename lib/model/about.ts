@@ -16,7 +16,7 @@ const About = z.object({
   downMs: z.number().optional(),
   /** The data that a failover has lost, or would lose. */
   lostMs: z.number().optional(),
-  /** The gate that prevents a failover. */
+  /** The gate that prevents a failover, or the finding of the daily check. */
   obstacle: z.string().optional(),
   /** What ProxWarden does about an outage without an operator, and when it expects to be done, or to end its wait. */
   recovery: z.enum(['failover', 'restart', 'wait']).optional(),

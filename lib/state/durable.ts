@@ -10,7 +10,7 @@ import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
 import { CLUSTER_FS, isOnClusterFs, settleReplacements, NO_QUORUM_HINT } from '../util/cluster-files.ts';
 import { syncDirectory } from '../util/directory.ts';
-import { errnoOf, ReadOnlyStateError, StateError, trySyscall } from '../util/errors.ts';
+import { CorruptFileError, errnoOf, ReadOnlyStateError, StateError, trySyscall } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
@@ -288,9 +288,10 @@ export class DurableJson<T> implements SyncAdapter<T> {
   }
 
   #corrupt(where: string, cause: unknown): StateError {
-    return new StateError(
+    return new CorruptFileError(
       `${this.#file.what} ${this.path} is corrupt (${where}) and was left unchanged; ${this.#file.advice}`,
-      { cause },
+      this.path,
+      cause,
     );
   }
 }

@@ -143,7 +143,7 @@ function stateFile(folder: string): DurableJson<StoredState> {
     packed,
     what: 'state file',
     advice:
-      'restore it from a backup, or move it away; the next run then starts paused and rebuilds the state from the lineage in the cluster, but failure counts, cooldowns and acknowledgments are lost',
+      'move it away, and the next run rebuilds it from the cluster and starts paused; or restore it from a backup, to keep pauses, failure counts and acknowledgments',
   });
 }
 
@@ -160,7 +160,7 @@ function wasUsed(local: string): boolean {
  * automatic actions are paused until an operator has reviewed the situation.
  */
 function lostState(path: string, now: number): State {
-  const reason = `${path} is missing; restore it from a backup, or check that no pause, maintenance or error state that it contained is still needed`;
+  const reason = `${path} is missing, and with it any earlier pause, maintenance or error state`;
   return { ...emptyState(), paused: { since: now, until: null, by: SYSTEM_AUTHOR, reason } };
 }
 

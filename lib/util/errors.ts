@@ -60,6 +60,15 @@ export class FailedError extends ProxwardenError {
  */
 export class StateError extends FailedError {}
 
+/** The runs continue once this file has been moved away. */
+export class CorruptFileError extends StateError {
+  readonly path: string;
+  constructor(message: string, path: string, cause: unknown) {
+    super(message, { cause });
+    this.path = path;
+  }
+}
+
 /** An operator interrupted the command. The message says what was changed until then. Exit 1. */
 export class InterruptedError extends FailedError {}
 

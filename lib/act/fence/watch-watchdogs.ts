@@ -89,16 +89,14 @@ async function reportReset(
     isOurs = watchdogs[place]?.rebootedAt !== undefined;
     delete watchdogs[place]?.rebootedAt;
   });
+  const next = `check the power, the network cables and the switch. ${capitalize(beforeNetworkWork(cluster))}`;
   if (isOurs && last?.type !== 'stopall')
     reporter.report({
       kind: 'note',
       level: 'warn',
       container: null,
       title: `${node} was reset`,
-      [INTERNAL]: {
-        about: { kind: 'restarted', name: node },
-        next: `unless ${node} lost power or was reset manually, check its network cable and switch`,
-      },
-      text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}), and has rejoined the cluster. Unless it lost power, its watchdog reset it for lack of quorum. ${capitalize(beforeNetworkWork(cluster))}`,
+      [INTERNAL]: { about: { kind: 'restarted', name: node }, next },
+      text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}), and has rejoined the cluster; ${next}`,
     });
 }

@@ -15,6 +15,8 @@ export interface ReconcileFinding {
   readonly later?: true;
   /** The problem neither stops the guest nor risks its data, so its alert is only a warning. */
   readonly isHarmless?: boolean;
+  /** No failover is possible until the problem is fixed. */
+  readonly blocksFailover?: true;
   /** Identifies a problem that is notified even if the guest already has an alert. */
   readonly part?: string;
   /** The fix prevents a second running copy (split-brain), so it applies even during a pause or maintenance. */

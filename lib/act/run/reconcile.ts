@@ -86,10 +86,11 @@ export function reconcileFindings(
     }
     if (voided !== null) found.push(voidFailoverFinding(guest, voided));
     if (op !== undefined || voided !== null) continue;
-    const problems = copies.problems.map((text) => ({
+    const problems = copies.problems.map((text): ReconcileFinding => ({
       container: guest.name,
       text,
-      next: copies.unsettled?.next,
+      next: copies.unsettled?.next ?? copies.next,
+      blocksFailover: true,
       act: null,
     }));
     found.push(...identityFindings(subject, copies));

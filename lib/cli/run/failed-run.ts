@@ -16,6 +16,12 @@ import type { State } from '../../model/state/state.ts';
 import { probeAll } from '../../observe/checks/probe-pool.ts';
 import { stateLocation } from '../../state/directory/location.ts';
 import { readMembers } from '../../state/directory/members.ts';
+import {
+  forgetFailedRuns,
+  readFailedRuns,
+  updateFailedRuns,
+  type FailedRuns,
+} from '../../state/failed-runs.ts';
 import { isSharedByNodes, recordDir } from '../../state/local-record.ts';
 import { createSpareDir, forgetFailedRun, readFailedRun, writeFailedRun } from '../../state/spare.ts';
 import { openState } from '../../state/store.ts';
@@ -67,14 +73,19 @@ export async function afterFinishedRun(session: Session): Promise<void> {
     return afterFailedRun(error, args, invocation, !isOutboxRead);
   }
   const host = hostOf(runtime);
-  const [own, copy] = [readFailedRun(state.local), state.read().failedRuns?.[host]];
+  const own = readFailedRun(state.local);
+  const aside = isSharedByNodes(state) ? await ifPossible(() => readFailedRuns(state.dir)) : {};
+  const copy = state.read().failedRuns?.[host] ?? aside?.failedRuns?.[host];
   if (own === null && copy === undefined) return;
   const present = { now: runtime.clock.now(), repeatMs: null, unsettled: new Set<string>() };
   const changes = reconcileAlerts(ledgerOf(host, own === null ? copy : own.need), [], present);
-  await send(changes, { inventory, local: state.local }, invocation);
+  const spare = openOutbox(createSpareDir(state.local, 'run'), runtime);
+  // The all-clear shares a message with what this run has found, but must not overtake its alert.
+  if (spare.waiting().length === 0) session.notifier.add(changes.notices);
+  else await send(changes, { inventory, local: state.local }, invocation);
   if (copy !== undefined) await state.update(({ failedRuns }) => void delete failedRuns?.[host]);
-  if (openOutbox(createSpareDir(state.local, 'run'), runtime).waiting().length === 0)
-    forgetFailedRun(state.local);
+  if (isSharedByNodes(state)) forgetFailedRuns(state.dir);
+  if (spare.waiting().length === 0) forgetFailedRun(state.local);
 }
 
 async function sendAlert(
@@ -89,7 +100,13 @@ async function sendAlert(
   if (error instanceof InputError && !existsSync(join(place.local, 'last-valid.json'))) return;
   const inventory = await trustedInventory(args, invocation);
   if (inventory === undefined) return;
-  const state = (await ifPossible(() => openState(place.dir, runtime).read())) ?? emptyState();
+  const stored = await ifPossible(() => openState(place.dir, runtime).read());
+  // Null: the state is intact or local, or this node cannot read its directory at all.
+  const aside =
+    stored === undefined && isSharedByNodes(place)
+      ? ((await ifPossible(() => readFailedRuns(place.dir))) ?? null)
+      : null;
+  const state = stored ?? { ...emptyState(), ...aside };
   const members = (isSharedByNodes(place) ? (await ifPossible(readMembers))?.nodelist : undefined) ?? {};
   const up = new Set(Object.keys(members).filter((node) => members[node]?.online === 1));
   const offline = Object.keys(members).filter((node) => !up.has(node));
@@ -102,9 +119,9 @@ async function sendAlert(
   // Failing checks take seconds, which must not delay the next poll after a passing error.
   const isDue = now - (earlier?.since ?? now) >= failedRunDelayMs(error);
   const failing = isDue ? await failingGuests(inventory, state, invocation) : [];
-  const alert = failedRunAlert(host, error, { offline, failing, isShared });
+  const alert = failedRunAlert(host, error, { offline, failing, isShared, isStateUnread: aside !== null });
   const present = { now, repeatMs: inventory.notify.repeatMs, unsettled: new Set<string>(), up };
-  const compare = ({ failedRuns = {} }: State): Changes => {
+  const compare = ({ failedRuns = {} }: FailedRuns): Changes => {
     const isLeftToOther = Object.entries(failedRuns).some(
       ([other, { fingerprint = '' }]) =>
         other !== host && up.has(nodeOfHost(other)) && fingerprint === alert.fingerprint,
@@ -113,15 +130,17 @@ async function sendAlert(
     return reconcileAlerts(known, [isLeftToOther ? { ...alert, delayMs: Infinity } : alert], present);
   };
   let changes = compare(state);
-  if (changes.notices.length > 0 && state.lastRunAt !== null)
-    await ifPossible(() =>
-      openState(place.dir, runtime).update((s) => {
-        // The nodes poll in the same second, so compare again under the lock.
-        changes = compare(s);
-        const need = changes.ledger[alert.key];
-        if (need?.toldAt != null) s.failedRuns = { ...s.failedRuns, [host]: need };
-      }),
-    );
+  // The nodes poll in the same second, so compare again under the lock.
+  const claim = (s: FailedRuns): void => {
+    changes = compare(s);
+    const need = changes.ledger[alert.key];
+    if (need?.toldAt != null) s.failedRuns = { ...s.failedRuns, [host]: need };
+  };
+  if (changes.notices.length > 0)
+    await ifPossible(async () => {
+      if (aside !== null) updateFailedRuns(place.dir, runtime.clock, claim);
+      else if (state.lastRunAt !== null) await openState(place.dir, runtime).update(claim);
+    });
   await send(changes, { inventory, local: place.local }, invocation);
 }
 

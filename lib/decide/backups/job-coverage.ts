@@ -167,7 +167,7 @@ export function unreadBackupsText({ guest, copy }: GuestWithCopy, jobs: readonly
   const job = covering.find(({ storage }) => storage !== null);
   if (job === undefined || covering.some((each) => writesToBackupStorage(each, guest, copy.cluster)))
     return null;
-  return `${job.id} backs up ${guestLabel(copy)} to ${job.storage ?? ''}, which a failover of ${guest.name} does not read; add that storage to backup.storage, and run \`proxwarden init --rights\``;
+  return `the job ${job.id} backs up ${guestLabel(copy)} to ${job.storage ?? ''}, which a failover of ${guest.name} does not read; add that storage to backup.storage, and run \`proxwarden init --rights\``;
 }
 
 function coveredVmids({ guests, vmids }: BackupJob): number[] {

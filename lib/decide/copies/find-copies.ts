@@ -46,6 +46,8 @@ export interface Copies {
   readonly kept: readonly Copy[];
   /** Why these findings can't be trusted: two copies with one epoch, or a known copy that can't be read. */
   readonly problems: readonly string[];
+  /** The step that one of `problems` advises, if any does. */
+  readonly next?: string | undefined;
   /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
   readonly unread: readonly string[];
   /** Set if only an operator can tell which guest is the protected one. `problems` has its text too. */
@@ -107,18 +109,26 @@ export function copiesOf(
   const problems = [...moves, ...claims.doubts, ...drift, ownVmid.doubt].filter(
     (problem) => problem !== null,
   );
+  const steps: string[] = [];
   const unread: string[] = [];
   for (const view of viewsOf(guest, observation, cached)) {
     const unreadable = unreadableConfigProblems(guest, view, { observation, found, known, type });
     unread.push(...unreadable);
-    problems.push(...unreadable, ...missingLineageProblems(subject, view, found, { makers, type }));
+    const strays = missingLineageProblems(subject, view, found, { makers, type });
+    problems.push(...unreadable, ...strays.map(({ text }) => text));
+    steps.push(...strays.map(({ next }) => next));
   }
   const home = observation.clusters[guest.cluster];
   problems.push(...sameVmidProblems(guest, home, known, { type, taken: ownVmid.isAccountedFor }));
 
   const kept = found.filter((copy) => copy.kept === true && !wasStarted(copy, observation));
   const others = found.filter((copy) => !kept.includes(copy));
-  const copies = withIdentities(subject, { ...classifyCopies(guest, others, problems), kept, unread });
+  const copies = withIdentities(subject, {
+    ...classifyCopies(guest, others, problems),
+    kept,
+    unread,
+    ...(steps.length === 0 ? {} : { next: steps[0] }),
+  });
   if (!isMissing || copies.unsettled !== undefined) return copies;
   const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster; if it was removed intentionally, run \`proxwarden ack ${guest.name} --forget-copy\``;
   return { ...copies, problems: [...copies.problems, missing] };

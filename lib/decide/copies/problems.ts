@@ -153,14 +153,14 @@ function supersededLocations(
 /**
  * Finds guests without a matching lineage line on vmids reserved for this guest's copies. Each may be a copy whose
  * notes were edited, one that predates a rename of the cluster in the inventory, or one that another ProxWarden host is
- * creating. A guest with a different MAC address is unrelated.
+ * creating. A guest with a different MAC address is unrelated. `next` is the part of `text` that an operator does first.
  */
 export function missingLineageProblems(
   subject: Subject,
   view: ClusterView,
   found: readonly Copy[],
   { makers, type: ours }: { readonly makers: boolean; readonly type: GuestKind },
-): string[] {
+): { readonly text: string; readonly next: string }[] {
   const { guest, observation } = subject;
   const { cluster } = view;
   const home = cluster === guest.cluster;
@@ -176,12 +176,16 @@ export function missingLineageProblems(
       line.cluster === view.cluster
     )
       return [];
-    if (isHalfRestored(detail))
+    const label = guestLabel({ vmid, type });
+    if (isHalfRestored(detail)) {
+      const next = deletionAdvice(detail, vmid === guest.vmid);
       return makers
         ? []
-        : [
-            `${guestLabel({ vmid, type })} is being created on ${node}, possibly by another ProxWarden host; ${deletionAdvice(detail, vmid === guest.vmid)}`,
-          ];
+        : {
+            text: `${label} is being created on ${node}, possibly by another ProxWarden host; ${next}`,
+            next,
+          };
+    }
     // In another cluster any guest may have the original's vmid, so only the MAC addresses identify a copy.
     const known = identifiersOf(subject);
     if (known.macs.length === 0 ? vmid === guest.vmid : !matchesIdentifiers(detail, known)) return [];
@@ -194,13 +198,12 @@ export function missingLineageProblems(
       line?.container === guest.name &&
       line.vmid === vmid &&
       observation.clusters[line.cluster] === undefined
-    )
-      return [
-        `${guestLabel({ vmid, type })} on ${node} ${what}, but its lineage line names the cluster ${line.cluster}; if you renamed that cluster in the inventory, change its name back; otherwise, ${next}`,
-      ];
-    return [
-      `${guestLabel({ vmid, type })} on ${node} ${what}, but its notes have no valid lineage line; ${next}`,
-    ];
+    ) {
+      const undo = `if you renamed the cluster ${line.cluster} in the inventory, change its name back`;
+      const text = `${label} on ${node} ${what}, but its notes name the cluster ${line.cluster}; ${undo}. Without a rename: ${next}`;
+      return { text, next: undo };
+    }
+    return { text: `${label} on ${node} ${what}, but its notes have no valid lineage line; ${next}`, next };
   });
 }
 

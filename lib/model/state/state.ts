@@ -223,6 +223,8 @@ export const StoredState = z.object({
           key: z.string(),
           title: z.string().default('ProxWarden requires action'),
           text: z.string(),
+          /** The part of `text` that tells the operator what to do. */
+          next: z.string().optional(),
           guests: z.array(z.string()).optional(),
           /** A node is down, and its return ends the problem. */
           awaitsNode: z.literal(true).optional(),

@@ -95,7 +95,13 @@ function guestAlerts(
   const ofNode = nodeDownReasons(situation, decisions);
   const off = new Set(guestsInErrorState(state, decisions));
   const reasons = new Map<string, AlertReason[]>();
-  for (const name of off) addTo(reasons, name, errorStateReason(name, state.containers[name]?.error ?? null));
+  const aboutUnprotected = (name: string): Pick<Alert, 'about'> =>
+    state.containers[name]?.down === true ? {} : { about: { kind: 'unprotected' } };
+  for (const name of off)
+    addTo(reasons, name, {
+      ...errorStateReason(name, state.containers[name]?.error ?? null),
+      ...aboutUnprotected(name),
+    });
   for (const decision of decisions)
     if (decision.kind === 'blocked' && !off.has(decision.container))
       addTo(
@@ -122,11 +128,12 @@ function guestAlerts(
         remedies: deferred.remedies,
         parts: [id],
       });
-  for (const { container, text, next, later, isHarmless, part } of findings)
+  for (const { container, text, next, later, isHarmless, part, blocksFailover } of findings)
     if (later !== true)
       addTo(reasons, container, {
         text,
         ...(next === undefined ? {} : { next }),
+        ...(blocksFailover === true ? aboutUnprotected(container) : {}),
         isHarmless,
         parts: part === undefined ? [] : [part],
       });

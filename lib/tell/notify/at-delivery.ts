@@ -4,6 +4,7 @@ import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { getOwn } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import type { Progress } from './bundling.ts';
 import { EARLIER } from './catalogue.ts';
@@ -42,10 +43,13 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
   const outage = claims?.find(
     ({ condition, subject }) => condition === 'node-down' && isOffline(subject ?? ''),
   );
+  const silent = (claims ?? []).flatMap(({ condition, subject, state }) =>
+    condition === 'guest-down' && state === 'unknown' ? (subject ?? []) : [],
+  );
   if (outage?.subject == null)
     return {
       ...earlier,
-      text: 'This alert could not be sent at the time, and no longer applies.',
+      text: `This is over, and could not be reported at the time.${silent.length === 0 ? '' : ` Not responding then: ${listed(silent)}.`}`,
       claims: past,
     };
   return {

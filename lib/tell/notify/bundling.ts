@@ -52,7 +52,8 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
     case 'move':
       return isMoving(progress) || isFenceUnreported(state);
     case 'backups':
-      return progress.running.some(({ kind }) => kind === 'failover');
+      // Each run looks at the old copies of one guest.
+      return about?.kind === 'old-copies' || progress.running.some(({ kind }) => kind === 'failover');
     case 'recovery':
       return onNode.some(([name, record]) => isRecovering(state, name, record));
     case 'return':

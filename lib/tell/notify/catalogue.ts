@@ -19,6 +19,8 @@ interface Facts extends Omit<About, 'guests' | 'name'> {
   readonly name: string;
   /** Chooses the singular or the plural, by the number of guests. */
   readonly n: (one: string, several: string) => string;
+  /** `is`, or `was` for what has ended. */
+  readonly is: string;
 }
 
 interface Wording {
@@ -29,6 +31,8 @@ interface Wording {
   readonly effect?: (facts: Facts, now: number) => string;
   /** The stored title is more exact, so the details begin with it. */
   readonly quotesTitle?: true;
+  /** Several nodes share one title. */
+  readonly joinsNodes?: true;
 }
 
 /** `over`: the title of the all-clear. Leave room for `RESOLVED`. */
@@ -47,13 +51,36 @@ const DECIDES_AGAIN: Pick<Wording, 'todo' | 'effect'> = {
 };
 const NOTHING = (): null => null;
 
-const are = ({ guests, n }: Facts): string => `${guests} ${n('is', 'are')}`;
+const are = ({ guests, n, is, state }: Facts): string =>
+  `${guests} ${n(is, state === 'past' ? 'were' : 'are')}`;
+const nodesHave = ({ name }: Facts): string => `${name} ${name.includes(' ') ? 'have' : 'has'}`;
 const needNoAction = ({ guests, n }: Facts): string => `${guests} ${n('requires', 'require')} no action`;
 const nodeNeedsNoAction = ({ name }: Facts): string => `node ${name} requires no action`;
 const inMaintenance = (facts: Facts): string => (facts.guests === '' ? `node ${facts.name} is` : are(facts));
 const withGuests = ({ guests }: Facts): string => (guests === '' ? '' : `, with ${guests}`);
-const nodeIsDown = (facts: Facts): string => `${facts.name} is down${withGuests(facts)}`;
+const nodeIsDown = (facts: Facts): string => `${facts.name} ${facts.is} down${withGuests(facts)}`;
 const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
+
+/** The titles of the common findings of the daily check, by the first word of their key. */
+const RISKS: Readonly<Record<string, (facts: Facts) => string>> = {
+  proof: ({ guests }) => `no automatic failover for ${guests}`,
+  backup: ({ guests, n }) => `${guests} ${n('needs', 'need')} a new backup`,
+  unverified: () => 'ProxWarden cannot verify that failovers work',
+  'address-shared': ({ guests }) => `another guest has the address of ${guests}`,
+  'backup-job-disabled': ({ guests }) => `the backup job of ${guests || 'your guests'} is disabled`,
+  'backup-job-elsewhere': ({ guests }) => `new backups of ${guests || 'your guests'} are not usable`,
+  'backup-job-rare': ({ guests }) => `too few backups of ${guests || 'your guests'}`,
+  'canary-silent': () => 'a device for the network test does not respond',
+  'drill-failed': ({ guests }) => `the test restore of ${guests} has failed`,
+  'endpoint-missing': () => 'ProxWarden lacks the address of a node',
+  'endpoint-moved': () => 'a node has a new address',
+  'node-unlisted': () => 'a new node is not set up in ProxWarden',
+  'privilege-missing': () => 'ProxWarden lacks privileges in Proxmox VE',
+  'storage-missing': () => 'a backup storage is unavailable',
+  'storage-full': () => 'a backup storage is full',
+  'tls-expires': () => 'a certificate of Proxmox VE expires',
+  'token-expires': () => 'the API token of ProxWarden expires',
+};
 
 /** One for each kind of condition. */
 const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
@@ -106,7 +133,9 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   },
   ahead: {
     ...OF_DAILY_CHECK,
-    title: ({ guests }) => `the protection of ${guests || 'your guests'} is at risk`,
+    title: (facts) =>
+      getOwn(RISKS, facts.obstacle ?? '')?.(facts) ??
+      `the protection of ${facts.guests || 'your guests'} ${facts.is} at risk`,
     over: ({ state, guests }) =>
       `${state === 'resolved' ? 'the' : 'one'} risk to ${guests || 'your guests'} is gone`,
   },
@@ -122,10 +151,11 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   },
   disarmed: {
     title: ({ name }) => `the watchdogs of ${name} are disarmed`,
+    effect: () => 'Until they are armed, a failover that relies on them needs your confirmation.',
     over: () => 'the watchdogs are no longer disarmed',
   },
   'no-spare-vote': {
-    title: ({ name }) => `a reboot would reset all nodes of ${name}`,
+    title: () => 'rebooting a node now would reset the others',
     over: () => 'a reboot no longer resets other nodes',
   },
   'slow-polls': {
@@ -175,8 +205,16 @@ const CAUSES = {
   unprotected: { title: (facts) => `${are(facts)} not protected` },
   'no-failover': { ...OF_DAILY_CHECK, title: ({ guests }) => `${guests} would not survive a node failure` },
   'no-quorum': {
-    title: ({ name, state }) => `${name} ${state === 'past' ? 'had' : 'has'} no quorum`,
-    over: ({ name }) => `${name} has quorum again`,
+    title: (facts) => `${facts.state === 'past' ? `${facts.name} had` : nodesHave(facts)} no quorum`,
+    over: (facts) => `${nodesHave(facts)} quorum again`,
+    joinsNodes: true,
+  },
+  'state-damaged': {
+    title: ({ name }) =>
+      name === ''
+        ? 'ProxWarden has stopped, no guest is protected'
+        : `ProxWarden has stopped, with ${name} offline`,
+    over: () => 'ProxWarden is working again',
   },
   'no-cluster-fs': { title: ({ name }) => `/etc/pve is unavailable on ${name}` },
   unreachable: {
@@ -191,6 +229,8 @@ const CAUSES = {
 
 const EVENTS = {
   up: { title: (facts) => `${are(facts)} up` },
+  fixed: { title: ({ guests }) => `the problem with ${guests} is gone` },
+  'without-node': { title: ({ name }) => `the cluster works again, without ${name}` },
   'node-back': {
     title: ({ name }) => `${name} is back online`,
     effect: ({ guests, name }) =>
@@ -230,7 +270,11 @@ const EVENTS = {
     title: ({ guests, n }) => `the old ${n('copy', 'copies')} of ${guests} ${n('stays', 'stay')} stopped`,
   },
   'old-copies': { title: ({ guests }) => `old copies of ${guests} still take up space` },
-  restarted: { title: ({ name }) => `${name} has restarted unexpectedly` },
+  restarted: {
+    title: (facts) => `${nodesHave(facts)} restarted unexpectedly`,
+    effect: () => 'The cause is a power cut, or a reset by the watchdog for lack of quorum.',
+    joinsNodes: true,
+  },
   corrected: { title: ({ guests }) => `ProxWarden has made a change for ${guests}` },
   request: { title: ({ name }) => name, todo: NOTHING },
   gap: { title: () => 'ProxWarden is running again after a gap' },
@@ -304,6 +348,7 @@ function factsOf({ guests = [], name = '', ...about }: About, most?: number): Fa
     // Only `cluster/node` and `cluster/storage on node` contain a slash.
     name: name.slice(name.indexOf('/') + 1),
     n: (one, several) => (guests.length > 1 ? several : one),
+    is: about.state === 'past' ? 'was' : 'is',
   };
 }
 
@@ -328,6 +373,10 @@ export function defaultStep(about: About | undefined): string | null {
 export function effectOf(about: About, now: number): string {
   const effect = about.state === undefined ? getOwn(WORDINGS, about.kind)?.effect : undefined;
   return effect?.(factsOf(about), now).trim() ?? '';
+}
+
+export function joinsNodes({ kind }: About): boolean {
+  return getOwn(WORDINGS, kind)?.joinsNodes === true;
 }
 
 export function quotesTitle({ kind, state }: About): boolean {

@@ -6,10 +6,19 @@
 import type { About } from '../../model/about.ts';
 import type { Item } from '../../model/items.ts';
 import { groupBy } from '../../util/lists.ts';
-import { capitalize, plainText } from '../../util/text.ts';
-import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
+import { capitalize, listed, plainText } from '../../util/text.ts';
+import { formatDuration, formatMoment, formatSince, HOUR_MS } from '../../util/units.ts';
 import { nextSteps, reasonsOf } from '../progress/group-messages.ts';
-import { defaultStep, effectOf, isKnown, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf } from './catalogue.ts';
+import {
+  defaultStep,
+  effectOf,
+  isKnown,
+  joinsNodes,
+  quotesTitle,
+  SEE_STATUS,
+  TITLE_MAX,
+  titleOf,
+} from './catalogue.ts';
 import { commandsIn, itemsOf } from './items.ts';
 import type { Message } from './message.ts';
 import type { Notice } from './notices.ts';
@@ -30,17 +39,24 @@ interface Section {
   readonly hasEnded: boolean;
 }
 
+/** An earlier alert that still requires action. */
+export interface OpenAlert {
+  readonly title: string;
+  /** Its step, unless that is dangerous without the rest of the alert. */
+  readonly next?: string | undefined;
+}
+
 /**
  * Combines notices, so that one node failure does not cause twenty mails. Requires at least one notice. `now`: when it
- * is sent. `open`: the titles of the earlier alerts that still require action.
+ * is sent.
  */
 export function composeMessage(
   notices: readonly Notice[],
   now: number,
-  open: readonly string[] = [],
+  open: readonly OpenAlert[] = [],
 ): Message {
   const all = notices.toSorted((a, b) => timeOf(a) - timeOf(b));
-  const shown = withoutRepeats(all);
+  const shown = withoutRepeats(all).map((notice) => asRecovery(notice, all));
   const sections = [
     ...groupBy(shown, (notice) => `${hasEnded(notice, all)} ${sectionKey(notice)}`).values(),
   ].flatMap((same) => sectionOf(same, all));
@@ -49,10 +65,7 @@ export function composeMessage(
   );
   const [top] = ranked;
   if (top === undefined) throw new Error('bug: a message without notices');
-  // That the guests are up again matters more than what is left to tidy up.
-  const lead =
-    (top.first.urgency === 'urgent' ? undefined : ranked.find(({ about }) => RECOVERIES.has(about?.kind))) ??
-    top;
+  const lead = top.first.urgency === 'urgent' ? top : (recoveryIn(ranked) ?? top);
   const others = sections.filter((section) => section !== lead);
   const asking = [lead, ...ranked].find(({ steps }) => steps.length > 0);
   const more = others.length === 0 ? '' : ` (+${others.length})`;
@@ -64,6 +77,7 @@ export function composeMessage(
       ...(asking === undefined
         ? [noStepLine(isInHand ? [] : open)]
         : stepLines(asking, asking === lead ? undefined : headline(asking))),
+      ...(asking === undefined || asking === lead ? [] : effectLines(asking, now)),
       ...effectLines(lead, now),
       ...delayLines(lead.notices, now),
       ...detailsOf(lead, TITLE_MAX - more.length).map((line, index) =>
@@ -72,8 +86,7 @@ export function composeMessage(
       ...others.flatMap((section) => [
         `Also: ${formatMoment(timeOf(section.first), now)} ${headline(section)}`,
         ...[
-          ...(section === asking ? [] : stepLines(section)),
-          ...effectLines(section, now),
+          ...(section === asking ? [] : [...stepLines(section), ...effectLines(section, now)]),
           ...detailsOf(section),
         ].map((line) => `  ${line}`),
       ]),
@@ -88,6 +101,13 @@ export function composeMessage(
     ),
     at: Math.max(...shown.map((notice) => notice.at)),
   };
+}
+
+/** That the guests are up again matters more than what is left to tidy up, above all if they have lost data. */
+function recoveryIn(sections: readonly Section[]): Section | undefined {
+  const recoveries = sections.filter(({ about }) => RECOVERIES.has(about?.kind));
+  const haveMovedOn = recoveries.some(({ about }) => about?.kind === 'failed-back');
+  return recoveries.find(({ about }) => about?.lostMs !== undefined && !haveMovedOn) ?? recoveries[0];
 }
 
 function timeOf({ at, seenAt = at }: Notice): number {
@@ -109,6 +129,9 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const reported = guestsOf(({ replacesDown }) => replacesDown === true);
   const recovering = guestsOf(({ about }) => about?.kind === 'down' && about.recovery === 'failover');
   const returned = new Set(notices.filter(({ topic }) => topic === 'returned').map(sectionKey));
+  const returnedNodes = new Set(
+    notices.flatMap(({ about }) => (about?.kind === 'node-back' ? about.name?.split('/').at(-1) : [])),
+  );
   const repeated = new Set(notices.map(({ repeats }) => repeats));
   const explainsEnd = notices.some(
     ({ about, follows }) => follows === undefined && (about?.state === 'past' || RECOVERIES.has(about?.kind)),
@@ -116,6 +139,7 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   return notices.filter((notice) => {
     const { key, topic, urgency, container, about, follows } = notice;
     if (repeated.has(key)) return false;
+    if (about?.kind === 'no-quorum' && about.state === 'past' && returnedNodes.has(about.name)) return false;
     if (topic === 'down') return !reported.has(container);
     if (about?.kind === 'failover-started') return !recovering.has(container);
     if (about?.kind === 'request') return !notices.some((other) => other.about?.kind === 'cancelled');
@@ -127,25 +151,33 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   });
 }
 
-/** Equal for notices whose titles differ only in their guests, or in where these have moved. */
+/** A restart that has helped is a detail of its guest's all-clear. */
+function asRecovery(notice: Notice, all: readonly Notice[]): Notice {
+  const up = all.find(({ topic, container }) => topic === 'up' && container === notice.container);
+  const isRestart = notice.topic === 'restart' && notice.about?.kind === 'up-again';
+  return isRestart && up !== undefined ? { ...notice, about: up.about } : notice;
+}
+
+/** Equal for notices whose titles differ only in their guests, in where these have moved, or in one of several nodes. */
 function sectionKey({ about, title }: Notice): string {
   if (about === undefined || quotesTitle(about)) return title;
-  return titleOf({ ...about, guests: [], to: undefined }, Infinity) ?? title;
+  const name = joinsNodes(about) ? '' : about.name;
+  return titleOf({ ...about, name, guests: [], to: undefined }, Infinity) ?? title;
 }
 
 /** Whether the notice is past, or a later one reports how its outage or its operation has ended. */
 function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
-  const { claims, about, topic, container } = notice;
+  const { claims, about, topic, container, at } = notice;
   if (claims?.[0]?.state === 'past' || about?.state === 'past') return true;
-  const since = all.slice(all.indexOf(notice) + 1);
+  const since = all.slice(all.findIndex(({ key }) => key === notice.key) + 1);
   if (about?.kind === 'request') return since.some((other) => RECOVERIES.has(other.about?.kind));
   const later = since.filter((other) => other.container === container);
   if (about?.kind === 'node-back') return later.some((other) => other.about?.kind === 'failed-back');
   if (about?.kind === 'failover-started') return later.some((other) => other.topic === 'failover');
-  return (
-    (topic === 'down' || about?.kind === 'no-help' || about?.kind === 'cancelled') &&
-    later.some((other) => other.about?.kind === 'up' || other.about?.kind === 'up-again')
-  );
+  const up = later.findLast((other) => other.about?.kind === 'up' || other.about?.kind === 'up-again');
+  // A rollback brings the guest back at once, and the failure is news all the same.
+  if (about?.kind === 'failed') return up !== undefined && up.at - at > HOUR_MS;
+  return up !== undefined && (topic === 'down' || about?.kind === 'no-help' || about?.kind === 'cancelled');
 }
 
 function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[] {
@@ -158,7 +190,11 @@ function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[
   const fallback = steps.length > 0 || first.urgency === 'info' ? null : defaultStep(about);
   if (fallback !== SEE_STATUS) return [{ ...common, steps: fallback === null ? steps : [fallback] }];
   // `status` would only repeat what this message advises.
-  if (commandsIn(first.text).length > 0) return [{ ...common, steps: ['follow the advice in the details'] }];
+  if (commandsIn(first.text).length > 0)
+    return sectionOf(
+      notices.map((notice) => ({ ...notice, text: '', next: notice.text || undefined })),
+      all,
+    );
   return [{ ...common, steps: all.some(({ next }) => next !== undefined) ? [] : [fallback] }];
 }
 
@@ -172,11 +208,12 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
   };
   const common = <K extends keyof About>(field: K): About[K] | undefined =>
     all.every((about) => about[field] === first[field]) ? first[field] : undefined;
+  const nodes = [...new Set(all.flatMap(({ name }) => name?.slice(name.indexOf('/') + 1) ?? []))].toSorted();
   return {
     ...first,
     guests: [...new Set(notices.flatMap(({ about, container }) => about?.guests ?? container ?? []))],
     // Guests from two failed nodes share a title that names neither.
-    name: first.kind === 'up-again' ? common('name') : first.name,
+    name: joinsNodes(first) ? listed(nodes) : first.kind === 'up-again' ? common('name') : first.name,
     to: common('to'),
     recovery: all.every(({ recovery }) => recovery !== undefined) ? first.recovery : undefined,
     downMs: most('downMs'),
@@ -197,21 +234,23 @@ function headline({ about, first }: Section, room = TITLE_MAX): string {
 function stepLines({ steps, about }: Section, subject?: string): string[] {
   return steps.map((step) => {
     // Names keep their case.
-    const [word = ''] = step.split(/[ ,;]/);
+    const [word = ''] = step.split(/[ ,;:]/);
     const isName = !/^[a-z]+$/.test(word) || about?.guests?.includes(word) === true;
     const text = subject === undefined ? (isName ? step : capitalize(step)) : `${subject}: ${step}`;
     return `→ ${text}${text.endsWith('.') ? '' : '.'}`;
   });
 }
 
-function noStepLine([title, ...more]: readonly string[]): string {
-  if (title === undefined) return 'Nothing to do.';
-  return `→ Follow the earlier alert, which is still open: ${title}${more.length === 0 ? '' : ` (+${more.length})`}.`;
+function noStepLine([first, ...more]: readonly OpenAlert[]): string {
+  if (first === undefined) return 'Nothing to do.';
+  const { title, next = 'follow that alert' } = first;
+  return `→ Still open${more.length === 0 ? '' : ` (1 of ${more.length + 1})`}: ${title}; ${next.replace(/\.$/, '')}.`;
 }
 
 function effectLines({ about }: Section, now: number): string[] {
   if (about === undefined) return [];
-  const reminder = about.since === undefined ? '' : `Open for ${formatSince(about.since, now)}.`;
+  const reminder =
+    about.since === undefined || about.state === 'past' ? '' : `Open for ${formatSince(about.since, now)}.`;
   const line = `${effectOf(about, now)} ${reminder}`.trim();
   return line === '' ? [] : [line];
 }
@@ -220,9 +259,9 @@ function effectLines({ about }: Section, now: number): string[] {
 function delayLines(notices: readonly Notice[], now: number): string[] {
   const from = Math.min(...notices.map(timeOf));
   if (now - from < LATE_MS) return [];
-  const to = Math.max(...notices.map(timeOf));
-  const [start, end] = [formatMoment(from, now), formatMoment(to, now)];
-  const when = start === end ? `${start},` : `${start} to ${end}, up to`;
+  const start = formatMoment(from, now);
+  const isMoment = notices.every((notice) => formatMoment(timeOf(notice), now) === start);
+  const when = isMoment ? `${start},` : `${start} or later, up to`;
   return [`As of ${when} ${formatDuration(now - from)} before this message.`];
 }
 
@@ -232,7 +271,14 @@ function detailsOf(section: Section, room = TITLE_MAX): string[] {
   const all = [...groupBy(notices, ({ container }) => container)].map(([container, own]) => ({
     container,
     title: '',
-    text: [...new Set(own.map(({ text }) => text).filter((text) => text !== ''))].join('; '),
+    // The end of a move repeats the report that its guest is up.
+    text: [
+      ...new Set(
+        (first.topic === 'failover' && container !== null ? own.slice(-1) : own).map(({ text }) => text),
+      ),
+    ]
+      .filter(Boolean)
+      .join('; '),
   }));
   const title = headline(section, room);
   const areNamed = all.every(({ container }) => title.includes(container ?? ''));

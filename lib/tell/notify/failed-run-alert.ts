@@ -1,9 +1,16 @@
 /** The alert of a host whose runs cannot finish. It may be that host's only alert, so it names what is down. Pure. */
 
 import type { ConditionKey } from '../../model/conditions.ts';
-import { InputError, LockedError, messageOf, ProxwardenError } from '../../util/errors.ts';
+import {
+  CorruptFileError,
+  errnoOf,
+  InputError,
+  LockedError,
+  messageOf,
+  ProxwardenError,
+} from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
-import { listed } from '../../util/text.ts';
+import { listed, shellWord } from '../../util/text.ts';
 import { digestOf } from './broken-inventory.ts';
 import type { Alert } from './notices.ts';
 import { ALERT_DELAY_MS } from './visibility-alerts.ts';
@@ -23,31 +30,43 @@ interface Circumstances {
   readonly failing: readonly string[];
   /** The error is the same on all hosts, so one of them alerts. */
   readonly isShared?: boolean;
+  /** This host cannot read the state of all nodes, which is such an error. */
+  readonly isStateUnread?: boolean;
 }
 
 export function failedRunAlert(
   host: string,
   error: unknown,
-  { offline, failing, isShared = false }: Circumstances,
+  { offline, failing, isShared = false, isStateUnread = false }: Circumstances,
 ): Alert {
   const cause = redact(messageOf(error));
-  const hint = error instanceof ProxwardenError ? error.hint : undefined;
+  const step = stepAfter(error, host);
   // Another cause is news, but another process id or temporary name is not.
   const fingerprint = digestOf(cause.replaceAll(/\S*\d\S*/g, ''));
   return {
     key: failedRunKey(host),
     container: null,
-    about: offline.length === 0 ? {} : { name: `${host}, with ${listed(offline)} offline` },
+    about:
+      isStateUnread && error instanceof CorruptFileError
+        ? { kind: 'state-damaged', name: listed(offline) }
+        : { name: offline.length === 0 ? host : `${host}, with ${listed(offline)} offline` },
     text: [
-      cause,
+      ...(step === undefined ? [] : [cause]),
       'Until that is fixed, guests may be neither monitored nor protected',
       ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
     ].join('. '),
-    next: redact(hint ?? `fix the error below on ${host}; the next run then continues automatically`),
+    next: redact(step ?? `on ${host}, fix this error: ${cause}`),
     parts: [fingerprint, ...offline, ...failing],
     delayMs: failedRunDelayMs(error),
-    ...(isShared ? { fingerprint } : {}),
+    ...(isShared || isStateUnread ? { fingerprint } : {}),
   };
+}
+
+function stepAfter(error: unknown, host: string): string | undefined {
+  if (error instanceof CorruptFileError)
+    return `run \`mv ${shellWord(error.path)} ${shellWord(`${error.path}.damaged`)}\` on ${host}`;
+  if (!(error instanceof ProxwardenError)) return undefined;
+  return errnoOf(error.cause) === 'ENOSPC' ? `free up disk space on ${host}` : error.hint;
 }
 
 /** A wrong setup does not pass, but a failed node may hold the lock for minutes. */

@@ -148,7 +148,9 @@ function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice 
   return {
     ...createNotice(at, urgent ? 'needs-person' : topic, urgency, container, subject, text),
     ...splitOffStep({ text, next: more?.next }),
-    ...(topic === 'returned' && more?.about !== undefined ? { joins: 'return' } : {}),
+    ...(topic === 'returned' && more?.about !== undefined
+      ? { joins: more.about.kind === 'old-copies' ? 'backups' : 'return' }
+      : {}),
     ...(more?.about?.guests === undefined
       ? {}
       : { claims: claimsOfMove(more.about.kind, more.about.guests) }),
@@ -201,7 +203,9 @@ function reconciledNotice(
     };
   const about: KnownAbout = wasAway ? { kind: 'node-back', name: node } : { kind: 'old-copy-kept' };
   return {
-    ...notice('info', about, `${old} stays stopped`),
+    ...(oldCopy.isReplaced === true
+      ? notice('info', { ...about, guests: wasAway ? [] : undefined }, `Proxmox VE still lists ${old}`)
+      : notice('info', about, `${old} stays stopped`)),
     ...advice,
     joins: 'return',
     // Several hosts may find the old copy in the same second.
@@ -327,8 +331,7 @@ function resultText(result: Result, now: number): Pick<Notice, 'text' | 'next'> 
   const { followUp, warnings = [] } = result[INTERNAL] ?? {};
   // For several warnings, the catalogue's step points to the details.
   const warning = warnings.length === 1 ? warnings[0] : undefined;
-  const { text, next } = splitOffStep({ text: result.text, next: warning ?? followUp });
-  const step = next === undefined ? {} : { next: warning === undefined ? next : `note this ${next}` };
+  const { text, ...step } = splitOffStep({ text: result.text, next: warning ?? followUp });
   return { text: `${text}${costText(result, now)}`, ...step };
 }
 

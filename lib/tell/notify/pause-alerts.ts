@@ -37,7 +37,7 @@ export function pauseAlerts(
             container: null,
             about: own === null ? {} : { name: memberName(inventory, own.cluster) },
             text: pauseText(paused, now),
-            next: 'to resume, run `proxwarden unpause`',
+            next: `${paused.by === SYSTEM_AUTHOR ? 'unless you are working on a node or guest' : 'to resume'}, run \`proxwarden unpause\``,
             // No delay if ProxWarden paused itself, because no operator knows of that pause.
             ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
           },

@@ -17,14 +17,14 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
   const found = (state.ahead?.found ?? []).filter(
     ({ key, awaitsNode }) => awaitsNode !== true || !isEndedByReturn(`ahead ${key}`, state),
   );
-  return found.map(({ key, title, text, guests, awaitsNode, isUnknown }) => {
+  return found.map(({ key, title, text, next, guests, awaitsNode, isUnknown }) => {
     const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
     const alert = {
       key: `ahead ${key}` as const,
       container: null,
       title,
-      about: { kind: isBlocked ? 'no-failover' : 'ahead', guests } as const,
-      ...splitOffStep({ text, next: stepOfWarning(text) }),
+      about: { kind: isBlocked ? 'no-failover' : 'ahead', guests, obstacle: key.split(' ')[0] } as const,
+      ...splitOffStep({ text, next }),
       // A missing node is one piece of news, however many guests have recovered since.
       parts: awaitsNode === true ? undefined : guests,
       // Risks can wait until the outage is over.
@@ -33,14 +33,6 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
     };
     return isUnknown === true ? unverifiedAlert(alert, 'the last check was incomplete') : alert;
   });
-}
-
-/**
- * All releases store a warning as `REASON → FIX`. A fix that begins with a condition needs its reason before it. An arrow
- * before a capital is part of a menu path, such as `Datacenter → Backup`.
- */
-function stepOfWarning(text: string): string | undefined {
-  return / → (?!if |[A-Z])(.+)$/.exec(text)?.[1];
 }
 
 /** Alerts for copies that a backup or replication job misses. */
@@ -59,8 +51,8 @@ export function jobAlerts(
     return {
       key: `jobs ${container}`,
       container,
-      text: coverage.problem,
-      next: 'update the jobs in Proxmox VE, as the details show',
+      text: '',
+      next: coverage.problem,
       parts: [String(coverage.vmid)],
       delayMs: isMoving({ state, running, now }) ? MOVE_WAIT_MS : 0,
       reminderMs: DAY_MS,

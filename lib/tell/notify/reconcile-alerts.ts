@@ -47,6 +47,9 @@ export function reconcileAlerts(
     movedAt,
     hasNodeReturned,
     open: needs.map(({ key }) => key),
+    atRisk: new Set(
+      needs.flatMap(({ key, about }) => (kindOf(key) === 'ahead' ? (about?.guests ?? []) : [])),
+    ),
   };
   const ledger: State['needs'] = {};
   const notices: Notice[] = [];

@@ -25,6 +25,8 @@ export interface Present {
   readonly hasPeer?: boolean | undefined;
   /** The keys of the alerts that remain. */
   readonly open: readonly string[];
+  /** The guests that a remaining warning of the daily check names. */
+  readonly atRisk?: ReadonlySet<string>;
 }
 
 /** What differs from the plain all-clear of the catalogue. */
@@ -69,7 +71,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     const bundling = hasMoved ? ({ follows: 'failover' } as const) : ({ joins: 'recovery' } as const);
     if (!isUp) return {};
     return need.isAboutCopies === true || need.about?.kind === 'unprotected'
-      ? bundling
+      ? { about: { kind: 'fixed' }, ...bundling }
       : { about: { kind: 'up' }, text: 'The checks pass.', ...bundling };
   };
   const endings: Partial<Record<ConditionKind, () => Ending | null>> = {
@@ -83,13 +85,21 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     // The alert also ends when the node fails, or all watchdogs are disarmed.
     unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),
     'no-spare-vote': () => (present.returnedNode === undefined ? {} : { joins: 'return' }),
+    run: () => (need.about?.kind === 'state-damaged' ? { about: { kind: 'state-damaged' } } : {}),
     split: () => ({ next: 'check the changes that were made during the split' }),
     ahead: () => {
       if (isAboutMissingNode(key) && need.parts === undefined && present.returnedNode !== undefined)
         return nodeIsBack(present.returnedNode);
       // Obstacles share a title, and differ in the reason before their step. A finding's title is its reason.
-      const reason = need.next === undefined ? need.title : need.text;
-      return { about: { guests: need.about?.guests }, text: `no longer applies: ${reason}` };
+      const reason = need.next === undefined || need.text === '' ? need.title : need.text;
+      const { guests } = need.about ?? {};
+      // The last all-clear for these guests covers this one.
+      const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
+      return {
+        about: { guests },
+        text: `no longer applies: ${reason}`,
+        ...(remains ? { follows: 'needs-person' } : {}),
+      };
     },
     sight: () => monitoringResumed(need, present),
   };
@@ -120,12 +130,11 @@ function monitoringResumed(need: Need, present: Present): Ending {
   const { kind, name } = need.about ?? {};
   const quorum =
     kind === 'no-quorum' && [...up].some((one) => one.endsWith(`/${name}`)) ? ({ kind, name } as const) : {};
+  const lackedQuorum = kind === 'no-quorum' || parts.some((part) => part.includes('/'));
   if (offlineNodes.length > 0)
-    return {
-      about: { ...quorum, state: 'ended' },
-      text: `still offline: ${listed(offlineNodes)}`,
-      joins: 'recovery',
-    };
+    return lackedQuorum
+      ? { about: { kind: 'without-node', name: listed(offlineNodes), state: 'ended' }, joins: 'recovery' }
+      : { ...monitoring, text: `still offline: ${listed(offlineNodes)}`, joins: 'recovery' };
   return { about: quorum, joins: 'recovery' };
 }
 

@@ -71,12 +71,12 @@ function disarmedAlert({ state, view }: Input): Alert | null {
     key,
     container: null,
     text: canArm
-      ? 'the cluster has a spare vote, but no watchdog would fence a failed node'
-      : 'Proxmox HA is frozen, and the cluster has no spare vote',
+      ? 'no watchdog would fence a failed node, although the cluster can lose one again'
+      : 'the cluster cannot lose another node, and Proxmox HA starts and recovers no guest',
     // A command in an alert is one to run now.
     next: canArm
       ? rearmingAdvice(state, cluster)
-      : `${returnAdvice(view)}; another alert then has the command to arm the watchdogs`,
+      : `${returnAdvice(view)}. ProxWarden then asks you to arm the watchdogs`,
     // The return of the vote is news.
     parts: canArm ? ['spare vote'] : [],
     // Whoever has disarmed them for the missing vote knows that it is missing.

@@ -10,6 +10,7 @@ import type { Need } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
 import { errorStateReason } from '../notify/alerts.ts';
+import type { OpenAlert } from '../notify/compose.ts';
 import { failedRunKey } from '../notify/failed-run-alert.ts';
 import { claimsOf, itemsOf } from '../notify/items.ts';
 import { worded } from '../notify/notices.ts';
@@ -96,8 +97,8 @@ export function requiredActions(
   );
 }
 
-/** The titles of the sent alerts that are known to still require action. */
-export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
+/** The sent alerts that are known to still require action. */
+export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[] {
   const sent = Object.entries(state.needs)
     .filter(
       ([key, { toldAt, dormant, isUnknown, about }]) =>
@@ -110,11 +111,18 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): string[] {
     .map(([key, need]) => [key, { ...need, title: sentTitle(need) }] as const);
   const elsewhere = sent.flatMap(([key, { title, next }]) =>
     conditionOf(key)?.inStatus === 'own-line' && next !== undefined && !hasBeenLifted(state, key)
-      ? [title]
+      ? [{ title, next }]
       : [],
   );
   const atTop = groupMessages(requiredActions({ ...state, needs: Object.fromEntries(sent) }, busy));
-  return [...atTop.map(groupHeadline), ...elsewhere];
+  const isHarmless = ({ remedies = [] }: RequiredAction): boolean => remedies.length === 0;
+  return [
+    ...atTop.map((group) => ({
+      title: groupHeadline(group),
+      next: group.all.every(isHarmless) ? nextSteps(group.all)[0] : undefined,
+    })),
+    ...elsewhere,
+  ];
 }
 
 /** The title that the operator has seen. */

@@ -6,7 +6,7 @@ import { CONDITION_KINDS } from '../../../lib/model/conditions.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import { INTERNAL } from '../../../lib/model/internal.ts';
 import { KINDS, titleOf } from '../../../lib/tell/notify/catalogue.ts';
-import { composeMessage } from '../../../lib/tell/notify/compose.ts';
+import { composeMessage, type OpenAlert } from '../../../lib/tell/notify/compose.ts';
 import { withHost } from '../../../lib/tell/notify/message.ts';
 import { Notice, noticeOf, type Alert } from '../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
@@ -36,7 +36,7 @@ const moved = (container: string, more: Partial<Extract<Event, { kind: 'operatio
     },
     NOW + 1000,
   );
-function linesOf(notices: readonly Notice[], open: readonly string[] = []): string[] {
+function linesOf(notices: readonly Notice[], open: readonly OpenAlert[] = []): string[] {
   const { title, text } = composeMessage(notices, NOW, open);
   return [title, ...text.split('\n')];
 }
@@ -105,9 +105,13 @@ test('good news does not say that there is nothing to do while another alert nee
     'web is up again, on pve2 (+1)',
     '→ pve1 is powered off: repair it.',
   ]);
-  assert.equal(
-    linesOf([moved('web')], ['db is down'])[1],
-    '→ Follow the earlier alert, which is still open: db is down.',
+  const open = [{ title: 'db is down', next: 'run `pct start 102` on pve2' }, { title: 'pve3 is down' }];
+  assert.deepEqual(
+    [open, open.slice(1)].map((alerts) => linesOf([moved('web')], alerts)[1]),
+    [
+      '→ Still open (1 of 2): db is down; run `pct start 102` on pve2.',
+      '→ Still open: pve3 is down; follow that alert.',
+    ],
   );
 });
 

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withFix } from '../../../lib/features/doctor/decide/early-warnings.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import { INTERNAL } from '../../../lib/model/internal.ts';
 import type { NotifyTarget } from '../../../lib/model/inventory/notify.ts';
@@ -143,7 +144,7 @@ test('the only warning of a failover is on its first line', () => {
     [INTERNAL]: { statusLabel: 'done', warnings: [note] },
   });
   assert.deepEqual(sent([arrived], { state: world().state, running: [], now: NOW }).slice(1), [
-    '→ Note this warning: its backup is only on pve1.',
+    '→ Warning: its backup is only on pve1.',
     'Details: it runs',
   ]);
 });
@@ -257,17 +258,22 @@ test('the alarm about a lost quorum ends with its return', () => {
   );
 });
 
-test('a menu path in a warning is not taken for its step', () => {
+test('a warning of the daily check begins with its fix, and keeps a menu path whole', () => {
   const { observation, state, inventory } = world();
-  const steps = [
-    'enable it (Datacenter → Storage)',
-    'it is off (Datacenter → Backup) → run it (Hardware → CPU)',
-  ].map((text) => {
-    state.ahead = { at: NOW, found: [{ key: 'storage', title: 'nas', text }] };
-    const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
-    return alertsOf(result, inventory, NOW).find(({ key }) => key === 'ahead storage')?.next;
-  });
-  assert.deepEqual(steps, [undefined, 'run it (Hardware → CPU)']);
+  const found = {
+    key: 'storage-missing nas',
+    title: 'nas',
+    ...withFix('it is off (Datacenter → Storage)', 'enable it'),
+  };
+  state.ahead = { at: NOW, found: [found] };
+  const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
+  const fold = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
+  const { notices } = reconcileAlerts({}, alertsOf(result, inventory, NOW), fold);
+  assert.deepEqual(sent(notices, { state, running: [], now: NOW }), [
+    'a backup storage is unavailable',
+    '→ Enable it.',
+    'Details: nas: it is off (Datacenter → Storage)',
+  ]);
 });
 
 test('the return of a node does not end the warning about a missing QDevice', () => {

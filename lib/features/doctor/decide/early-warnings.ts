@@ -18,6 +18,8 @@ import type { Consequence } from './predictions/consequence.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 
+type Reason = Pick<EarlyWarning, 'text' | 'next'>;
+
 /** A guest needs a new backup. Another obstacle, or an operator who accepts the loss, hides that in a prediction. */
 const BACKUP_FINDINGS: readonly FindingId[] = ['backup-old', 'backup-missing', 'backup-unusable'];
 /** With one of these, another backup would not help. */
@@ -58,6 +60,10 @@ export function earlyWarnings(
     mutual !== undefined && unreachable.length === 0 && !findings.some(({ id }) => id === 'instance-silent');
   const hasConflict = (guest: string): boolean =>
     findings.some(({ id, name }) => id === 'drift' && name === guest);
+  const isUnarmed = ({ cluster, node }: Consequence): boolean =>
+    findings.some(
+      (found) => found.id === 'fence-not-armed' && found.cluster === cluster && found.name === node,
+    );
   const blocked: Obstacle[] = [];
   for (const consequence of consequences) {
     const { event, outcome, container, cause, decision } = consequence;
@@ -77,6 +83,8 @@ export function earlyWarnings(
       obstacles.set(cause?.kind ?? gate?.gate ?? decision.verdict.kind, gate);
     // The polls alert for a conflict that exists now.
     if (hasConflict(container)) obstacles.delete('lineage');
+    // So they do for a watchdog that is not armed, which only makes a confirmation necessary.
+    if (outcome !== 'blocked' && isUnarmed(consequence)) obstacles.delete('proof');
     // Without a target, as after `pvecm delnode`, no setting for the original's return would help.
     const alone = findings.find(({ id, name }) => id === 'candidate-none' && name === container);
     if (alone !== undefined && obstacles.delete('return'))
@@ -164,9 +172,20 @@ function findingWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
       key: keyOf(first),
       title: `${listed(names)}: ${first.text}`,
       text: fixText(first),
+      next: asFirstLine(fixText(first)),
       ...(first.kind === 'container' ? { guests: names } : {}),
     };
   });
+}
+
+/** Earlier releases read only `text`, so it includes the fix. */
+export function withFix(reason: string, fix: string | null): Reason {
+  return fix === null ? { text: reason } : { text: `${reason} → ${fix}`, next: asFirstLine(fix) };
+}
+
+/** A fix that begins with a condition needs its reason before it. */
+function asFirstLine(fix: string): string | undefined {
+  return fix === '' || fix.startsWith('if ') ? undefined : fix;
 }
 
 function fixText({ fix, commands }: DoctorFinding): string {
@@ -178,7 +197,7 @@ function groupText(
   ones: readonly Obstacle[],
   findings: Diagnosis['findings'],
   unreachable: readonly string[],
-): Pick<EarlyWarning, 'title' | 'text' | 'awaitsNode'> {
+): Pick<EarlyWarning, 'title' | 'text' | 'next' | 'awaitsNode'> {
   const names = listed(ones.map(({ container }) => container));
   const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} failed now`;
   const storage = findings.find(
@@ -188,54 +207,65 @@ function groupText(
   if (gate === 'backup')
     return {
       title,
-      text:
-        storage === undefined
-          ? backupReason(ones, findings)
-          : `${storage.name}: ${storage.text} → ${fixText(storage)}`,
+      ...(storage === undefined
+        ? backupReason(ones, findings)
+        : withFix(`${storage.name}: ${storage.text}`, fixText(storage))),
     };
   if (unreachable.length > 0 && ones.every(({ standalone }) => standalone))
-    return { title, text: `another node is down → bring ${listed(unreachable)} back online` };
+    return { title, ...withFix('another node is down', `bring ${listed(unreachable)} back online`) };
   const cause = ones[0]?.cause;
-  if (cause !== undefined) return { title, text: `${cause.text} → ${cause.fix}` };
+  if (cause !== undefined) return { title, ...withFix(cause.text, cause.fix) };
   // The cluster can't afford to lose another node, usually because one is already down.
   const down = listed(findings.flatMap(({ id, name }) => (id === 'node-offline' ? [name] : [])));
   // When the last node fails, no node is left to report the failure.
   const noQuorum =
     ones.every(({ stuck }) => stuck?.gate === 'quorum') || (gate === 'inconclusive' && down !== '');
-  if (!noQuorum) return { title, text: reasonOf(ones, findings) };
+  if (!noQuorum) return { title, ...reasonOf(ones, findings) };
   const unheard = findings.find(({ id }) => id === 'qdevice-unheard');
   if (unheard !== undefined)
     return {
       title,
-      text: `on ${unheard.name}, ${unheard.text} → run \`${unheard.commands.join()}\` on that node`,
+      ...withFix(
+        `on ${unheard.name}, ${unheard.text}`,
+        `run \`${unheard.commands.join()}\` on ${unheard.name}`,
+      ),
     };
   const device = findings.find(({ id }) => id === 'qdevice-lost');
   if (device !== undefined)
     return {
       title,
-      text: `${device.text} → bring the QDevice back online (\`proxwarden doctor\` shows how)`,
+      ...withFix(device.text, 'bring the QDevice back online (`proxwarden doctor` shows how)'),
     };
   return down === ''
     ? {
         title,
-        text: 'the remaining nodes would have no quorum → add a QDevice (`proxwarden doctor` shows how)',
+        ...withFix(
+          'the remaining nodes would have no quorum',
+          'add a QDevice (`proxwarden doctor` shows how)',
+        ),
       }
     : {
         title: `${down} is down: if another node failed, no failover would be possible`,
-        text: `${names} would stay down because the remaining nodes would have no quorum → bring ${down} back online`,
+        ...withFix(
+          `${names} would stay down because the remaining nodes would have no quorum`,
+          `bring ${down} back online`,
+        ),
         awaitsNode: true,
       };
 }
 
 /** Data loss is still avoidable, since there is time for a new backup. */
-function backupReason(all: readonly Obstacle[], findings: Diagnosis['findings']): string {
+function backupReason(all: readonly Obstacle[], findings: Diagnosis['findings']): Reason {
   const ones = all.filter(
     ({ container }) => !findings.some(({ id, name }) => id === 'backup-not-copied' && name === container),
   );
   const [first] = ones;
   if (first === undefined)
-    return 'the newest backup has not yet arrived on another node → wait, since ProxWarden is copying it';
-  if (first.gate === undefined) return '';
+    return withFix(
+      'the newest backup has not yet arrived on another node',
+      'wait until ProxWarden has copied the newest backup',
+    );
+  if (first.gate === undefined) return { text: '' };
   const job = findings.find(({ id, name }) => name === first.container && JOB_FINDINGS.includes(id));
   // No backup can be started on a node whose API does not respond.
   const silent = findings.find(
@@ -243,29 +273,34 @@ function backupReason(all: readonly Obstacle[], findings: Diagnosis['findings'])
       id === 'node-offline' && ones.some((one) => one.cluster === cluster && one.node === name),
   );
   const backUp = `${silent === undefined ? '' : `${fixText(silent)}, then `}run \`proxwarden backup ${ones.map(({ container }) => container).join(' ')}\``;
-  const rest =
-    job === undefined
-      ? `${detailsHint(ones)} → ${backUp}, and check the backup job`
-      : `; ${job.text}${detailsHint(ones)} → ${backUp}, and ${fixText(job)}`;
-  return `${first.gate.evidence}${rest}`;
+  return withFix(
+    `${first.gate.evidence}${job === undefined ? '' : `; ${job.text}`}${detailsHint(ones)}`,
+    `${backUp}, and ${job === undefined ? 'check the backup job' : fixText(job)}`,
+  );
 }
 
-function reasonOf(ones: readonly Obstacle[], findings: Diagnosis['findings']): string {
+function reasonOf(ones: readonly Obstacle[], findings: Diagnosis['findings']): Reason {
   const [first] = ones;
-  if (first === undefined) return '';
+  if (first === undefined) return { text: '' };
   const { gate, cluster, node } = first;
   // The gate and the verdict describe the supposed failure as if it had happened, and advise on that.
   if (gate === undefined)
-    return `a failure of ${node} could not be told from a network problem → run \`proxwarden doctor\``;
+    return withFix(
+      `a failure of ${node} could not be told from a network problem`,
+      'run `proxwarden doctor`',
+    );
   const fence = findings.find(
     (f) =>
       FENCE_FINDINGS.includes(f.id) && f.cluster === cluster && (f.name === node || f.kind === 'cluster'),
   );
   if (gate.gate === 'proof' && fence !== undefined)
-    return `${node}: ${fence.text}${detailsHint(ones)} → ${fixText(fence)}`;
+    return withFix(`${node}: ${fence.text}${detailsHint(ones)}`, fixText(fence));
   const supposed = { ...first, stuck: gate };
   const fix = remedy(supposed, fence === undefined);
-  return `the obstacle after a failure of ${node} would be: ${blockReason(supposed)}${detailsHint(ones)}${fix === null ? '' : ` → ${fix}`}`;
+  return withFix(
+    `the obstacle after a failure of ${node} would be: ${blockReason(supposed)}${detailsHint(ones)}`,
+    fix,
+  );
 }
 
 function detailsHint(ones: readonly Obstacle[]): string {

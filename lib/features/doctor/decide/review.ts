@@ -4,7 +4,7 @@ import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
 import { listed } from '../../../util/text.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { earlyWarnings, type EarlyWarning } from './early-warnings.ts';
+import { earlyWarnings, withFix, type EarlyWarning } from './early-warnings.ts';
 import type { DoctorFacts, ReadGap } from './facts.ts';
 import { withoutSuspensions } from './predictions/consequences.ts';
 import { gapAdvice, gapsOf, isOutOfSight } from './read-gaps.ts';
@@ -74,11 +74,7 @@ export function withUnverified(
   );
   if (!haveGapsLasted || guests.length === 0) return [...present, ...unknown];
   const title = `the protection of ${listed(guests)} is not verified`;
-  return [
-    ...present,
-    ...unknown,
-    { key: UNVERIFIED, title, text: `${gap.text} → ${gapAdvice(gap)}`, guests },
-  ];
+  return [...present, ...unknown, { key: UNVERIFIED, title, ...withFix(gap.text, gapAdvice(gap)), guests }];
 }
 
 function earlierWarnings({ ahead }: State): EarlyWarning[] {

@@ -1,8 +1,8 @@
 /** Faults of ProxWarden's own files, and alerts that wait, on two nodes as `init` leaves them. */
 
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Home } from '../../../faults/random/default-setup/home.ts';
 import { atTerminal } from '../../../faults/random/default-setup/terminal.ts';
@@ -44,7 +44,6 @@ for (const [cause, hosts, begin] of [
   ['home.token', ['pve1'], () => damage(token, () => rmSync(token))],
   ['record.state.json is corrupt', ['pve2'], () => damage(join(stage.folder, 'pve2/var/record/state.json'))],
   ['outbox.json.gz is corrupt', ['pve1'], () => damage(shared('outbox.json.gz'))],
-  ['state.json.gz is corrupt', BOTH, () => damage(shared('state.json.gz'))],
 ] satisfies [string, string[], () => () => void][])
   test(`"${cause}" is alerted once, shown by status, and resolved`, async () => {
     if (cause.startsWith('outbox')) await home.step('run pause --for 1h', 'run unpause');
@@ -64,6 +63,27 @@ for (const [cause, hosts, begin] of [
     );
     await home.step('run status', 'expect exit 0');
   });
+
+test('a damaged shared state is alerted by one node, each time, and obeying ends it', async () => {
+  const stopped = 'ProxWarden has stopped, no guest is protected';
+  const repair = damage(shared('state.json.gz'));
+  assert.deepEqual(titles(await poll(4)), [stopped]);
+  await home.step('as pve2', 'run status', 'expect said /state.json.gz is corrupt/', 'expect exit 1');
+  repair();
+  assert.deepEqual(titles(await poll(2)), ['Resolved: ProxWarden is working again']);
+
+  damage(shared('state.json.gz'));
+  const alerts = await poll(4);
+  assert.deepEqual(titles(alerts), [stopped]);
+  const [, from = '', to = ''] = /^→ Run `mv (\S+) (\S+)` on pve\d/.exec(alerts[0]?.text ?? '') ?? [];
+  renameSync(shared(basename(from)), shared(basename(to)));
+  const paused = await poll(2);
+  assert.deepEqual(titles(paused), ['ProxWarden is paused, no guest is protected (+1)']);
+  assert.match(paused[0]?.text ?? '', /^→ .*`proxwarden unpause`[^]*ProxWarden is working again/);
+  await home.step('run unpause');
+  await poll(2);
+  await home.step('run status', 'expect exit 0');
+});
 
 test('a node with a full disk reports the failure of the other, and a reboot does not lose the all-clear', async () => {
   const repair = fillDisks();
@@ -98,7 +118,7 @@ test('an alert that a node without quorum could not send arrives as past, with i
   await home.step('revive pve1', 'wait 3m', 'ntfy answers 200');
   const late = await poll(4);
   const all = late.map(({ title, text }) => `${title} ${text}`).join('\n');
-  assert.match(all, /pve1 is back online[^]*Earlier: pve1 is down/);
+  assert.match(all, /pve1 is back online[^]*Earlier: pve1 was down/);
   assert.doesNotMatch(all, /unplug|proxwarden failover/);
   assert.deepEqual(
     late.flatMap(({ buttons }) => buttons),

@@ -279,7 +279,7 @@ const unlined: readonly (readonly [string, RegExp, () => World])[] = [
   ],
   [
     'with a line from before the cluster was renamed',
-    /its lineage line names the cluster house/,
+    /its notes name the cluster house/,
     () => world().copy({ cluster: 'house' }, 'running', false),
   ],
 ];

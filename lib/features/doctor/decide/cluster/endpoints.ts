@@ -252,7 +252,7 @@ function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
         isSingle
           ? `${config.endpoints[0] ?? ''} is the only endpoint; if its node failed, the cluster would be unreachable and no failover would be possible`
           : `${listed(without.map((n) => n.name))} ${without.length === 1 ? 'is' : 'are'} not in api.endpoints; if the other nodes failed, the cluster would be unreachable`,
-        `add to api.endpoints: ${add.join(', ')}`,
+        `run \`proxwarden init\`, or add to api.endpoints: ${add.join(', ')}`,
       ),
       level: isSingle ? 'fail' : 'warn',
     },

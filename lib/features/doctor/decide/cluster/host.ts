@@ -287,7 +287,7 @@ export function checkCanaries(context: DoctorContext): DoctorFinding[] {
             'canary-silent',
             about,
             `${label} does not respond (${result.reason}); ProxWarden takes no action when too few canaries respond`,
-            'fix the canary, or remove it from canaries',
+            `check why ${label} fails. If that device is gone, remove it from \`canaries\` in the inventory`,
           ),
         );
     }

@@ -3,7 +3,7 @@
 import { editInventory } from '../../../../../cli/edit-inventory.ts';
 import type { Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { loadInventory } from '../../../../../inventory/load.ts';
-import { notify } from '../../../../../inventory/schema/notify.ts';
+import { notify, TOPICS } from '../../../../../inventory/schema/notify.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import { isClusterFsRunning } from '../../../../../system/shared-files.ts';
 import { deliver } from '../../../../../tell/notify/deliver.ts';
@@ -112,7 +112,11 @@ async function addTarget(
   context: InitContext & { readonly asker: Prompter },
 ): Promise<void> {
   const withButtons = kind === 'ntfy' ? await offerButtons(entry.secret, context.asker, context) : null;
-  const target = storeSecret(withButtons ?? entry, kind, result, context);
+  const target = {
+    ...storeSecret(withButtons ?? entry, kind, result, context),
+    // That phone belongs to whoever runs `pause` or `maintenance`. A forgotten one still raises an alert.
+    ...(kind === 'ntfy' ? { when: TOPICS.filter((topic) => topic !== 'brake') } : {}),
+  };
   if (!result.isNew) return addInNewFile(target, result, context);
   editInventory([{ file: result.file, path: ['notify', 'to'], append: target, comment: COMMENT }]);
   if (withButtons === null || result.isPlanned === true) return;
@@ -126,7 +130,7 @@ async function addTarget(
 function addInNewFile(target: object, { draft }: Destination, { dir, log }: InitContext): void {
   const file = freeInventoryFile(`${draft.cluster}-alerts`, dir);
   writeInventoryFile(file, dir, `${section([COMMENT], { notify: { to: [target] } })}\n`);
-  log(`wrote the notification target ${Object.keys(target).join()} to ${file}`);
+  log(`wrote the notification target ${Object.keys(target)[0] ?? ''} to ${file}`);
 }
 
 async function passesTest(entry: DeviceEntry, { invocation, log }: InitContext): Promise<boolean> {
