@@ -13,8 +13,8 @@ export function toEventRecord(event: Event, at: number): EventRecord {
   const cause = event.kind === 'availability' && event.down ? { cause: oneLine(event.reason) } : {};
   const record = { at, kind: event.kind, container, text: formatEvent(event) ?? '', ...cause };
   if (event.kind !== 'availability' || event.since === null) return record;
-  const { since, lastedMs } = event;
-  return { ...record, since, ...(lastedMs === null ? {} : { until: since + lastedMs }) };
+  const { since, lastedMs, uncountedMs } = event;
+  return { ...record, since, ...(lastedMs === null ? {} : { until: since + lastedMs, uncountedMs }) };
 }
 
 /** Appends to the event log in the state directory `dir`. Errors go to `warn`. */

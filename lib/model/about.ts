@@ -14,6 +14,8 @@ const About = z.object({
   /** The node on which the guests now are. */
   to: z.string().optional(),
   downMs: z.number().optional(),
+  /** `downMs` is an upper limit, since the start of the outage was not seen. */
+  isUpTo: z.boolean().optional(),
   /** The data that a failover has lost, or would lose. */
   lostMs: z.number().optional(),
   /** The gate that prevents a failover, or the finding of the daily check. */

@@ -59,6 +59,8 @@ export type Event =
       readonly since: number | null;
       /** The duration of the outage that has ended; null: not known. */
       readonly lastedMs: number | null;
+      /** How long before `since` it may have begun. */
+      readonly uncountedMs?: number | undefined;
       /** The service has been up since a failover whose end was already reported. */
       readonly failedOver?: boolean;
       /** The announcement of a long recovery has named the guest before it counted as down. */
@@ -143,6 +145,7 @@ export type Event =
       readonly since?: number | null;
       /** For a finished failover: the downtime and the data loss. */
       readonly outageMs?: number | null;
+      readonly uncountedMs?: number | undefined;
       readonly lostMs?: number | null;
       /** When the restored backup was created, epoch ms. */
       readonly backupAt?: number | null;
@@ -163,6 +166,7 @@ export type Event =
       readonly failback?: true | undefined;
       readonly node?: string;
       readonly outageMs: number | null;
+      readonly uncountedMs?: number | undefined;
       readonly lostMs: number | null;
       readonly backupAt?: number | null;
       readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp'>;

@@ -238,6 +238,8 @@ export const Operation = z.object({
     detectedAt: z.number().nullable(),
     /** When the outage began. Earlier than `detectedAt` if a check passed in between, or runs were missed. */
     downSince: z.number().optional(),
+    /** How much earlier the outage may have begun (decide/times/cost.ts). */
+    uncountedMs: z.number().optional(),
     verifiedAt: z.number().nullable(),
     /** When the outage ended, if the polls saw that while the operation was held up. */
     answeredAt: z.number().optional(),
@@ -331,5 +333,7 @@ export const EventRecord = z.object({
   cause: z.string().optional(),
   /** For the end of an outage: when the service first responded, which was some runs before the notification. */
   until: z.number().optional(),
+  /** For the end of an outage: how long before `since` it may have begun. */
+  uncountedMs: z.number().optional(),
 });
 export type EventRecord = z.infer<typeof EventRecord>;

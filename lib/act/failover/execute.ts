@@ -2,6 +2,7 @@
 
 import { copyName } from '../../decide/copies/names.ts';
 import { isFailback } from '../../decide/gate.ts';
+import { uncountedTime } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import { withPinnedFiles } from '../../inventory/pin-files.ts';
 import type { Decision } from '../../model/decision.ts';
@@ -87,6 +88,7 @@ export async function beginOperation(
     ...(autostart === undefined ? {} : { autostart }),
     detectedAt: record.firstFailureAt,
     ...(record.downSince === null ? {} : { downSince: record.downSince }),
+    ...uncountedTime(record),
     inPlace: kind === 'failover' ? null : decision.current,
     turn: action === null || !acquiresSlotLater(action),
     ...(action === null || times === null ? {} : expectationsOf(times, action, behind)),

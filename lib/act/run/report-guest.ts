@@ -1,5 +1,6 @@
 /** Reports changes in a guest's status after a counted run. */
 
+import { uncountedTime } from '../../decide/times/cost.ts';
 import { isAnnounced } from '../../decide/times/forecast.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatSince } from '../../util/units.ts';
@@ -56,6 +57,7 @@ export function reportGuestChanges(
       down: after.down,
       reason: after.verdict.reason,
       ...outageOf(before, after, now),
+      ...(before?.down === true ? uncountedTime(before) : {}),
       ...(after.down && isAnnounced(operations.running(), name) ? { isAnnounced: true } : {}),
     });
   if (isCounted)

@@ -53,7 +53,8 @@ export function updateCounts(
   // After a longer gap between runs, the service may have been healthy in between.
   const known = follows(runs.at(-1) ?? previous.countedAt) ? previous.firstFailureAt : null;
   const firstFailureAt = held || isHealthyOrStopped(verdict) ? null : (known ?? now);
-  const shown = { ...previous, verdict, firstFailureAt, ...manualStopOf(previous, verdict, now) };
+  const upUntil = unproven ? now : lastUpTime(previous, verdict, now);
+  const shown = { ...previous, verdict, firstFailureAt, upUntil, ...manualStopOf(previous, verdict, now) };
   if (verdict.kind === 'inconclusive' || verdict.kind === 'stopped-by-hand') return shown;
   if (held && verdict.kind === 'unhealthy') return resetCounts(shown);
   if (repeated) return shown;
@@ -100,6 +101,18 @@ function recoveryStreak(
 /** Whether the guest is healthy, or an operator has stopped it on purpose. */
 function isHealthyOrStopped(verdict: Verdict): boolean {
   return verdict.kind === 'healthy' || (verdict.kind === 'stopped-by-hand' && verdict.until === undefined);
+}
+
+/** Unlike the first failure, this outlasts a maintenance and a gap between runs. */
+function lastUpTime(
+  { down, upUntil, lastHealthyAt }: GuestState,
+  verdict: Verdict,
+  now: number,
+): number | undefined {
+  if (down) return upUntil;
+  if (verdict.kind === 'healthy') return undefined;
+  if (isHealthyOrStopped(verdict)) return now;
+  return lastHealthyAt === null ? upUntil : Math.max(upUntil ?? 0, lastHealthyAt);
 }
 
 /** After this much health, the next failure is reported as another outage. Repeated restarts still count for longer. */

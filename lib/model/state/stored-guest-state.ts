@@ -58,6 +58,8 @@ export const StoredGuestState = z.object({
   /** When the outage began, including inconclusive runs; null: the service responds, or is meant to be down. */
   firstFailureAt: z.number().nullable(),
   lastHealthyAt: z.number().nullable(),
+  /** While the guest is not healthy: when it was last seen up, or stopped on purpose. */
+  upUntil: z.number().optional(),
   /** The outages of the last hour, however short (decide/health/outages.ts); absent: none. */
   outages: z.array(Outage).optional(),
   verdict: Verdict.nullable(),

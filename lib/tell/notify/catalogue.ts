@@ -318,10 +318,12 @@ function stillToCome({ pending = [], dueAt }: Facts, now: number): string {
   return `Still to come${when}: ${listed(pending)}.`;
 }
 
-function outageCost({ downMs, lostMs, n }: Facts): string {
+function outageCost({ downMs, isUpTo, lostMs, n }: Facts): string {
   const upTo = n('', 'up to ');
   return [
-    ...(downMs === undefined ? [] : [`Down for ${upTo}${formatDuration(downMs)}.`]),
+    ...(downMs === undefined
+      ? []
+      : [`Down for ${isUpTo === true ? 'up to ' : upTo}${formatDuration(downMs)}.`]),
     ...(lostMs === undefined ? [] : [`The changes of ${upTo}the last ${formatSpan(lostMs)} are missing.`]),
   ].join(' ');
 }

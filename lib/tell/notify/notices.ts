@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { arrivalOf } from '../../act/operation/end.ts';
-import { failoverCost } from '../../decide/times/cost.ts';
+import { failoverCost, outageText } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import { StoredAbout, type About } from '../../model/about.ts';
 import { conditionOf, type ConditionKey } from '../../model/conditions.ts';
@@ -69,7 +69,7 @@ type Urgency = Notice['urgency'];
 export function noticeOf(event: Event, at: number): Notice | null {
   switch (event.kind) {
     case 'availability': {
-      const { container, down, reason, since, lastedMs, failedOver } = event;
+      const { container, down, reason, since, lastedMs, uncountedMs, failedOver } = event;
       if (down)
         return {
           ...createNotice(at, 'down', 'urgent', container, { kind: 'down' }, reason),
@@ -77,8 +77,8 @@ export function noticeOf(event: Event, at: number): Notice | null {
           joins: 'outage',
           ...(event.isAnnounced === true ? { unless: 'failover' } : {}),
         };
-      const from = since === null ? '' : ` (from ${formatMoment(since, at)})`;
-      const text = lastedMs === null ? '' : `Downtime: ${formatDuration(lastedMs)}${from}.`;
+      const from = since === null ? '' : ` (from ${formatMoment(since - (uncountedMs ?? 0), at)})`;
+      const text = lastedMs === null ? '' : `Downtime: ${outageText(lastedMs, uncountedMs)}${from}.`;
       return {
         ...createNotice(at, 'up', 'info', container, { kind: 'up', state: 'resolved' }, text),
         claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
@@ -305,7 +305,10 @@ function aboutEnd(event: Ended): KnownAbout {
   return { kind: of === 'start' && ending?.wasDown === false ? 'started' : 'up-again' };
 }
 
-type Result = Pick<Ended, 'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'lostMs' | 'backupAt'> & {
+type Result = Pick<
+  Ended,
+  'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'uncountedMs' | 'lostMs' | 'backupAt'
+> & {
   readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp' | 'warnings'>;
 };
 
@@ -314,6 +317,7 @@ function aboutArrival({
   isStopped,
   node,
   outageMs,
+  uncountedMs,
   lostMs,
   [INTERNAL]: ending,
 }: Result): KnownAbout {
@@ -322,7 +326,8 @@ function aboutArrival({
     kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : 'up-again',
     name: ending?.failedNode,
     to: node,
-    downMs: outageMs ?? undefined,
+    downMs: outageMs == null ? undefined : outageMs + (uncountedMs ?? 0),
+    ...(uncountedMs === undefined ? {} : { isUpTo: true }),
     lostMs: lostMs ?? undefined,
   };
 }
@@ -347,13 +352,13 @@ function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 're
 
 /** Describes the downtime and data loss of a failover, as a suffix for its message. */
 function costText(
-  { outageMs = null, lostMs = null, backupAt = null }: Pick<Ended, 'outageMs' | 'lostMs' | 'backupAt'>,
+  { outageMs = null, uncountedMs, lostMs = null, backupAt = null }: Result,
   now: number,
 ): string {
   if (outageMs === null) return '';
   const source = backupAt === null ? '' : ` (restored from the ${formatMoment(backupAt, now)} backup)`;
   const loss = lostMs === null ? '' : ` Data loss: ${formatDuration(lostMs)}${source}.`;
-  return `. Downtime: ${formatDuration(outageMs)}.${loss}`;
+  return `. Downtime: ${outageText(outageMs, uncountedMs)}.${loss}`;
 }
 
 /** `what`: the facts, or a title that is worded elsewhere. */

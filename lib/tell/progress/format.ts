@@ -3,13 +3,13 @@
 import type { CopyProof } from '../../decide/copy-proofs.ts';
 import { blockingGate, isFailback, stoppingGate } from '../../decide/gate.ts';
 import { reasonOf } from '../../decide/refusal.ts';
+import { outageText } from '../../decide/times/cost.ts';
 import { PROOF_NAMES, type Decision, type Gate } from '../../model/decision.ts';
 import type { Event } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { failureCount, oneLine } from '../../util/text.ts';
-import { formatDuration } from '../../util/units.ts';
 
 type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
 
@@ -25,7 +25,7 @@ const formatters: Formatters = {
   availability: (e) =>
     e.down
       ? `${e.container} is down: ${e.reason}`
-      : `${e.container} is up again${e.lastedMs === null ? '' : ` after ${formatDuration(e.lastedMs)}`}`,
+      : `${e.container} is up again${e.lastedMs === null ? '' : ` after ${outageText(e.lastedMs, e.uncountedMs)}`}`,
   decision: (e) => formatDecision(e.decision, e.dryRun === true),
   // The preceding decision has already described the action.
   'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,

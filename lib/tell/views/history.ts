@@ -1,7 +1,7 @@
 /** Lists past operations with their steps and times, from the journals. Pure. */
 
 import { copyName } from '../../decide/copies/names.ts';
-import { failoverCost, type FailoverCost } from '../../decide/times/cost.ts';
+import { failoverCost, outageText, type FailoverCost } from '../../decide/times/cost.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
@@ -106,7 +106,7 @@ function narrowTable(rows: readonly HistoryRow[], width: number): string {
   ).split('\n');
   const body = rows.flatMap((row, index) => {
     const cost = [
-      ...(row.outageMs === null ? [] : [`downtime ${formatDuration(row.outageMs)}`]),
+      ...(row.outageMs === null ? [] : [`downtime ${outageText(row.outageMs, row.uncountedMs)}`]),
       ...(row.lostMs === null ? [] : [`data loss ${formatDuration(row.lostMs)}`]),
     ];
     const details = [[row.operation, ...(row.moveText === null ? [] : [row.moveText])], cost]
@@ -128,7 +128,7 @@ export function historyTable(rows: readonly HistoryRow[], width: number): string
       row.label,
       statusCell(row),
       row.endedAt === null ? '-' : formatDuration(row.endedAt - row.startedAt),
-      row.outageMs === null ? '-' : formatDuration(row.outageMs),
+      row.outageMs === null ? '-' : outageText(row.outageMs, row.uncountedMs),
       row.lostMs === null ? '-' : formatDuration(row.lostMs),
       row.operation,
       row.moveText ?? '-',
@@ -153,7 +153,7 @@ export function historyDetail(row: HistoryRow): string[] {
     ...(row.moveText === null ? [] : [`  move       ${row.moveText}`]),
     ...(row.outageMs === null
       ? []
-      : [`  downtime   ${formatDuration(row.outageMs)} (until the guest passed its checks)`]),
+      : [`  downtime   ${outageText(row.outageMs, row.uncountedMs)} (until the guest passed its checks)`]),
     ...(row.lostMs === null
       ? []
       : [`  data loss  ${formatDuration(row.lostMs)} (from the backup to the failure)`]),

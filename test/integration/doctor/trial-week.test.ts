@@ -16,6 +16,7 @@ import { recordDrillResult } from '../../../lib/state/drill-results.ts';
 import { appendEvents } from '../../../lib/state/events.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { InputError } from '../../../lib/util/errors.ts';
+import { formatStamp } from '../../../lib/util/units.ts';
 import { setting } from '../cli/init-person.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 
@@ -82,9 +83,14 @@ test('notifies once after a week, and init --auto enables only guests that passe
   const began = clock.now() - DAY_MS;
   await state.update((s) => void (s.ahead = { at: began, found: [] }));
   for (let day = 0; day < 10; day += 1) {
-    await state.update((s) => void (s.containers['db'] = { ...emptyGuestState(), down: day < 8 }));
+    const found =
+      day === 7 ? [{ key: 'quorum', title: 'pve2 is down', text: '', awaitsNode: true as const }] : [];
+    await state.update((s) => {
+      s.containers['db'] = { ...emptyGuestState(), down: day < 7 };
+      s.ahead = { at: began, found };
+    });
     await look();
-    assert.equal(told.length, day < 8 ? 0 : 1, 'the report waits for the end of an outage');
+    assert.equal(told.length, day < 8 ? 0 : 1, 'the report waits for the end of an outage, and for its node');
     if (day === 3) {
       const since = began + 60_000;
       const outage = { kind: 'availability', container: 'web', text: 'web is up again', since };
@@ -96,7 +102,7 @@ test('notifies once after a week, and init --auto enables only guests that passe
   assert.deepEqual(
     told.map((event) => (event.kind === 'note' ? `${event.title ?? ''}: ${event.text}` : event.kind)),
     [
-      'ProxWarden has monitored your guests for a week: 1 outage: web for 10 min (would have been restarted or failed over). Run `proxwarden init --auto` to enable automatic failover for the guests that passed a test restore: web.',
+      `ProxWarden has monitored your guests for a week: 1 outage since ${formatStamp(began).slice(0, -3)}: web for 10 min (would have been restarted or failed over). Run \`proxwarden init --auto\` to enable automatic failover for the guests that passed a test restore: web.`,
     ],
   );
   for (const words of [

@@ -234,7 +234,7 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
     'a denied failover': (isWrong) =>
       outage(
         tell(2, isWrong ? { condition: 'failover-started', state: 'event' } : {}),
-        news(8, 'News\nNo guest had to be failed over.', EVENT),
+        news(8, 'News\nNo guest was failed over since 1970-01-01 00:00.', EVENT),
       ),
     'a failover from a node that is back': (isWrong) =>
       trace(

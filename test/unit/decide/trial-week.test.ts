@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mayFailOverUnattended } from '../../../lib/features/doctor/decide/unattended.ts';
-import { trialText, type Trial } from '../../../lib/features/doctor/tell/trial-week.ts';
+import { trialReport, type Trial } from '../../../lib/features/doctor/tell/trial-week.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import { HTTP_FENCE } from './node-parts.ts';
 import { containerOf, MINUTE, NOW } from './parts.ts';
@@ -20,6 +20,8 @@ const QUIET: Trial = {
   since: NOW,
 };
 
+const trialText = (trial: Trial): string => trialReport(trial).text;
+
 test('counts a failover once, whether or not this node has logged the outage', () => {
   const op = operation({ container: 'dns' });
   const data = { ...op.data, detectedAt: NOW, verifiedAt: NOW + 9 * MINUTE };
@@ -33,16 +35,24 @@ test('counts a failover once, whether or not this node has logged the outage', (
     until: data.verifiedAt,
   };
   for (const events of [[], [logged]])
-    assert.match(trialText({ ...QUIET, journals, events }), /^1 outage: dns for 9 min \(failed over\)\./);
+    assert.match(
+      trialText({ ...QUIET, journals, events }),
+      /^1 outage since .*: dns for 9 min \(failed over\)\./,
+    );
+  const late = { ...logged, uncountedMs: 25 * MINUTE };
+  assert.match(trialText({ ...QUIET, events: [late] }), /dns for up to 34 min/);
   assert.match(
     trialText({ ...QUIET, journals, since: NOW + 10 * MINUTE }),
-    /^No guest had to be failed over\./,
+    /^No guest was failed over since \d{4}-\d\d-\d\d \d\d:10\./,
   );
 });
 
 test('advises automatic failover only where it can work', () => {
   assert.doesNotMatch(trialText(QUIET), /`/);
-  assert.match(trialText({ ...QUIET, unattended: new Set(['home']) }), /`proxwarden init --auto`/);
+  assert.match(
+    trialReport({ ...QUIET, unattended: new Set(['home']) }).next ?? '',
+    /`proxwarden init --auto`/,
+  );
   const two = { standalone: false, nodes: ['pve1', 'pve2'] };
   const qdevice = { state: 'Connected', host: '10.0.0.5' };
   const layouts = [

@@ -41,6 +41,21 @@ function linesOf(notices: readonly Notice[], open: readonly OpenAlert[] = []): s
   return [title, ...text.split('\n')];
 }
 
+test('a downtime whose start was not seen is stated as an upper limit', () => {
+  const uncountedMs = 3_600_000;
+  assert.match(linesOf([moved('web', { uncountedMs })]).join(), /Down for up to 1 h 3 min/);
+  const up = ofEvent({
+    kind: 'availability',
+    container: 'web',
+    down: false,
+    reason: '',
+    since: NOW,
+    lastedMs: 60_000,
+    uncountedMs,
+  });
+  assert.match(up.text, /^Downtime: up to 1 h 1 min/);
+});
+
 test('every title fits a lock screen without being cut, however many guests it is about', () => {
   const many = Array.from({ length: 12 }, (_, n) => `homeassistant${n}`);
   for (const guests of [['web'], many]) {

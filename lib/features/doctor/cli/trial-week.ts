@@ -3,6 +3,7 @@
 import { recordedEvents } from '../../../cli/event-log.ts';
 import type { Session } from '../../../cli/session.ts';
 import { valueIn } from '../../../inventory/edit.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import { ownMember } from '../../../model/inventory/mutual.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -11,7 +12,7 @@ import { readRegularText } from '../../../util/read-file.ts';
 import { WEEK_MS } from '../../../util/units.ts';
 import type { DoctorFacts } from '../decide/facts.ts';
 import { mayFailOverUnattended } from '../decide/unattended.ts';
-import { trialText } from '../tell/trial-week.ts';
+import { trialReport } from '../tell/trial-week.ts';
 
 /** The key in the state. Its value is the time when monitoring started, and `REPORTED` once the report is sent. */
 const TRIAL_KEY = 'trial';
@@ -61,8 +62,10 @@ export async function reportTrialWeek(
     await state.update((s) => void (s.told[TRIAL_KEY] = String(before.ahead?.at ?? now)));
     return;
   }
+  const { ahead } = state.read();
   // An outage is counted only when it has ended, and its alerts are all that the owner needs until then.
   const isInOutage =
+    ahead?.found.some(({ awaitsNode }) => awaitsNode === true) === true ||
     Object.values(before.containers).some(({ down }) => down) ||
     Object.values(before.needs).some(({ wasUrgent }) => wasUrgent === true);
   if (now - Number(since) < WEEK_MS || facts === null || isInOutage) return;
@@ -71,20 +74,16 @@ export async function reportTrialWeek(
     const layout = { ...facts.clusters[cluster.name], standalone, nodes: nodes.map(({ name }) => name) };
     return mayFailOverUnattended(cluster, layout);
   });
-  reporter.report({
-    kind: 'note',
-    level: 'info',
-    container: null,
-    title: 'ProxWarden has monitored your guests for a week',
-    text: trialText({
-      events: recordedEvents(state.local).events,
-      journals: facts.journals ?? [],
-      unattended: new Set(unattended.map(({ name }) => name)),
-      guests,
-      tested: eligibleForAuto(guests, state.dir),
-      ifNodeDies: state.read().ahead?.ifNodeDies ?? {},
-      since: Number(since),
-    }),
+  const { text, next } = trialReport({
+    events: recordedEvents(state.local).events,
+    journals: facts.journals ?? [],
+    unattended: new Set(unattended.map(({ name }) => name)),
+    guests,
+    tested: eligibleForAuto(guests, state.dir),
+    ifNodeDies: ahead?.ifNodeDies ?? {},
+    since: Number(since),
   });
+  const title = 'ProxWarden has monitored your guests for a week';
+  reporter.report({ kind: 'note', level: 'info', container: null, title, text, [INTERNAL]: { next } });
   await state.update((s) => void (s.told[TRIAL_KEY] = REPORTED));
 }

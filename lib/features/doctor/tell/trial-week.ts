@@ -1,10 +1,10 @@
 /** Reports how the outages of the first week without `auto: true` would have been handled. Pure. */
 
-import { failoverCost } from '../../../decide/times/cost.ts';
+import { failoverCost, outageText } from '../../../decide/times/cost.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { EventRecord, Operation } from '../../../model/operation.ts';
 import { counted, listed } from '../../../util/text.ts';
-import { formatDuration } from '../../../util/units.ts';
+import { formatStamp } from '../../../util/units.ts';
 
 export interface Trial {
   readonly events: readonly EventRecord[];
@@ -21,47 +21,49 @@ export interface Trial {
   readonly since: number;
 }
 
-/** The message. It has the command that enables automatic failover, where that can work. */
-export function trialText(trial: Trial): string {
+/** The message. Its step is the command that enables automatic failover, where that can work. */
+export function trialReport(trial: Trial): { readonly text: string; readonly next: string | undefined } {
   const outages = outagesOf(trial);
-  return [
-    // A node's event log lacks the outages during which that node was down, or had no quorum.
+  // The report may be late, and the trial begins again when the state is lost.
+  const period = `since ${formatStamp(trial.since).slice(0, -3)}`;
+  // A node's event log lacks the outages during which that node was down, or had no quorum.
+  const summary =
     outages.length === 0
-      ? 'No guest had to be failed over.'
-      : `${counted(outages.length, 'outage')}: ${listed(outages)}.`,
-    adviceOf(trial),
-  ].join(' ');
+      ? `No guest was failed over ${period}.`
+      : `${counted(outages.length, 'outage')} ${period}: ${listed(outages)}.`;
+  const next = adviceOf(trial);
+  return {
+    text: `${summary} ${next ?? 'If a node fails, ProxWarden alerts you, and you confirm the failover.'}`,
+    next,
+  };
 }
 
 function outagesOf({ events, journals, guests, ifNodeDies, since }: Trial): string[] {
   const failovers = journals.flatMap((op) => {
-    const { outageMs } = failoverCost(op);
+    const { outageMs, uncountedMs } = failoverCost(op);
     const { container, createdAt } = op;
     const isOwn = createdAt >= since && guests.some(({ name }) => name === container);
-    return isOwn && outageMs !== null ? { container, createdAt, outageMs } : [];
+    return isOwn && outageMs !== null
+      ? { container, createdAt, lasted: outageText(outageMs, uncountedMs) }
+      : [];
   });
-  const others = events.flatMap(({ kind, container, since: from, until }) => {
+  const others = events.flatMap(({ kind, container, since: from, until, uncountedMs }) => {
     const guest = guests.find(({ name }) => name === container);
     if (kind !== 'availability' || guest === undefined) return [];
     if (from === undefined || until === undefined || from < since) return [];
     if (failovers.some((op) => op.container === container && from <= op.createdAt && op.createdAt <= until))
       return [];
-    return `${guest.name} for ${formatDuration(until - from)} (${wouldBe(guest, until - from, ifNodeDies[guest.name])})`;
+    return `${guest.name} for ${outageText(until - from, uncountedMs)} (${wouldBe(guest, until - from, ifNodeDies[guest.name])})`;
   });
-  return [
-    ...failovers.map(
-      ({ container, outageMs }) => `${container} for ${formatDuration(outageMs)} (failed over)`,
-    ),
-    ...others,
-  ];
+  return [...failovers.map(({ container, lasted }) => `${container} for ${lasted} (failed over)`), ...others];
 }
 
-function adviceOf({ guests, tested, unattended }: Trial): string {
+function adviceOf({ guests, tested, unattended }: Trial): string | undefined {
   const candidates = guests.filter(({ cluster }) => unattended.has(cluster));
-  if (candidates.length === 0) return 'If a node fails, ProxWarden alerts you, and you confirm the failover.';
+  if (candidates.length === 0) return undefined;
   const ready = candidates.filter(({ name }) => tested.has(name)).map(({ name }) => name);
   return ready.length === 0
-    ? 'No test restore has passed yet. Run `proxwarden drill --all`, then `proxwarden init --auto` to enable automatic failover.'
+    ? 'To enable automatic failover, first test the restores with `proxwarden drill --all`, then run `proxwarden init --auto`.'
     : `Run \`proxwarden init --auto\` to enable automatic failover for the guests that passed a test restore: ${listed(ready, 20)}.`;
 }
 

@@ -4,9 +4,10 @@ import { blockingGate } from '../../../decide/gate.ts';
 import { mayHaveWrittenUntil } from '../../../decide/nodes/unreachable-since.ts';
 import { unplug } from '../../../decide/remedies/failed-node.ts';
 import { nodeInMaintenance } from '../../../decide/suspensions.ts';
+import { POLL_PRECISION_MS } from '../../../decide/times/cost.ts';
 import type { DurationEstimator } from '../../../decide/times/estimates.ts';
 import { forecast, timeText, totalText, type Forecast } from '../../../decide/times/forecast.ts';
-import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
@@ -114,11 +115,13 @@ function evidenceText(
     ({ container }) => observation.probes[container]?.some((p) => p.answered) !== true,
   );
   const { canaries } = observation;
+  const silentAt = mayHaveWrittenUntil(state, inventory, at, now);
+  const seenAt = state.lastSeenOnline[nodeKey(at)] ?? silentAt;
   const device = view?.fences.find(
     (read) => read.node === node && read.driver !== 'manual' && read.power !== 'unknown',
   );
   return [
-    `${node} has not responded since ${formatMoment(mayHaveWrittenUntil(state, inventory, at, now), now)}.`,
+    `${node} has not responded since ${formatMoment(silentAt - seenAt > POLL_PRECISION_MS ? seenAt : silentAt, now)}.`,
     ...(witnesses.length === 0
       ? []
       : [`${listed(witnesses)} ${witnesses.length === 1 ? 'reports' : 'report'} it offline.`]),

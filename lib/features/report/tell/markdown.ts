@@ -1,5 +1,6 @@
 /** Writes the report as Markdown: for an issue, a wiki, the summary of a CI job. Pure. */
 
+import { outageText } from '../../../decide/times/cost.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import { code, list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
 import { statusCell } from '../../../tell/views/history.ts';
@@ -85,7 +86,7 @@ export function reportMarkdown(report: Report): string {
             op.label,
             statusCell(op),
             op.endedAt === null ? '–' : formatDuration(op.endedAt - op.startedAt),
-            op.outageMs === null ? '–' : formatDuration(op.outageMs),
+            op.outageMs === null ? '–' : outageText(op.outageMs, op.uncountedMs),
             op.lostMs === null ? '–' : formatDuration(op.lostMs),
             escapeMarkdown(op.moveText ?? '–'),
           ]),

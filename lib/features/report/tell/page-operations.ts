@@ -1,5 +1,6 @@
 /** The page's timeline of operations. Pure. */
 
+import { outageText } from '../../../decide/times/cost.ts';
 import { stepLabel } from '../../../model/step-names.ts';
 import { statusCell, type HistoryRow } from '../../../tell/views/history.ts';
 import { formatDuration } from '../../../util/units.ts';
@@ -59,11 +60,19 @@ export function timeline(operations: readonly HistoryRow[]): Html {
   </ol>`;
 }
 
-function factsOf({ moveText, startedAt, endedAt, outageMs, lostMs, operation }: HistoryRow): string[] {
+function factsOf({
+  moveText,
+  startedAt,
+  endedAt,
+  outageMs,
+  uncountedMs,
+  lostMs,
+  operation,
+}: HistoryRow): string[] {
   return [
     ...(moveText === null ? [] : [moveText]),
     endedAt === null ? 'not finished' : `took ${formatDuration(endedAt - startedAt)}`,
-    ...(outageMs === null ? [] : [`downtime ${formatDuration(outageMs)}`]),
+    ...(outageMs === null ? [] : [`downtime ${outageText(outageMs, uncountedMs)}`]),
     ...(lostMs === null ? [] : [`data loss ${formatDuration(lostMs)}`]),
     operation,
   ];

@@ -97,7 +97,10 @@ export function* misleading(trace: Trace): Found {
 }
 
 /** By a sentence in the details: whether it can be true. `truths`: those of the time of which it speaks. */
-const STATEMENTS: readonly (readonly [RegExp, (trace: Trace, truths: readonly Truth[]) => boolean])[] = [
+const STATEMENTS: readonly (readonly [
+  RegExp,
+  (trace: Trace, truths: readonly Truth[], ...groups: string[]) => boolean,
+])[] = [
   [
     /no node with quorum responds/,
     ({ nodes }, truths) =>
@@ -112,11 +115,13 @@ const STATEMENTS: readonly (readonly [RegExp, (trace: Trace, truths: readonly Tr
     (_, truths) => truths.some((truth) => has(truth, 'gateway entry broken')),
   ],
   [
-    /No guest had to be failed over/,
-    (trace, [truth]) =>
+    /No guest was failed over since ([\d-]+ [\d:]+)/,
+    (trace, [truth], since = '') =>
       !notifications(trace).some(
         ({ at, items }) =>
-          at < (truth?.at ?? 0) && items.some(({ condition }) => condition === 'failover-started'),
+          at >= Date.parse(`${since}Z`) &&
+          at < (truth?.at ?? 0) &&
+          items.some(({ condition }) => condition === 'failover-started'),
       ),
   ],
 ];
@@ -126,9 +131,11 @@ export function* unfounded(trace: Trace): Found {
   for (const told of notifications(trace)) {
     const { at, text } = told;
     for (const { headline, lines, since } of sectionsOf(told))
-      for (const [pattern, holds] of headline.startsWith('Earlier') ? [] : STATEMENTS)
-        if (pattern.test(lines.join()) && !holds(trace, between(trace, since - LAG_MS, at + TICK_MS)))
+      for (const [pattern, holds] of headline.startsWith('Earlier') ? [] : STATEMENTS) {
+        const groups = pattern.exec(lines.join())?.slice(1);
+        if (groups !== undefined && !holds(trace, between(trace, since - LAG_MS, at + TICK_MS), ...groups))
           yield [at, pattern.source];
+      }
     const recent = notifications(trace).filter((one) => one.at <= at && one.at >= at - LAG_MS);
     const isBack = (node = ''): boolean =>
       between(trace, at - TICK_MS, at).every((truth) => isSound(truth, node) && !has(truth, 'moving')) &&
@@ -200,15 +207,8 @@ function rangesOf(
       ? null
       : [[told.at - last.from - HOUR_MS, Infinity]];
   // A late message reports an earlier outage, and one with a short break counts as one.
-  if (kind === 'downtime') {
-    // If a story skips time before the failures are counted, the service cannot know what happened in it.
-    const resumed = during.filter(
-      (truth, index) =>
-        has(truth, 'quorum-lost cut') && truth.at - (during[index - 1]?.at ?? truth.at) > 5 * MINUTE_MS,
-    );
-    const starts = [...ended.map(({ from }) => from), ...resumed.map(({ at }) => at)];
-    return starts.flatMap((from) => ended.map(({ to }) => [to - from, to - from] as const));
-  }
+  if (kind === 'downtime')
+    return ended.flatMap(({ from }) => ended.map(({ to }) => [to - from, to - from] as const));
   if (kind === 'predicted wait') {
     const answer = trace.deeds.find(({ toldAt, step }) => toldAt === told.at && step.kind === 'fail-over');
     const truths = between(trace, told.at, last.to);

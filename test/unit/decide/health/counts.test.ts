@@ -215,6 +215,7 @@ test('an inconclusive run or a manual stop never changes a count, at any time', 
         const shown = {
           verdict: null,
           firstFailureAt: null,
+          upUntil: null,
           stoppedByHand: null,
           stoppedCopy: null,
           stoppedSince: null,
