@@ -228,6 +228,8 @@ export const StoredState = z.object({
           guests: z.array(z.string()).optional(),
           /** A node is down, and its return ends the problem. */
           awaitsNode: z.literal(true).optional(),
+          /** A backup is on its way to another node, and its arrival ends the problem. */
+          awaitsCopy: z.literal(true).optional(),
           /** The last check could neither see the problem nor rule it out. */
           isUnknown: z.literal(true).optional(),
         }),
@@ -248,6 +250,8 @@ export const StoredState = z.object({
       recheckMs: z.number().optional(),
       /** Since when reads have failed in every check. */
       incompleteSince: z.number().optional(),
+      /** Since when every check has found a backup that is still being copied. */
+      copyingSince: z.number().optional(),
     })
     .optional(),
   /** The digest of the synced inventory with which the daily check last ran. */

@@ -91,7 +91,8 @@ test('a keeper that is down, or still catching up, causes no advice to back up o
   await play('wait 2m', 'kill pve1', 3, 'as pve2', 'answer yes', 'run failover --node pve1');
   await play('expect no finding backup-missing', 'api POST /nodes/pve2/vzdump vmid=1000101 storage=local');
   await play('run backup db', 'expect exit 0', 'wait 24h', 'copying stuck', 'revive pve1', 4);
-  await play('expect 1 mails of /since ProxWarden is copying it/', 'expect 0 mails of /proxwarden backup/');
+  await play('expect 0 mails of /has not yet arrived|proxwarden backup/', 'wait 2h', 1);
+  await play('expect 1 mails of /has not yet arrived/', 'expect 0 mails of /proxwarden backup/');
 });
 
 test('a job that runs during a copy, and a migration, are followed without a command', async (t) => {

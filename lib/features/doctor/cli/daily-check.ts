@@ -28,6 +28,8 @@ const RECHECK_MS = 4.5 * MINUTE_MS;
 const REST_FACTOR = 10;
 /** Reads that still fail after this time are reported. */
 const GAP_MS = 9 * MINUTE_MS;
+/** A backup that is being copied needs no action, and is reported only after this time. */
+const COPY_MS = 2 * HOUR_MS;
 /** After this time, another host repeats a check whose process has not ended it. */
 const CLAIM_MS = 10 * MINUTE_MS;
 /** Hosts that share a state may have different commits for a while, and must not repeat the check in every poll. */
@@ -56,9 +58,13 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     state: before,
     haveGapsLasted: Math.abs(at - (incompleteSince ?? at)) >= GAP_MS,
   };
-  const found = hasRun ? reviewWarnings(input, examined) : withUnverified(input, examined);
+  const all = hasRun ? reviewWarnings(input, examined) : withUnverified(input, examined);
   const isNew = ({ key }: EarlyWarning): boolean =>
     before.ahead?.found.some((old) => old.key === key) !== true;
+  const isCopying = all.some(({ awaitsCopy }) => awaitsCopy === true);
+  const copyingSince = isCopying ? (before.dailyCheck?.copyingSince ?? at) : undefined;
+  const hasLasted = Math.abs(at - (copyingSince ?? at)) >= COPY_MS;
+  const found = all.filter((warning) => warning.awaitsCopy !== true || hasLasted || !isNew(warning));
   for (const { title, text } of found.filter(isNew))
     reporter.report({
       kind: 'note',
@@ -70,7 +76,8 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
   const marks = setupMarks(inventory, result.observation, result.state);
   await state.update((s) => {
     s.ahead = { at, found, ifNodeDies: hasRun ? outcomesOf(examined) : undefined, marks };
-    s.dailyCheck = isComplete && found.length === 0 ? undefined : { recheckMs: restMs, incompleteSince };
+    s.dailyCheck =
+      isComplete && all.length === 0 ? undefined : { recheckMs: restMs, incompleteSince, copyingSince };
     if (!isComplete) return;
     const frequentJobs = frequentJobIntervals(examined.facts);
     s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;

@@ -18,7 +18,7 @@ import type { Consequence } from './predictions/consequence.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 
-type Reason = Pick<EarlyWarning, 'text' | 'next'>;
+type Reason = Pick<EarlyWarning, 'text' | 'next' | 'awaitsCopy'>;
 
 /** A guest needs a new backup. Another obstacle, or an operator who accepts the loss, hides that in a prediction. */
 const BACKUP_FINDINGS: readonly FindingId[] = ['backup-old', 'backup-missing', 'backup-unusable'];
@@ -197,7 +197,7 @@ function groupText(
   ones: readonly Obstacle[],
   findings: Diagnosis['findings'],
   unreachable: readonly string[],
-): Pick<EarlyWarning, 'title' | 'text' | 'next' | 'awaitsNode'> {
+): Pick<EarlyWarning, 'title' | 'text' | 'next' | 'awaitsNode' | 'awaitsCopy'> {
   const names = listed(ones.map(({ container }) => container));
   const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} failed now`;
   const storage = findings.find(
@@ -261,10 +261,13 @@ function backupReason(all: readonly Obstacle[], findings: Diagnosis['findings'])
   );
   const [first] = ones;
   if (first === undefined)
-    return withFix(
-      'the newest backup has not yet arrived on another node',
-      'wait until ProxWarden has copied the newest backup',
-    );
+    return {
+      ...withFix(
+        'the newest backup has not yet arrived on another node',
+        'wait until ProxWarden has copied the newest backup',
+      ),
+      awaitsCopy: true,
+    };
   if (first.gate === undefined) return { text: '' };
   const job = findings.find(({ id, name }) => name === first.container && JOB_FINDINGS.includes(id));
   // No backup can be started on a node whose API does not respond.
