@@ -5,7 +5,11 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import type { Copy } from '../../model/decision.ts';
-import { backupStoragesIn, storageInCluster } from '../../model/inventory/backup-storages.ts';
+import {
+  backupStoragesIn,
+  backupStoragesText,
+  storageInCluster,
+} from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { groupBy } from '../../util/lists.ts';
 import { listed, shellWord } from '../../util/text.ts';
@@ -167,7 +171,12 @@ export function unreadBackupsText({ guest, copy }: GuestWithCopy, jobs: readonly
   const job = covering.find(({ storage }) => storage !== null);
   if (job === undefined || covering.some((each) => writesToBackupStorage(each, guest, copy.cluster)))
     return null;
-  return `the job ${job.id} backs up ${guestLabel(copy)} to ${job.storage ?? ''}, which a failover of ${guest.name} does not read; add that storage to backup.storage, and run \`proxwarden init --rights\``;
+  // Backups on `local` fail together with their node.
+  const fix =
+    job.storage === 'local'
+      ? `change the job to write to ${backupStoragesText(guest, copy.cluster)}`
+      : 'add that storage to backup.storage, and run `proxwarden init --rights`';
+  return `the job ${job.id} backs up ${guestLabel(copy)} to ${job.storage ?? ''}, which a failover of ${guest.name} does not read; ${fix}`;
 }
 
 function coveredVmids({ guests, vmids }: BackupJob): number[] {

@@ -66,8 +66,8 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
   const { up, movedAt } = present;
   // An alert also ends when its guest is stopped manually, or its guest or node is removed from the inventory.
   const isUp = up.has(name);
+  const hasMoved = (movedAt.get(name) ?? 0) > (sentOf(need)?.at ?? 0);
   const guest = (): Ending => {
-    const hasMoved = (movedAt.get(name) ?? 0) > (sentOf(need)?.at ?? 0);
     const bundling = hasMoved ? ({ follows: 'failover' } as const) : ({ joins: 'recovery' } as const);
     if (!isUp) return {};
     return need.isAboutCopies === true || need.about?.kind === 'unprotected'
@@ -79,7 +79,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     down: guest,
     'stopped-by-hand': guest,
     again: () => (isUp ? {} : { about: { kind: 'container' } }),
-    jobs: () => ({ follows: 'needs-person' }),
+    jobs: () => (hasMoved ? { follows: 'failover' } : {}),
     off: () => (isUp ? { ...nodeIsBack(name), next: failbackAdvice(`--node ${name}`) } : {}),
     reset: () => (isUp ? nodeIsBack(name) : null),
     // The alert also ends when the node fails, or all watchdogs are disarmed.
@@ -97,7 +97,8 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
       const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
       return {
         about: { guests },
-        text: `no longer applies: ${reason}`,
+        // That warning also names a faulty job, which a new backup does not repair.
+        text: `no longer applies: ${key === 'ahead backup' ? 'the lack of a usable backup' : reason}`,
         ...(remains ? { follows: 'needs-person' } : {}),
       };
     },

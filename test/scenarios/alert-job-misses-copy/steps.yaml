@@ -8,4 +8,4 @@
 - job nightly covers 101,102,103,1000101,1000102,1000103
 - wait 15m
 - cron
-- expect subjects pve1 is down | up again | a job .* misses
+- expect subjects pve1 is down | up again | a job .* misses | need no job update

@@ -1,7 +1,7 @@
 /** Everyday changes of the inventory and in Proxmox VE, as in `faults/changes/table.ts`. The owner later reverts a mistake. */
 
 import type { Home } from '../default-setup/home.ts';
-import { edit, fault, move, type Action, type Fault } from './faults.ts';
+import { CREATE_GIT, edit, fault, move, type Action, type Fault } from './faults.ts';
 
 const edited = (from: string | RegExp, to: string): Fault => fault('inventory', edit(from, to), []);
 const mistake = (trouble: string, from: string, to: string): Fault =>
@@ -83,12 +83,7 @@ const GUESTS: Readonly<Record<string, Fault>> = {
   ),
   'new-guest': fault(
     'guest',
-    [
-      'api POST /nodes/pve2/lxc vmid=104 ostemplate=ARCHIVE restore=1 storage=local-lvm unique=1 hostname=git',
-      30,
-      `# pct set 104 --${nic(14, 104).replace('=', ' ')}`,
-      '# pct start 104',
-    ],
+    [...CREATE_GIT, `# pct set 104 --${nic(14, 104).replace('=', ' ')}`, '# pct start 104'],
     ['stop 104 by hand', 'destroy 104 by hand'],
     { risk: 'unlisted', only: 'two' },
   ),
@@ -96,11 +91,11 @@ const GUESTS: Readonly<Record<string, Fault>> = {
 
 function jobChanged(fields: string, reverted: string, harm: Partial<Fault> = { trouble: 'schedule' }): Fault {
   const path = 'api PUT /cluster/backup/nightly';
-  return fault('job', `${path} ${fields}`, [`${path} ${reverted}`, '$ backup'], harm);
+  return fault('job', `${path} ${fields}`, `${path} ${reverted}`, { ...harm, after: ['$ backup'] });
 }
 
 const DATACENTER: Readonly<Record<string, Fault>> = {
-  'job-local': jobChanged('storage=local', 'storage=nas'),
+  'job-local': jobChanged('storage=local', 'storage=nas', { trouble: 'schedule local' }),
   'job-weekly': jobChanged('schedule=sat', 'schedule=21:00'),
   // The excluded copy may be replaced. If it is not, the lab shows its old backup.
   'job-excludes': jobChanged('exclude=VMID', 'delete=exclude', { risk: 'schedule' }),

@@ -56,7 +56,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   disarmed: exactly(any('disarmed')),
   unarmed: { holds: own(`sentinel disarmed ${ABSENT} silent`), persists: own('sentinel') },
   'no-spare-vote': { holds: any(ABSENT) },
-  jobs: { holds: any('job') },
+  jobs: { holds: any('job schedule') },
 };
 
 /** The findings of the daily check, by the first word of their subject. */
@@ -82,7 +82,10 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   'storage-missing': { holds: any('backup-storage targets nas') },
   'backup-job-rare': { holds: any('schedule') },
   'backup-job-missing': { holds: any('schedule') },
-  'backup-job-elsewhere': { holds: any('schedule backup-storage') },
+  'backup-job-elsewhere': {
+    holds: any('schedule backup-storage'),
+    persists: ({ troubles }) => troubles.includes('schedule local'),
+  },
   'state-unusable': { holds: any('state record disk') },
   inconclusive: { holds: any(UNREADABLE) },
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
@@ -128,6 +131,8 @@ function replaces(news: Item, alarm: Item): boolean {
   if (alarm.condition === 'node-down')
     return !isDone && (isOfGuest(news) || news.condition === 'monitoring-impaired');
   if (isOfGuest(alarm) && news.subject === alarm.subject) return isDone || isOfGuest(news);
+  // It is about a copy, which a move replaces.
+  if (alarm.condition === 'jobs') return news.condition === 'failover-done' && news.subject === alarm.subject;
   // A failover proves that ProxWarden sees the cluster again, and then no guest's health is unknown.
   const isSighted = news.condition === 'failover-done' || news.condition === 'monitoring-impaired';
   return (

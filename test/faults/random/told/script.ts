@@ -29,7 +29,11 @@ export class Script {
     this.#fault = fault;
     this.#place = { ...place, guest: fault.guest ?? place.guest };
     this.dueAt = home.stage.clock.now() + from * 1000;
-    this.#actions = [...fault.begin, ...(fault.end.length === 0 ? [] : [lasts, ...fault.end])];
+    this.#actions = [
+      ...fault.begin,
+      ...(fault.end.length === 0 ? [] : [lasts, ...fault.end]),
+      ...(fault.after ?? []),
+    ];
   }
 
   get troubles(): string[] {
@@ -57,7 +61,7 @@ export class Script {
         this.dueAt = home.stage.clock.now() + (typeof action === 'number' ? action : RETRY_SECONDS) * 1000;
         return;
       }
-      this.#isActive = true;
+      this.#isActive = actions.length >= (this.#fault.after?.length ?? 0);
       if (typeof action === 'function') action(home, this.#place);
       else if (typeof action === 'object')
         actions.unshift(...(action.when(home, this.#place) ? action.actions : []));

@@ -112,3 +112,26 @@ test('in a mutual pair, the end of a daily warning is no all-clear', () => {
   });
   assert.equal(notices[0]?.title, 'one risk to your guests is gone');
 });
+
+test('the end of a backup warning does not claim that its job is repaired', () => {
+  const text = 'the newest usable backup is 2 d old; no backup job includes the guest';
+  const need = { since: 0, toldAt: 0, container: null, title: 'at risk', text, next: 'back it up' };
+  const [notice] = reconcileAlerts({ 'ahead backup': need }, [], {
+    now: NOW,
+    repeatMs: null,
+    unsettled: new Set(),
+  }).notices;
+  assert.doesNotMatch(notice?.text ?? 'job', /job/);
+});
+
+test('a repaired job gets an all-clear, unless the guest has moved', () => {
+  const known = { 'jobs web': { since: 0, toldAt: 1, container: 'web', title: 'missed', text: '' } };
+  const follows = (at: number): unknown[] =>
+    reconcileAlerts(known, [], {
+      now: NOW,
+      repeatMs: null,
+      unsettled: new Set(),
+      movedAt: new Map([['web', at]]),
+    }).notices.map((notice) => notice.follows);
+  assert.deepEqual([follows(0), follows(2)], [[undefined], ['failover']]);
+});
