@@ -91,7 +91,15 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
     for (const { notice, target } of unsent) {
       const to = inventory.notify.to.find(({ name }) => name === target);
       if (to !== undefined)
-        notifier.add([{ ...withOtherNodes(asPast(notice, isOffline)), key: `${notice.key} ${target}` }], to);
+        notifier.add(
+          [
+            {
+              ...withOtherNodes(asPast(notice, isOffline), runtime.clock.now()),
+              key: `${notice.key} ${target}`,
+            },
+          ],
+          to,
+        );
     }
     // The quorum may be lost again, and then the entries must stay here.
     const [failure] = unsent.length === 0 ? [] : notifier.failures();
@@ -101,8 +109,8 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
 }
 
 /** The other nodes are passing on their alerts too, and the next poll reports the return. */
-function withOtherNodes(notice: Notice): Notice {
-  return notice.about?.state === 'past' ? { ...notice, joins: 'return' } : notice;
+function withOtherNodes(notice: Notice, now: number): Notice {
+  return notice.about?.state === 'past' ? { ...notice, seenAt: notice.at, at: now, joins: 'return' } : notice;
 }
 
 /**

@@ -109,8 +109,7 @@ export function localBackupText(
   volid: string,
 ): string | null {
   if (!isLocal || keeper?.responds === true) return null;
-  if (keeper !== undefined)
-    return `bring ${keeper.node} back online, because new backups are only on ${node} until then`;
+  if (keeper !== undefined) return `its backup is only on ${node} until ${keeper.node} is back online`;
   const next = hasSeveralStorages(guest)
     ? 'ProxWarden repeats the backup when another storage in backup.storage is reachable'
     : 'add a storage on another machine to backup.storage';

@@ -102,7 +102,9 @@ async function backUpCopy(
   const { guest } = context;
   try {
     const made = await createBackup(context, record, { ...copy, purpose: 'of a new copy' });
-    return made.risk === null ? made.volid : warning(made.risk);
+    if (made.risk === null) return made.volid;
+    // The node that would get the copy has its own alert, and is usually the one that has failed.
+    return made.keeper === undefined ? warning(made.risk) : made.risk;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     // That command would fail too, and the unreachable node has its own alert.

@@ -74,17 +74,29 @@ export async function afterFinishedRun(session: Session): Promise<void> {
   }
   const host = hostOf(runtime);
   const own = readFailedRun(state.local);
-  const aside = isSharedByNodes(state) ? await ifPossible(() => readFailedRuns(state.dir)) : {};
-  const copy = state.read().failedRuns?.[host] ?? aside?.failedRuns?.[host];
-  if (own === null && copy === undefined) return;
+  const copy = state.read().failedRuns?.[host];
   const present = { now: runtime.clock.now(), repeatMs: null, unsettled: new Set<string>() };
-  const changes = reconcileAlerts(ledgerOf(host, own === null ? copy : own.need), [], present);
+  const endOf = (sender: string, need: Need | undefined): Changes => {
+    const { ledger, notices } = reconcileAlerts(ledgerOf(sender, need), [], present);
+    return {
+      ledger,
+      notices: notices.map((notice) => ({ ...notice, outage: `${failedRunKey(sender)} ${need?.since}` })),
+    };
+  };
+  if (isSharedByNodes(state)) {
+    // The first run with a new state reports its pause, and the node that has alerted may be off.
+    const aside = (await ifPossible(() => readFailedRuns(state.dir)))?.failedRuns;
+    for (const [sender, need] of Object.entries(aside ?? {}))
+      session.notifier.add(endOf(sender, need).notices);
+    if (aside !== undefined) forgetFailedRuns(state.dir);
+  }
+  if (own === null && copy === undefined) return;
+  const changes = endOf(host, own === null ? copy : own.need);
   const spare = openOutbox(createSpareDir(state.local, 'run'), runtime);
   // The all-clear shares a message with what this run has found, but must not overtake its alert.
   if (spare.waiting().length === 0) session.notifier.add(changes.notices);
   else await send(changes, { inventory, local: state.local }, invocation);
   if (copy !== undefined) await state.update(({ failedRuns }) => void delete failedRuns?.[host]);
-  if (isSharedByNodes(state)) forgetFailedRuns(state.dir);
   if (spare.waiting().length === 0) forgetFailedRun(state.local);
 }
 

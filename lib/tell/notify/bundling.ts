@@ -64,6 +64,16 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
   }
 }
 
+/**
+ * Whether a warning or an all-clear waits for others. The polls of several nodes and the daily check find the effects of
+ * one cause seconds apart. Without frequent polls, the next run would be too late.
+ */
+export function awaitsOthers({ topic, urgency, at, about }: Notice, { state, now }: Progress): boolean {
+  const isPolled = state.everyMs !== undefined && Math.abs(now - (state.lastRunAt ?? 0)) < 2 * MINUTE_MS;
+  const isCondition = topic === 'needs-person' && about?.kind !== 'request';
+  return isPolled && isCondition && urgency !== 'urgent' && Math.abs(now - at) < STAGES_MS;
+}
+
 /** A node joins its cluster before its API responds, so frequent polls, or those of several hosts, see that in stages. */
 function returnStagesMs({ everyMs, runners, containers }: State, guest: string | null): number {
   // Only a full run, once a minute, finds the old copies on that node.

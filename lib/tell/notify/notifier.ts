@@ -12,7 +12,7 @@ import { plainText } from '../../util/text.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { openAlerts } from '../views/action-required.ts';
 import { atDelivery } from './at-delivery.ts';
-import { isEventOpen, type Progress } from './bundling.ts';
+import { awaitsOthers, isEventOpen, type Progress } from './bundling.ts';
 import { CLUSTER_LOG, logTitle } from './cluster-log.ts';
 import { composeMessage } from './compose.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
@@ -122,8 +122,9 @@ export function createNotifier({
   function openEvents(): (notice: Notice) => boolean {
     let known: Progress | undefined;
     return (notice) => {
-      if (progress === undefined || notice.joins === undefined) return false;
-      return tolerate(() => isEventOpen(notice, (known ??= progress()))) ?? false;
+      if (progress === undefined || (notice.joins === undefined && notice.urgency === 'urgent')) return false;
+      const present = tolerate(() => (known ??= progress()));
+      return present !== undefined && (isEventOpen(notice, present) || awaitsOthers(notice, present));
     };
   }
 
