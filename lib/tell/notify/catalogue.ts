@@ -64,7 +64,7 @@ const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
 /** The titles of the common findings of the daily check, by the first word of their key. */
 const RISKS: Readonly<Record<string, (facts: Facts) => string>> = {
   proof: ({ guests }) => `no automatic failover for ${guests}`,
-  backup: ({ guests, n }) => `${guests} ${n('needs', 'need')} a new backup`,
+  backup: ({ guests }) => `no recent backup is available for ${guests}`,
   unverified: () => 'ProxWarden cannot verify that failovers work',
   'address-shared': ({ guests }) => `another guest has the address of ${guests}`,
   'backup-job-disabled': ({ guests }) => `the backup job of ${guests || 'your guests'} is disabled`,
@@ -81,6 +81,10 @@ const RISKS: Readonly<Record<string, (facts: Facts) => string>> = {
   'tls-expires': () => 'a certificate of Proxmox VE expires',
   'token-expires': () => 'the API token of ProxWarden expires',
 };
+
+function namedRisk(facts: Facts): string | undefined {
+  return getOwn(RISKS, facts.obstacle ?? '')?.(facts);
+}
 
 /** One for each kind of condition. */
 const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
@@ -134,8 +138,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   ahead: {
     ...OF_DAILY_CHECK,
     title: (facts) =>
-      getOwn(RISKS, facts.obstacle ?? '')?.(facts) ??
-      `the protection of ${facts.guests || 'your guests'} ${facts.is} at risk`,
+      namedRisk(facts) ?? `the protection of ${facts.guests || 'your guests'} ${facts.is} at risk`,
     over: ({ state, guests }) =>
       `${state === 'resolved' ? 'the' : 'one'} risk to ${guests || 'your guests'} is gone`,
   },
@@ -203,7 +206,12 @@ const CAUSES = {
   'maybe-down': { title: ({ guests }) => `${guests} may be down` },
   stopped: { title: (facts) => `${are(facts)} stopped` },
   unprotected: { title: (facts) => `${are(facts)} not protected` },
-  'no-failover': { ...OF_DAILY_CHECK, title: ({ guests }) => `${guests} would not survive a node failure` },
+  'no-failover': {
+    ...OF_DAILY_CHECK,
+    title: (facts) => namedRisk(facts) ?? `${facts.guests} would not survive a node failure`,
+    effect: (facts) =>
+      namedRisk(facts) === undefined ? '' : `Until then, ${facts.guests} would not survive a node failure.`,
+  },
   'no-quorum': {
     title: (facts) => `${facts.state === 'past' ? `${facts.name} had` : nodesHave(facts)} no quorum`,
     over: (facts) => `${nodesHave(facts)} quorum again`,
@@ -375,6 +383,11 @@ export function defaultStep(about: About | undefined): string | null {
 export function effectOf(about: About, now: number): string {
   const effect = about.state === undefined ? getOwn(WORDINGS, about.kind)?.effect : undefined;
   return effect?.(factsOf(about), now).trim() ?? '';
+}
+
+/** Undefined: the title of this warning of the daily check does not name its cause. */
+export function riskOf(about: About): string | undefined {
+  return namedRisk(factsOf(about));
 }
 
 export function joinsNodes({ kind }: About): boolean {

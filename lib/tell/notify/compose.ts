@@ -86,7 +86,9 @@ export function composeMessage(
       ...others.flatMap((section) => [
         `Also: ${formatMoment(timeOf(section.first), now)} ${headline(section)}`,
         ...[
-          ...(section === asking ? [] : [...stepLines(section), ...effectLines(section, now)]),
+          ...(section === asking
+            ? []
+            : [...stepLines(withoutStepsOf(asking, section)), ...effectLines(section, now)]),
           ...detailsOf(section),
         ].map((line) => `  ${line}`),
       ]),
@@ -139,7 +141,7 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   return notices.filter((notice) => {
     const { key, topic, urgency, container, about, follows } = notice;
     if (repeated.has(key)) return false;
-    if (about?.kind === 'no-quorum' && about.state === 'past' && returnedNodes.has(about.name)) return false;
+    if (isPartOfAbsence(about) && returnedNodes.has(about?.name)) return false;
     if (topic === 'down') return !reported.has(container);
     if (about?.kind === 'failover-started') return !recovering.has(container);
     if (about?.kind === 'request') return !notices.some((other) => other.about?.kind === 'cancelled');
@@ -149,6 +151,12 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
       return false;
     return container === null ? !returned.has(sectionKey(notice)) : !up.has(container);
   });
+}
+
+/** Whether it is no news beside the return of its node. */
+function isPartOfAbsence(about: About | undefined): boolean {
+  const { kind, state } = about ?? {};
+  return kind === 'restarted' || kind === 'without-node' || (kind === 'no-quorum' && state !== undefined);
 }
 
 /** A restart that has helped is a detail of its guest's all-clear. */
@@ -228,6 +236,10 @@ function urgencyOf({ first, hasEnded: isOver }: Section): number {
 
 function headline({ about, first }: Section, room = TITLE_MAX): string {
   return (about && titleOf(about, room)) ?? plainText(first.title, room);
+}
+
+function withoutStepsOf(first: Section | undefined, section: Section): Section {
+  return { ...section, steps: section.steps.filter((step) => first?.steps.includes(step) !== true) };
 }
 
 /** `subject`: the title that the steps belong to, unless they follow it. */

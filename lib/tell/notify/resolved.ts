@@ -4,7 +4,7 @@ import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
 import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../model/conditions.ts';
 import { sentOf, type Need } from '../../model/state/need.ts';
 import { listed } from '../../util/text.ts';
-import { RESOLVED, type KnownAbout } from './catalogue.ts';
+import { RESOLVED, riskOf, type KnownAbout } from './catalogue.ts';
 import { failbackAdvice, worded, type AlertContent, type Notice } from './notices.ts';
 
 export interface Present {
@@ -21,6 +21,8 @@ export interface Present {
   readonly offlineNodes?: readonly string[];
   /** The online nodes whose API does not respond, although they have not just booted. */
   readonly silentNodes?: readonly string[];
+  /** The nodes on which ProxWarden is installed. */
+  readonly hosts?: readonly string[];
   /** The other instance of a mutual pair may have warnings that this one does not know. */
   readonly hasPeer?: boolean | undefined;
   /** The keys of the alerts that remain. */
@@ -86,6 +88,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),
     'no-spare-vote': () => (present.returnedNode === undefined ? {} : { joins: 'return' }),
     run: () => (need.about?.kind === 'state-damaged' ? { about: { kind: 'state-damaged' } } : {}),
+    service: () => (present.hosts?.includes(name) === true ? { about: { kind: 'run' } } : {}),
     split: () => ({ next: 'check the changes that were made during the split' }),
     ahead: () => {
       if (isAboutMissingNode(key) && need.parts === undefined && present.returnedNode !== undefined)
@@ -97,8 +100,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
       const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
       return {
         about: { guests },
-        // That warning also names a faulty job, which a new backup does not repair.
-        text: `no longer applies: ${key === 'ahead backup' ? 'the lack of a usable backup' : reason}`,
+        text: `no longer applies: ${riskOf({ kind, guests, obstacle: name.split(' ')[0] }) ?? reason}`,
         ...(remains ? { follows: 'needs-person' } : {}),
       };
     },

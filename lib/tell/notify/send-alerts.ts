@@ -4,7 +4,7 @@ import type { RunResult } from '../../act/check-and-failover.ts';
 import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { ownUptimeMs } from '../../decide/instances.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, nodeOfHost } from '../../model/cluster/node-key.ts';
 import { conditionOf, kindOf } from '../../model/conditions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -228,6 +228,7 @@ function presentOf(
     silentNodes: nodes.flatMap(({ name, online, apiAnswers, uptimeSeconds }) =>
       online && apiAnswers === false && (uptimeSeconds ?? Infinity) > STARTUP_SECONDS ? name : [],
     ),
+    hosts: Object.keys(state.runners).map(nodeOfHost),
     returnedNode,
     hasNodeReturned:
       returnedNode !== undefined && records.some(([, { lastFailoverAt }]) => lastFailoverAt !== null),
