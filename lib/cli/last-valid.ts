@@ -3,8 +3,10 @@
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { copyOfKey } from '../decide/copies/names.ts';
+import { renamedClusters } from '../decide/copies/renamed-cluster.ts';
 import type { OpenedInventory } from '../inventory/cache.ts';
-import { buildFallbackInventory, lastValidSnapshot } from '../inventory/fallback.ts';
+import { buildFallbackInventory, lastValidSnapshot, type RefusedRename } from '../inventory/fallback.ts';
+import { InventoryError } from '../inventory/problems.ts';
 import { inventoryPrograms } from '../inventory/program-digests.ts';
 import { readInventoryDirectory } from '../inventory/read/files.ts';
 import { attemptsOf } from '../model/copies/abandoned-copy.ts';
@@ -13,6 +15,8 @@ import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
 import { stateLocation } from '../state/directory/location.ts';
 import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';
+import { openLatestState } from '../state/local-record.ts';
+import { openOperations } from '../state/operations.ts';
 import { openState } from '../state/store.ts';
 import { errnoOf, messageOf, StateError } from '../util/errors.ts';
 
@@ -59,6 +63,46 @@ function inventoryStamp({ sourceDigest, inventory }: OpenedInventory, folders: R
     .digest('hex');
 }
 
+/** The files are valid, but give a cluster a name that it cannot have now. */
+export class RenamedClusterError extends InventoryError {
+  readonly renamed: readonly RefusedRename[];
+  constructor(renamed: readonly RefusedRename[]) {
+    super(renamed.map(({ problem }) => problem));
+    this.renamed = renamed;
+  }
+}
+
+/** Throws RenamedClusterError, but only if the last valid inventory can stand in with the earlier name. */
+export function assertClusterNames(opened: OpenedInventory, folders: RunDirs, runtime: Runtime): void {
+  const { inventory } = opened;
+  const { local } = stateLocation(folders.state);
+  try {
+    if (isInventoryStored(local, inventoryStamp(opened, folders))) return;
+    const names =
+      readStoredInventory(local, folders.inventory)?.files.map(({ data }) => data['cluster']) ?? [];
+    if (names.every((name) => typeof name !== 'string' || Object.hasOwn(inventory.clusters, name))) return;
+    const running = openOperations(folders.state, { clock: runtime.clock, ...runtime.runner }).running();
+    const renamed = renamedClusters(inventory, openLatestState(folders.state, runtime).read(), running)
+      .filter(({ from }) => names.includes(from))
+      .map(({ from, to }) => ({
+        from,
+        to,
+        problem: {
+          file: inventory.clusters[to]?.file ?? inventory.dir,
+          line: 0,
+          col: 0,
+          path: 'cluster',
+          message: `cannot be renamed to ${to} during a failover, or while a guest has a copy`,
+          fix: `change the name back to ${from}`,
+        },
+      }));
+    if (renamed.length > 0) throw new RenamedClusterError(renamed);
+  } catch (error) {
+    // A command that needs the state reports its problems itself.
+    if (!(error instanceof StateError) && errnoOf(error) === undefined) throw error;
+  }
+}
+
 /**
  * The inventory to use while the files in this directory are invalid; null if they were withdrawn or never valid here.
  * Throws StateError.
@@ -66,6 +110,7 @@ function inventoryStamp({ sourceDigest, inventory }: OpenedInventory, folders: R
 export async function loadFallbackInventory(
   folders: RunDirs,
   runtime: Runtime,
+  renamed: readonly RefusedRename[] = [],
 ): Promise<{ readonly inventory: Inventory; readonly withdrawn: boolean } | null> {
   const before = readStoredInventory(stateLocation(folders.state).local, folders.inventory);
   if (before === null) return null;
@@ -74,6 +119,7 @@ export async function loadFallbackInventory(
   const inventory = buildFallbackInventory({
     folder,
     before,
+    renamed,
     env: runtime.env,
     placesOf: (name) => copyLocations(containers[name]),
   });

@@ -16,7 +16,12 @@ import { readablePath } from '../system/shared-files.ts';
 import { rethrowUnlessExpected, StateError } from '../util/errors.ts';
 import type { Invocation } from './command.ts';
 import { inventoryPath, stateDir, type CommonArgs } from './directories.ts';
-import { loadFallbackInventory, type RunDirs } from './last-valid.ts';
+import {
+  assertClusterNames,
+  loadFallbackInventory,
+  RenamedClusterError,
+  type RunDirs,
+} from './last-valid.ts';
 import { aliasesOf, followRenames, withNamesIn } from './renames.ts';
 import { printWarnings } from './terminal/print.ts';
 
@@ -80,7 +85,8 @@ export async function openValidInventory(
     return { ...opened, broken: null, opened };
   } catch (error) {
     if (!(error instanceof InventoryError)) throw error;
-    const last = await loadFallbackInventory(runDirsOf(args, invocation), invocation.runtime).catch(
+    const renamed = error instanceof RenamedClusterError ? error.renamed : [];
+    const last = await loadFallbackInventory(runDirsOf(args, invocation), invocation.runtime, renamed).catch(
       (why: unknown) => {
         if (!(why instanceof StateError)) throw why;
         printWarnings(invocation.io, [`cannot use the last valid inventory: ${why.message}`]);
@@ -123,10 +129,15 @@ export function runDirsOf(args: CommonArgs, invocation: Invocation): RunDirs {
 declare const PROXWARDEN_BUILD: string | undefined;
 const BUILD = typeof PROXWARDEN_BUILD === 'string' ? PROXWARDEN_BUILD : null;
 
-export function openInventoryFromArgs(args: CommonArgs, invocation: Invocation): Promise<OpenedInventory> {
-  return openCachedInventory(readablePath(inventoryPath(args, invocation)), {
+export async function openInventoryFromArgs(
+  args: CommonArgs,
+  invocation: Invocation,
+): Promise<OpenedInventory> {
+  const opened = await openCachedInventory(readablePath(inventoryPath(args, invocation)), {
     env: invocation.runtime.env,
     file: join(stateLocation(stateDir(args, invocation)).local, 'inventory.json'),
     build: BUILD,
   });
+  assertClusterNames(opened, runDirsOf(args, invocation), invocation.runtime);
+  return opened;
 }

@@ -33,10 +33,18 @@ export function lastValidSnapshot({ sources }: InventoryDirectory, inventory: In
   return { files, programs: programDigests(inventory) };
 }
 
+export interface RefusedRename {
+  readonly from: string;
+  readonly to: string;
+  readonly problem: InventoryProblem;
+}
+
 interface FallbackInput {
   /** The broken files. */
   readonly folder: InventoryDirectory;
   readonly before: LastValid;
+  /** The files are read with the earlier names of these clusters. */
+  readonly renamed?: readonly RefusedRename[];
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The nodes where copies of a guest are, or may be; null: unknown. */
   readonly placesOf: (guest: string) => readonly { readonly cluster: string; readonly node: string }[] | null;
@@ -48,13 +56,28 @@ const MAX_PROBLEMS = 3;
  * Returns the inventory to use. Its `standIn` lists the problems, and the guests for which nothing is done
  * automatically.
  */
-export function buildFallbackInventory({ folder, before, env, placesOf }: FallbackInput): Inventory {
+export function buildFallbackInventory({
+  folder,
+  before,
+  env,
+  placesOf,
+  renamed = [],
+}: FallbackInput): Inventory {
   const sources = before.files.map(({ file, data }) => ({ file, text: JSON.stringify(data) }));
   const old = assembleInventory(
     { ...folder, sources, problems: [] },
     new LenientFinder(folder.root, allowedPrograms(env)),
   );
-  const now = assembleInventory(folder, new FileFinder(folder.root, allowedPrograms(env), folder.snapshot));
+  const withEarlierNames = folder.sources.map((source) => {
+    const data = renamed.length === 0 ? undefined : readYaml(source.file, source.text).data;
+    const cluster = renamed.find(({ to }) => to === data?.['cluster'])?.from;
+    return cluster === undefined ? source : { ...source, text: JSON.stringify({ ...data, cluster }) };
+  });
+  const now = assembleInventory(
+    { ...folder, sources: withEarlierNames },
+    new FileFinder(folder.root, allowedPrograms(env), folder.snapshot),
+  );
+  const problems = [...renamed.map(({ problem }) => problem), ...now.problems];
   const [currentIndex, previousIndex] = [
     new RawInventoryIndex(now.written),
     new RawInventoryIndex(old.written),
@@ -123,9 +146,9 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
     guests,
     warnings: [],
     standIn: {
-      why: summarizeProblems(now.problems),
+      why: summarizeProblems(problems),
       held,
-      fingerprint: fingerprintOf(folder, now.problems, held),
+      fingerprint: fingerprintOf(folder, problems, held),
     },
   };
 }

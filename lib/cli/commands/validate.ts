@@ -19,6 +19,7 @@ import { EXIT, InputError, ProxwardenError, type ExitCode } from '../../util/err
 import { counted, listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { inventoryDir, inventoryPath, stateDir, type CommonArgs } from '../directories.ts';
+import { openInventoryFromArgs } from '../open-inventory.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
 
 interface ValidateArgs extends CommonArgs {
@@ -57,6 +58,8 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
     else for (const line of changesText(changes)) printOut(io, line);
     return changes.length === 0 ? EXIT.ok : EXIT.unhealthy;
   }
+  // Valid files may still conflict with the state, as with a renamed cluster.
+  await openInventoryFromArgs(args, invocation);
   const guests = Object.values(inventory.guests);
   const warnings = [
     ...inventory.warnings,

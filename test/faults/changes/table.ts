@@ -98,7 +98,7 @@ const INVENTORY: Record<string, Change> = {
   },
   'the cluster is renamed': {
     make: set('cluster', 'cellar'),
-    alert: /names the cluster home;.*change its name back/,
+    alert: /change the name back to home/,
     harmless: 'before a failover',
   },
   'the entry is renamed': { make: (home) => home.replace(/^ {2}web:/m, '  site:') },

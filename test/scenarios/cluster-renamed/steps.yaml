@@ -2,6 +2,7 @@
 - run failover web --planned
 - expect running web on pve2
 - cron
+- lose last-valid.json
 - inventory renamed.yaml
 - at 10.0.0.101:80 nothing
 - cron 6

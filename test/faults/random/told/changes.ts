@@ -12,9 +12,9 @@ function replaced(lines: RegExp, by: string, more: Partial<Fault> = {}): Fault {
   return fault('inventory', edit(lines, `${by}#old $&`), edit(/^.*#old /gm, ''), more);
 }
 
-const RENAMED = replaced(/^cluster:/m, 'cluster: cellar ', { risk: 'cluster-name' });
-const hasCopies = ({ stage }: Home): boolean =>
-  stage.lab.status().containers.some(({ tags }) => tags.includes('proxwarden-retired'));
+const RENAMED = replaced(/^cluster:/m, 'cluster: cellar ', { risk: 'cluster-name', endedBy: /proxwarden validate/ });
+const isToldToRename = ({ stage }: Home): boolean =>
+  stage.ntfy.received.some(({ message }) => message.includes('change the name back to cellar'));
 
 const WEB_TARGETS = /(?<=vmid: 101\n).*/;
 const WIKI = '\nguests:\n  wiki: { vmid: 120, nodes: [pve1], checks: [ping: 10.0.0.120] }\n';
@@ -39,7 +39,7 @@ const INVENTORY: Readonly<Record<string, Fault>> = {
     risk: 'auto',
   }),
   // The notes of a copy keep the name that the cluster had at the time.
-  'cluster-renamed': { ...RENAMED, end: [...RENAMED.end, { when: hasCopies, actions: [Infinity] }] },
+  'cluster-renamed': { ...RENAMED, end: [...RENAMED.end, 180, { when: isToldToRename, actions: [...RENAMED.begin, Infinity] }] },
   'wrong-vmid': mistake('entry web', 'vmid: 101', 'vmid: 110'),
   'taken-vmid': mistake('inventory', 'web:\n    vmid: 101', 'web:\n    vmid: 102'),
   'wrong-entry': mistake('entry wiki', '\nguests:\n', WIKI),

@@ -31,7 +31,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   // With a wrong vmid or check in its entry, a guest cannot be told from one that is down.
   'guest-down': { holds: own('down entry'), persists: own('down'), isUrgent: true },
   'action-required': {
-    holds: own('down entry identity cluster-name'),
+    holds: own('down entry identity'),
     persists: own('down'),
     isUrgent: true,
   },
@@ -50,7 +50,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   'low-space': exactly(any('full')),
   'backup-not-copied': { holds: any('copying') },
   'stopped-manually': exactly(own('stopped')),
-  inventory: { ...exactly(any('inventory')), isUrgent: true },
+  inventory: { holds: any('inventory cluster-name'), persists: any('inventory'), isUrgent: true },
   paused: { holds: any('paused state'), persists: any('paused') },
   maintenance: exactly(own('maintenance')),
   disarmed: exactly(any('disarmed')),
@@ -62,12 +62,12 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
 /** The findings of the daily check, by the first word of their subject. */
 const FINDINGS: Readonly<Record<string, Meaning>> = {
   // The backups from an outage do not count as usable, nor do those from before an adoption.
-  backup: { holds: any('nas broken old-backup backup-storage schedule cluster-name'), persists: any('nas') },
+  backup: { holds: any('nas broken old-backup backup-storage schedule'), persists: any('nas') },
   'backup-job-disabled': exactly(any('job')),
   target: { holds: any(`full nas targets ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
   // The response of a guest whose copies are in doubt counts as a sign of life of their nodes.
-  proof: { holds: any(`disarmed sentinel fences auto cluster-name ${ABSENT}`) },
+  proof: { holds: any(`disarmed sentinel fences auto ${ABSENT}`) },
   quorum: { holds: any(`${ABSENT} silent auto`) },
   restore: { holds: any('mount') },
   'restore-blocked': { holds: any('mount targets') },
