@@ -101,19 +101,24 @@ export interface Ending {
   readonly isPlanned?: boolean | undefined;
   /** The node whose failure the guest has escaped. */
   readonly failedNode?: string | undefined;
+  /** ProxWarden decides what follows a cancellation. */
   readonly isAutomatic?: boolean | undefined;
   /** As in the outcome. */
   readonly followUp?: string | undefined;
 }
 
 export function endingOf(op: Operation): Ending {
+  // A move is cancelled without restarting its source only if that node has failed, which the polls then handle.
+  const hasLostSource =
+    op.status === 'cancelled' &&
+    op.steps.some(({ name, status }) => name === 'undo: source' && status === 'failed');
   return {
     statusLabel: statusLabel(op),
     warnings: op.steps.filter(isWarning).map(({ note }) => note),
     upForMs: op.endedAt === null ? 0 : op.endedAt - (op.data.verifiedAt ?? op.endedAt),
     wasDown: op.data.downSince !== undefined,
-    isPlanned: op.action?.mode === 'planned',
+    isPlanned: op.action?.mode === 'planned' && !hasLostSource,
     failedNode: op.action?.sourceAlive === false ? op.action.from.node : undefined,
-    isAutomatic: op.kind === 'restart' || op.action?.mode === 'automatic',
+    isAutomatic: op.kind === 'restart' || op.action?.mode === 'automatic' || hasLostSource,
   };
 }

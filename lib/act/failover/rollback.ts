@@ -140,6 +140,12 @@ export async function rollBack(
     throw deferredError(context, action, stays, 'check the load and the network of the nodes');
   // The fence only served to raise the proof level. The source has started, so the proof was sufficient.
   failures.delete('undo: fence');
+  // Nothing is left to revert: the guest is now like any other of its failed node.
+  if (failures.size === 1 && isUnreachableError(stays))
+    return {
+      status: 'cancelled',
+      text: `${action.from.node} has failed during the move: ${messageOf(cause)}`,
+    };
   if (failures.size > 0)
     return {
       status: 'failed',

@@ -12,7 +12,7 @@ import { decideFresh } from './situation.ts';
 
 /**
  * Returns the decisions to execute, and records the operator's confirmation if the button was one. Guests whose failover
- * an interrupted process has begun are left to its journal. Throws BlockedError, and changes nothing, unless all others
+ * an interrupted process has begun are left to its journal, as are those whose earlier move has succeeded since. Throws BlockedError, and changes nothing, unless all others
  * would move exactly as approved.
  */
 export async function approveFailover(
@@ -24,7 +24,9 @@ export async function approveFailover(
   const at = parseNodeKey(place);
   const begun = context.operations
     .recent()
-    .operations.filter((op) => op.kind === 'failover' && op.createdAt >= acceptedAt);
+    .operations.filter(
+      (op) => op.kind === 'failover' && Math.max(op.createdAt, op.data.verifiedAt ?? 0) >= acceptedAt,
+    );
   const left = moves.filter(({ guest }) => !begun.some(({ container }) => container === guest));
   if (left.length === 0) return [];
   const names = left.map(({ guest }) => guest);

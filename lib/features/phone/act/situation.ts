@@ -1,5 +1,6 @@
 /** Reads the situation of a failed node for a request from the phone. */
 
+import { hasLeftGuestStopped } from '../../../act/failover/execute.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import { ReadWatch } from '../../../act/operation/read-watch.ts';
@@ -13,6 +14,8 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Decision } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { ownMember } from '../../../model/inventory/mutual.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { hasRequestedStart } from '../../../model/phase.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import type { NodeSituation } from '../decide/choices.ts';
 import { whyOutdated } from '../decide/codes.ts';
@@ -20,17 +23,35 @@ import type { PhoneRequest } from '../model/questions.ts';
 
 export function situationOf(context: ActContext, observation: Observation): NodeSituation {
   const { inventory, state, runtime } = context;
-  const { busy, pendingCopies } = busyGuests(context);
+  const { busy, pendingCopies, cut } = busyGuests(context);
+  // A move from the failed node of two waits for quorum, and ends before the confirmed failover begins.
+  const ending = cut.filter((op) => {
+    const { cluster = '', node } = op.action?.from ?? {};
+    const alone = observation.clusters[cluster]?.leftAlone;
+    return (
+      hasLeftGuestStopped(op) && !hasRequestedStart(op) && alone?.isHost === true && alone.other === node
+    );
+  });
+  for (const { container } of ending) busy.delete(container);
   const isFailoverRunning = failoverUnderWay(context) !== null;
   return {
     inventory,
-    observation,
+    observation: ending.reduce(withoutCopyOf, observation),
     state: state.read(),
     now: runtime.clock.now(),
     busy,
-    pendingCopies,
+    pendingCopies: pendingCopies.filter(({ operation }) => !ending.some(({ id }) => id === operation)),
     isFailoverRunning,
   };
+}
+
+/** The move's rollback deals with the copy that it has begun to restore. */
+function withoutCopyOf(observation: Observation, { data: { target, vmid } }: Operation): Observation {
+  const view = observation.clusters[target?.cluster ?? ''];
+  if (view === undefined) return observation;
+  const isOther = (guest: { readonly node: string; readonly vmid: number }): boolean => guest.vmid !== vmid || guest.node !== target?.node;
+  const rest = { ...view, guests: view.guests.filter(isOther), details: view.details.filter(isOther) };
+  return { ...observation, clusters: { ...observation.clusters, [view.cluster]: rest } };
 }
 
 /** The protected guests that were last seen on that node. */
