@@ -56,13 +56,13 @@ export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, o
 
 /** The gate that ensures that an original cannot start again. The configs of earlier copies have not been moved. */
 export function returnGate(
-  { guest, inventory, state }: GuestCase,
+  { guest, inventory, observation, state }: GuestCase,
   view: ClusterView,
   other: Copy,
   how: { alive: boolean; isSource: boolean; config: ArchivedConfig | null },
 ): { readonly retire: FailoverAction['retire']; readonly gate: Gate } {
   if (!how.isSource || guest.failover.identity !== 'same-vmid')
-    return decideRetirement(guest, other, view, how.alive, state);
+    return decideRetirement(guest, other, view, how.alive, { state, observation });
   const cluster = inventory.clusters[view.cluster];
   return {
     retire: 'config-moved',

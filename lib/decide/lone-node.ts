@@ -3,19 +3,23 @@
  * node from a partition, so an operator always confirms. Pure.
  */
 
+import { nodeKey } from '../model/cluster/node-key.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import { SAME_BOOT_MS } from '../model/cluster/two-node.ts';
-import type { Cluster } from '../model/inventory/inventory.ts';
+import type { Cluster, Target } from '../model/inventory/inventory.ts';
 import { advice, nextStep, type Remedy } from '../model/remedy.ts';
 import type { Situation } from '../model/situation.ts';
 import type { State } from '../model/state/state.ts';
 import { listed } from '../util/text.ts';
+import { formatDuration, MINUTE_MS } from '../util/units.ts';
 import { canaryShortfall } from './canaries.ts';
 import { nodesThatMissedFailover } from './copies/outdated-view.ts';
-import { stopOtherGuests } from './nodes/address-conflicts.ts';
-import { responseFrom } from './proof/failed-reads.ts';
+import { hasResponded, responseFrom, stepAgainstResponse } from './proof/failed-reads.ts';
 import { failOver, ifFailed, unplug } from './remedies/failed-node.ts';
 import { lowerVotes } from './remedies/safeguards.ts';
+
+/** The time from a booting node's first response until it has joined its cluster. */
+const REJOIN_MS = 3 * MINUTE_MS;
 
 export interface TwoNodes {
   readonly cluster: string;
@@ -61,6 +65,15 @@ export function outdatedRefusal(state: State, { cluster, node, other }: TwoNodes
   };
 }
 
+/** Whether the node responds again, and has not had the time to join. The network returns before the quorum. */
+export function isReturning(
+  { observation, state }: Pick<Situation, 'observation' | 'state'>,
+  peer: Target,
+): boolean {
+  const backAt = (state.silent[nodeKey(peer)] ?? state.returned?.[nodeKey(peer)])?.at ?? -Infinity;
+  return hasResponded(observation, peer) && Math.abs(observation.at - backAt) < REJOIN_MS;
+}
+
 /** Why a confirmation would not be accepted now; null: it would. */
 export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes): Refusal | null {
   const { inventory, observation, state } = situation;
@@ -74,17 +87,19 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
       ? advice`${unplug(situation, peer)}, then ${failOver(situation, peer, { runOn: node })}`
       : lowerVotes(view, nodes);
   const check = 'check the network between the nodes';
-  const stops = stopOtherGuests(
-    response === null ? [] : Object.values(observation.probes).flat(),
-    observation,
-  );
-  const first = stops.map((step) => `${step}, `).join('');
+  const step = stepAgainstResponse(peer, situation, new Set());
+  const first = step === null ? '' : `${step}, `;
   const next = {
     next: check,
     ...nextStep(ifFailed(advice`${check}. To continue without ${other}, ${first}${steps}`)),
   };
   const outdated = outdatedRefusal(state, nodes);
   if (outdated !== null) return outdated;
+  if (isReturning(situation, peer))
+    return {
+      why: `${other} has just responded again, and may be booting`,
+      next: `wait ${formatDuration(REJOIN_MS)} for the quorum, then run \`proxwarden status\``,
+    };
   if (response !== null) return { why: response, ...next };
   if (view?.hasWeightedVotes === true) return weightedVotesRefusal(situation, view, nodes);
   if (view?.leftAlone === undefined)

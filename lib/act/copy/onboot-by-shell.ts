@@ -146,7 +146,7 @@ export async function withOnbootOff(
     const api = apis.get(cluster);
     if (view === undefined || view.via === null || api === undefined || apiResponds(view, node)) continue;
     if ((inventory.clusters[cluster]?.shell ?? null) === null || copy.phase === 'restored') continue;
-    if (decideRetirement(guest, copy, view, false, known).settled) continue;
+    if (decideRetirement(guest, copy, view, false, { state: known, observation }).settled) continue;
     try {
       const { onboot } = await retryDroppedConnections(context, () => readOnbootConfig(context, api, copy));
       if (onboot) continue;

@@ -1,9 +1,9 @@
 /** Notices stale and failed reads during one try of an operator's request, and whether the request still stands. */
 
-import { stopOtherGuests } from '../../decide/nodes/address-conflicts.ts';
 import {
   isStaleOrBlind,
   responseFrom,
+  stepAgainstResponse,
   whyRequestIsVoid,
   type StandingRequest,
 } from '../../decide/proof/failed-reads.ts';
@@ -24,6 +24,9 @@ const REPEAT_DELAY_MS = 2_000;
 
 /** Ends a request, however slow the reads are. */
 export class RequestEndedError extends BlockedError {}
+
+/** Something responds at an address of the failed node's guest. Every request ends so while that lasts. */
+export class AddressInUseError extends RequestEndedError {}
 
 export class ReadWatch<Context extends ActContext> {
   /** The context for the watched work. */
@@ -77,12 +80,16 @@ export class ReadWatch<Context extends ActContext> {
 
   /** What has responded of that node or its originals; null: nothing. */
   responseFrom(node: Target): string | null {
+    return this.#findResponse(responseFrom, node);
+  }
+
+  #findResponse(describe: typeof responseFrom, node: Target): string | null {
     const { inventory, state, operations } = this.context;
     const started = new Set(
       operations.running().flatMap((op) => (hasRequestedStart(op) ? [op.container] : [])),
     );
     const responses = this.#observations.map((observation) =>
-      responseFrom(node, { inventory, observation, state: state.read() }, started),
+      describe(node, { inventory, observation, state: state.read() }, started),
     );
     return responses.find((response) => response !== null) ?? null;
   }
@@ -95,11 +102,9 @@ export class ReadWatch<Context extends ActContext> {
     await deleteConfirmation(this.context, request);
     const unpause = state.read().paused === null ? '' : ' and `proxwarden unpause`';
     const again = failOverIfFailed({ inventory, state: state.read(), target: request, since: request.since });
-    const stops = this.#observations
-      .slice(-1)
-      .flatMap((last) => stopOtherGuests(Object.values(last.probes).flat(), last));
-    throw new RequestEndedError(`the request is void because ${why}`, {
-      hint: advice`${stops.map((step) => `${step}, then `).join('')}run \`proxwarden status\`${unpause}${advice`; ${again}` ?? ''}`,
+    const first = this.#findResponse(stepAgainstResponse, request);
+    throw new (first === null ? RequestEndedError : AddressInUseError)(`the request is void because ${why}`, {
+      hint: advice`${first === null ? '' : `${first}, then `}run \`proxwarden status\`${unpause}${advice`; ${again}` ?? ''}`,
     });
   }
 }

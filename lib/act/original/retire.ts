@@ -113,7 +113,10 @@ export async function guardSuperseded(
     if (view === undefined) throw new FailedError(`cluster ${old.cluster} is unreachable`);
     if (apiResponds(view, old.node)) continue;
     if (isGuardInPlace(view, old.node, old.vmid)) continue;
-    const { retire, gate, settled } = decideRetirement(guest, old, view, false, state.read());
+    const { retire, gate, settled } = decideRetirement(guest, old, view, false, {
+      state: state.read(),
+      observation,
+    });
     if (retire === 'ha-guard') {
       const api = await quorateApi(context, old.cluster);
       message.push(await guardOriginal(context, api, old));

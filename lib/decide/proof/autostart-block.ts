@@ -2,7 +2,7 @@
 
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -83,13 +83,18 @@ interface Retirement {
   readonly settled: boolean;
 }
 
+interface RetirementInput {
+  readonly state: OfflineNodeState;
+  readonly observation: Pick<Observation, 'clusters'>;
+}
+
 /** Decides how to keep the original stopped. `sourceAlive`: its node responds. */
 export function decideRetirement(
   guest: ProtectedGuest,
   original: Copy,
   view: ClusterView,
   sourceAlive: boolean,
-  memory: OfflineNodeState,
+  { state: memory, observation }: RetirementInput,
 ): Retirement {
   const what = `${guestLabel(original)} on ${original.node}`;
   if (sourceAlive)
@@ -149,7 +154,7 @@ export function decideRetirement(
     gate: fail(
       'return',
       `${what} would start when its node recovers (split-brain), and this cannot be prevented because ${view.pair?.plugProblem ?? obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; the guest is not known to have onboot=0 (autostart: proxwarden)' : ''}`,
-      obstacle.fix ?? acceptReturnRisk(view, original.node, guest.name),
+      obstacle.fix ?? acceptReturnRisk({ observation }, original, guest.name),
     ),
   };
 }

@@ -2,13 +2,18 @@
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
-import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { GateName } from '../../model/gate-rules.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { State } from '../../model/state/state.ts';
-import { isFromOtherGuest, otherResponderText } from '../nodes/address-conflicts.ts';
+import {
+  isFromOtherGuest,
+  otherResponderText,
+  silenceResponder,
+  stopOtherGuests,
+} from '../nodes/address-conflicts.ts';
 import { isForeign } from '../nodes/foreign-responses.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { isFresh } from './evidence.ts';
@@ -70,16 +75,30 @@ export interface StandingRequest extends Target {
  * guests whose copies may respond.
  */
 export function responseFrom(
-  { cluster, node }: Target,
-  { inventory, observation: { clusters, probes }, state: { containers } }: Omit<Situation, 'now'>,
+  target: Target,
+  situation: Omit<Situation, 'now'>,
   started: ReadonlySet<string>,
 ): string | null {
-  const view = clusters[cluster];
-  if (
-    view?.nodes.some((seen) => seen.name === node && showsSignOfLife(seen)) === true ||
-    view?.endpoints.some((endpoint) => endpoint.ok && endpoint.node === node) === true
-  )
-    return `${node} has responded`;
+  if (hasResponded(situation.observation, target)) return `${target.node} has responded`;
+  const [name, answered] = guestResponse(target, situation, started) ?? [];
+  if (answered === undefined) return null;
+  return `${answered.otherGuests === undefined ? '' : 'the address of '}${name} on ${target.node} has responded (${answered.probe}); ${otherResponderText(answered)}`;
+}
+
+/** Whether the machine itself has responded. */
+export function hasResponded({ clusters }: Observation, { cluster, node }: Target): boolean {
+  const { nodes = [], endpoints = [] } = clusters[cluster] ?? {};
+  return (
+    nodes.some((seen) => seen.name === node && showsSignOfLife(seen)) ||
+    endpoints.some((endpoint) => endpoint.ok && endpoint.node === node)
+  );
+}
+
+function guestResponse(
+  { cluster, node }: Target,
+  { inventory, observation: { probes }, state: { containers } }: Omit<Situation, 'now'>,
+  started: ReadonlySet<string>,
+): readonly [guest: string, answered: ProbeResult] | null {
   for (const [name, results] of Object.entries(probes)) {
     const current = containers[name]?.current;
     const guest = inventory.guests[name];
@@ -89,9 +108,22 @@ export function responseFrom(
         p.answered && guest !== undefined && !isForeign(guest, containers[name], p) && !isFromOtherGuest(p),
     );
     if (answered !== undefined && current?.cluster === cluster && current.node === node && !started.has(name))
-      return `${answered.otherGuests === undefined ? '' : 'the address of '}${name} on ${node} has responded (${answered.probe}); ${otherResponderText(answered)}`;
+      return [name, answered];
   }
   return null;
+}
+
+/** What an operator must do first while only an address of a failed node's guest responds; null: that is not so. */
+export function stepAgainstResponse(
+  target: Target,
+  situation: Omit<Situation, 'now'>,
+  started: ReadonlySet<string>,
+): string | null {
+  const { observation } = situation;
+  const [, answered] = guestResponse(target, situation, started) ?? [];
+  if (answered === undefined || hasResponded(observation, target)) return null;
+  const stops = stopOtherGuests(Object.values(observation.probes).flat(), observation);
+  return stops.length === 0 ? silenceResponder(answered) : stops.join(', ');
 }
 
 /** What other commands and runs have recorded that voids the request; null: it stands. */

@@ -118,7 +118,9 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.ping === true,
     rests: (e) => [`node ${e.node} appears to be down, but ${e.address ?? 'its address'} responds to ping`],
-    raise: (e, input) => [advice`${ensureOff(input, e)}; ${e.address ?? 'its address'} must stop responding`],
+    raise: (e, input) => [
+      advice`unless ${e.node} recovers within 3 min, ${ensureOff(input, e)}; ${e.address ?? 'its address'} must stop responding`,
+    ],
   },
   {
     row: 'silent, but its witness reaches it',

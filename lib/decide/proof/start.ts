@@ -253,7 +253,7 @@ function otherCopyObjections(input: StartInput, other: Copy): Objection[] {
     });
   // A copy that was never started has had onboot=0 since its restore, so it does not start when its node returns.
   if (!apiResponds(view, other.node) && other.phase !== 'restored') {
-    const { gate, settled } = decideRetirement(guest, other, view, false, state);
+    const { gate, settled } = decideRetirement(guest, other, view, false, { state, observation });
     if (!settled)
       found.push({
         text: gate.ok ? `the autostart block of ${key} is not in place` : gate.evidence,

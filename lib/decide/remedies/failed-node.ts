@@ -1,4 +1,4 @@
-/** The remedies that cut a node's power or declare it off. Each is null for a node that works, or runs alone. Pure. */
+/** The remedies that cut a node's power or declare it off. Each is null for a node that works or is needed. Pure. */
 
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
@@ -71,7 +71,11 @@ export function ensureOff(seen: Pick<Observed, 'observation'>, target: Target): 
 
 /** For a node that must lose power whatever its plug or its power button do. */
 export function unplug(seen: Pick<Observed, 'observation'>, target: Target): Advice | null {
-  return unlessWorking(seen, target, `unplug ${target.node}'s power cord`, { kind: 'power-off' });
+  return unlessWorking(seen, target, unplugText(target.node), { kind: 'power-off' });
+}
+
+export function unplugText(node: string): string {
+  return `unplug ${node}'s power cord`;
 }
 
 /** Also null if the node has no fence that can switch its power. */

@@ -1,6 +1,6 @@
 /**
- * Every step that powers off a failed node, or declares it off, is created here. None is advised for the only node that
- * runs: its API may be stalled, but no guest could move anywhere. Pure.
+ * Every step that powers off a failed node, or declares it off, is created here. None is advised unless other nodes could
+ * continue without that one: its API may only be stalled, and no guest could move anywhere. Pure.
  */
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -10,21 +10,30 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import type { Advice, Remedy } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 
-/** A poll, the record of earlier polls, or both. */
+/** A poll, the record of earlier polls, or another node that is known to run. */
 export type NodeKnowledge =
-  | { readonly observation: Pick<Observation, 'clusters'>; readonly state?: Pick<State, 'lastSeenOnline'> }
-  | { readonly observation?: undefined; readonly state: Pick<State, 'lastSeenOnline'> };
+  | { readonly observation: Pick<Observation, 'clusters'> }
+  | { readonly state: Pick<State, 'lastSeenOnline'> }
+  | { readonly survivor: string };
 
-function runsAlone({ observation, state }: NodeKnowledge, target: Target): boolean {
-  const view = observation?.clusters[target.cluster];
-  if (view?.standalone === false && view.nodes.some(({ online }) => online))
-    return view.nodes.every(({ name, online }) => online === (name === target.node));
-  // The node was last seen after all others had gone, and this poll sees none of them.
-  const { [nodeKey(target)]: seenAt = 0, ...others } = state?.lastSeenOnline ?? {};
-  return (
-    Object.values(observation?.clusters ?? {}).every(({ endpoints }) => !endpoints.some(({ ok }) => ok)) &&
-    Object.keys(others).length > 0 &&
-    Object.values(others).every((at) => at < seenAt - MEMBERSHIP_LAG_MS)
+function canContinueWithout(known: NodeKnowledge, target: Target): boolean {
+  if ('observation' in known) return showsOtherNodes(known.observation, target);
+  if ('survivor' in known) return known.survivor !== target.node;
+  const { [nodeKey(target)]: seenAt = 0, ...rest } = known.state.lastSeenOnline;
+  const others = Object.values(rest);
+  return others.length === 0 || others.some((at) => at >= seenAt - MEMBERSHIP_LAG_MS);
+}
+
+function showsOtherNodes({ clusters }: Pick<Observation, 'clusters'>, { cluster, node }: Target): boolean {
+  const members = clusters[cluster]?.nodes ?? [];
+  const voters = members.flatMap(({ name, online }) => (online ? [name] : []));
+  // Its vote may be the last that quorum needs. Only the remaining node of two can get quorum alone.
+  if (members.length > 2 && voters.includes(node)) return (voters.length - 1) * 2 > members.length;
+  return Object.values(clusters).some((view) =>
+    [
+      ...view.nodes.flatMap(({ name, online }) => (online ? [name] : [])),
+      ...view.endpoints.flatMap((endpoint) => (endpoint.ok ? [endpoint.node] : [])),
+    ].some((name) => view.cluster !== cluster || name !== node),
   );
 }
 
@@ -34,5 +43,7 @@ export function unlessLastNode(
   text: string,
   remedy: Omit<Remedy, 'subject'>,
 ): Advice | null {
-  return runsAlone(known, target) ? null : { text, remedies: [{ ...remedy, subject: nodeKey(target) }] };
+  return canContinueWithout(known, target)
+    ? { text, remedies: [{ ...remedy, subject: nodeKey(target) }] }
+    : null;
 }

@@ -15,6 +15,7 @@ import {
   fenceOffCommand,
   ifFailed,
   type Clusters,
+  unplugText,
 } from './failed-node.ts';
 import { unlessLastNode } from './last-node.ts';
 
@@ -66,5 +67,5 @@ export function fenceForOperation(loss: Loss): Advice | null {
 
 /** A fence device that has failed may still report power. */
 export function afterFailedFence(loss: Loss): Advice | null {
-  return confirmAfter(loss, `unplug ${loss.target.node}'s power cord`, ' --despite-power');
+  return confirmAfter(loss, unplugText(loss.target.node), ' --despite-power');
 }

@@ -3,16 +3,14 @@
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
 import { advice, type Advice } from '../../model/remedy.ts';
-import { unplug } from './failed-node.ts';
+import { unplug, unplugText, type Observed } from './failed-node.ts';
+import { unlessLastNode } from './last-node.ts';
 
 /** Only for a guest of a mutual pair without which ProxWarden could not ask for the confirmation to start it. */
 export const KEEP_ONBOOT =
   'set failover: { autostart: pve, returnRisk: accepted } and enable "Start at boot"';
-
-function unplugIn(view: ClusterView, node: string): Advice | null {
-  return unplug({ observation: { clusters: { [view.cluster]: view } } }, { cluster: view.cluster, node });
-}
 
 /** Lets `node` continue without `other`, unless a node has quorum. The caller checks that `node` is not outdated. */
 export function lowerVotes(
@@ -26,16 +24,21 @@ export function lowerVotes(
     text: `run \`${command}\` on ${node}`,
     remedies: [{ kind: 'lower-votes', subject, command, runOn: node }],
   };
-  return advice`${unplugIn(view, other)}, then ${lower}`;
+  const peer = { cluster: view.cluster, node: other };
+  return advice`${unlessLastNode({ survivor: node }, peer, unplugText(other), { kind: 'power-off' })}, then ${lower}`;
 }
 
 /** The last resort for an original on a failed node. There is no risk while that node has no power. */
-export function acceptReturnRisk(view: ClusterView, node: string, guest: string): Advice | null {
+export function acceptReturnRisk(
+  seen: Pick<Observed, 'observation'>,
+  target: Target,
+  guest: string,
+): Advice | null {
   const accept: Advice = {
     text: `set failover.returnRisk: accepted for ${guest}`,
     remedies: [{ kind: 'accept-risk', subject: guest }],
   };
-  return advice`${unplugIn(view, node)} so that it stays off, then ${accept}`;
+  return advice`${unplug(seen, target)} so that it stays off, then ${accept}`;
 }
 
 /** The last resort for clusters that have never responded, so that no node of theirs can be confirmed off. */

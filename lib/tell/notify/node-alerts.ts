@@ -4,11 +4,13 @@ import type { RunResult } from '../../act/check-and-failover.ts';
 import {
   guestsAwaitingQuorum,
   hasRebooted,
+  isReturning,
   loneRefusal,
   needsAttestation,
   ownGuestsDown,
   twoNodesOf,
 } from '../../decide/lone-node.ts';
+import { hasResponded } from '../../decide/proof/failed-reads.ts';
 import { failOver, unplug } from '../../decide/remedies/failed-node.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { isOutageExpected, isQuorumLossPlanned } from '../../decide/view-problems.ts';
@@ -18,7 +20,7 @@ import { advice, nextStep } from '../../model/remedy.ts';
 import type { Isolation } from '../../model/state/own-node.ts';
 import { lastPollOn } from '../../state/installed-nodes.ts';
 import { counted, listed } from '../../util/text.ts';
-import { DAY_MS, formatMoment, MINUTE_MS } from '../../util/units.ts';
+import { DAY_MS, formatMoment, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { failedNode, unlistedText } from './node-down.ts';
 import { worded, type Alert } from './notices.ts';
 import { ALERT_DELAY_MS, QUORUM_ALERT_DELAY_MS } from './visibility-alerts.ts';
@@ -27,6 +29,8 @@ const LATE_MS = 1.5 * MINUTE_MS;
 /** The time for a node to start its services after a boot or an upgrade. */
 const STARTUP_MS = 3 * MINUTE_MS;
 const LIST_MAX = 30;
+/** A node without quorum makes no backups. The first reminder follows this time. */
+const WITHOUT_QUORUM_MS = HOUR_MS;
 
 /** Nodes that are online and do not poll. Any poll of such a node ends the delay, so rare polls raise no alert. */
 export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[] {
@@ -68,14 +72,11 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
     const fails = verdict?.kind !== 'healthy' && probes.some(({ ok }) => !ok);
     return fails && !isReported && stoppedByHand == null ? [name] : [];
   });
-  const { parts = [], ...content } = describeIsolation(result, own);
+  const { parts = [], ...content } = describeIsolation(result, own, failing);
   const isBooting = observation.at - own.bootedAt < STARTUP_MS;
   const isExpected = isBooting || views.some((view) => isOutageExpected({ state }, view));
-  // The network returns seconds before the quorum, and queued alerts go out at that moment.
-  const isReconnecting =
-    (state.needs['sight']?.parts?.length ?? 0) > 0 && parts.length + failing.length === 0;
   return {
-    ...(isReconnecting ? withoutLastResort(content) : content),
+    ...content,
     key: 'sight',
     container: null,
     text: [
@@ -91,20 +92,14 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
           ? ALERT_DELAY_MS
           : QUORUM_ALERT_DELAY_MS,
     ...(isPlanned(result, own, failing) ? { delayMs: Infinity } : {}),
+    ...(content.delayMs === undefined ? {} : { delayMs: content.delayMs }),
   };
 }
 
-type Description = Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'remedies' | 'action' | 'parts'>;
-
-function withoutLastResort(description: Description): Description {
-  const { remedies = [], ...rest } = description;
-  return remedies.some((remedy) => remedy.ifFailed === true)
-    ? {
-        ...rest,
-        next: 'the network has just returned; if the quorum does not follow, run `proxwarden status`',
-      }
-    : description;
-}
+type Description = Pick<
+  Alert,
+  'title' | 'about' | 'text' | 'next' | 'remedies' | 'action' | 'parts' | 'delayMs'
+>;
 
 function bootHoldAlert({ state }: RunResult): Alert {
   const node = state.ownNode?.name ?? 'this node';
@@ -139,6 +134,7 @@ function isPlanned(
 function describeIsolation(
   { state, observation }: RunResult,
   { inventory, isolation, bootedAt, busy }: IsolatedNode,
+  failing: readonly string[],
 ): Description {
   const node = state.ownNode?.name ?? 'this node';
   const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
@@ -160,15 +156,26 @@ function describeIsolation(
   });
   const lacks = `${title} without ${other}${guests.length === 0 ? '' : `, the node of ${listed(guests, LIST_MAX)}`}`;
   const refusal = loneRefusal({ inventory, observation, state }, nodes);
+  const waiting = guestsAwaitingQuorum({ state, observation }, cluster, busy);
+  const isResponding = hasResponded(observation, peer);
+  const hasLasted = observation.at - (state.needs['sight']?.since ?? Infinity) >= WITHOUT_QUORUM_MS;
+  // Cutting a node's power must gain something: a guest that is down, or in the long run the backups.
+  const isWorthIt = failing.length + waiting.length > 0 || (hasLasted && !isResponding);
   if (refusal !== null)
     return {
       about,
       text: `${lacks}; ${refusal.why}`,
-      ...nextStep({ text: refusal.next, remedies: refusal.remedies ?? [] }),
+      ...(isWorthIt || refusal.remedies === undefined
+        ? nextStep({ text: refusal.next, remedies: refusal.remedies ?? [] })
+        : {
+            next: `check the ${isResponding ? 'network between the nodes' : `power and network of ${node} and ${other}`}`,
+          }),
+      ...(isReturning({ observation, state }, peer) ? { delayMs: Infinity } : {}),
     };
-  const steps = advice`${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}`;
-  const failed = failedNode(state, peer, steps);
-  const waiting = guestsAwaitingQuorum({ state, observation }, cluster, busy);
+  const moves = guests.some((name) => state.containers[name]?.stoppedByHand == null);
+  const gain = moves ? '' : ', which restores quorum and moves no guest';
+  const steps = advice`${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}${gain}`;
+  const failed = failedNode(state, peer, moves || isWorthIt ? steps : null);
   const hasButton = guests.length + waiting.length > 0 && !needsAttestation(state, bootedAt);
   return {
     title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
@@ -178,7 +185,7 @@ function describeIsolation(
         : { ...failed.about, guests },
     text: hasRebooted(state, bootedAt)
       ? `${lacks}. It has booted, and starts no guest without quorum`
-      : lacks,
+      : `${lacks}${moves ? '' : '. Without quorum, it can neither start nor back up a guest'}`,
     ...nextStep(advice`${failed.next}${unlistedText({ inventory, state, observation }, peer)}`),
     parts: [nodeKey(peer)],
     ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),

@@ -17,3 +17,15 @@ test('a request whose copy starts on no node ends without another button', async
   const result = play.stage.ntfy.received.find(({ message }) => message.includes('no start'));
   assert.deepEqual(result?.actions, []);
 });
+
+for (const size of [2, 3])
+  for (const [button, before] of [
+    ['Review', []],
+    ['cord is pulled', ['press /Review/', 1]],
+  ] as const)
+    test(`among ${size} nodes, a response at the guest's address ends the buttons while it lasts: ${button}`, async (t) => {
+      const play = await clusterOf(t, size, { to: PHONE });
+      await play('kill pve1', 4, ...before, 'at 10.0.0.101:80 refused', `press /${button}/`, 1);
+      await play('expect buttons none', 'expect phone /→ Find out what responds at http:..10.0.0.101/');
+      await play('at 10.0.0.101:80 lab', 2, 'expect buttons Review failover');
+    });

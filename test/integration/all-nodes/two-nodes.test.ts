@@ -96,9 +96,10 @@ const REFUSALS = {
   'the nodes are partitioned': [
     'link of pve1 cut',
     4,
-    'expect 2 mails of /To continue without pve., unplug/',
+    'expect 2 mails of /Check the network between the nodes/',
+    'expect 0 mails of /unplug/',
     WITHOUT_PVE1,
-    'expect said /pve1 has responded/',
+    'expect said /pve1 has responded[^]*To continue without pve1, unplug/',
   ],
 };
 for (const [name, steps] of Object.entries(REFUSALS))

@@ -84,13 +84,7 @@ const obstacles: readonly (readonly [string, RegExp, World])[] = [
 for (const [what, why, w] of obstacles) {
   test(`no autostart block: ${what}`, () => check(w, REFUSED, why));
   test(`suggests accepting the risk only if no step avoids it: ${what}`, () => {
-    const { flip } = decideRetirement(
-      w.guests['dns'] ?? assert.fail(),
-      copyOf(),
-      w.view,
-      false,
-      w.state,
-    ).gate;
+    const { flip } = decideRetirement(w.guests['dns'] ?? assert.fail(), copyOf(), w.view, false, w).gate;
     assert.equal(flip?.includes('returnRisk'), guardObstacle(w.view, copyOf())?.fix === null);
   });
   test(`accepted in the inventory: ${what}`, () =>
@@ -98,7 +92,7 @@ for (const [what, why, w] of obstacles) {
 }
 
 function check(w: World, expected: Expected, evidence: RegExp, alive = false, what = ''): void {
-  const { retire, gate, settled } = decideRetirement(w.container(), copyOf(), w.view, alive, w.state);
+  const { retire, gate, settled } = decideRetirement(w.container(), copyOf(), w.view, alive, w);
   assert.deepEqual({ retire, ok: gate.ok, settled }, expected, `${what} ${gate.evidence}`);
   assert.match(gate.evidence, evidence);
   assert.equal(gate.flip === null, gate.ok);

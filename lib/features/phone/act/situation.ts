@@ -49,7 +49,8 @@ export function situationOf(context: ActContext, observation: Observation): Node
 function withoutCopyOf(observation: Observation, { data: { target, vmid } }: Operation): Observation {
   const view = observation.clusters[target?.cluster ?? ''];
   if (view === undefined) return observation;
-  const isOther = (guest: { readonly node: string; readonly vmid: number }): boolean => guest.vmid !== vmid || guest.node !== target?.node;
+  const isOther = (guest: { readonly node: string; readonly vmid: number }): boolean =>
+    guest.vmid !== vmid || guest.node !== target?.node;
   const rest = { ...view, guests: view.guests.filter(isOther), details: view.details.filter(isOther) };
   return { ...observation, clusters: { ...observation.clusters, [view.cluster]: rest } };
 }

@@ -9,10 +9,12 @@ import { withSession, type Session } from '../../../cli/session.ts';
 import { printWarnings } from '../../../cli/terminal/print.ts';
 import { nodesDown } from '../../../decide/node-down.ts';
 import { isAwaitingPeer, ownPeer } from '../../../decide/nodes/silent-peer.ts';
-import { responseFrom } from '../../../decide/proof/failed-reads.ts';
+import { responseFrom, stepAgainstResponse } from '../../../decide/proof/failed-reads.ts';
 import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { hasRequestedStart } from '../../../model/phase.ts';
+import { nextStep } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
+import { forgetSentPart } from '../../../model/state/need.ts';
 import { openOutbox } from '../../../tell/notify/outbox.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { guestsAffectedBy, situationOf } from '../act/situation.ts';
@@ -95,7 +97,7 @@ async function answerReview(session: Session, signal: AbortSignal): Promise<stri
   }
 }
 
-function voidOutdatedCodes(session: Session, { observation }: RunResult): void {
+async function voidOutdatedCodes(session: Session, { observation }: RunResult): Promise<void> {
   const { codes } = readQuestions(session);
   if (codes.length === 0) return;
   const { inventory, operations, runtime } = session;
@@ -128,7 +130,12 @@ function voidOutdatedCodes(session: Session, { observation }: RunResult): void {
   for (const { code, why } of ended.filter((entry) => entry.code.choice.kind !== 'review')) {
     const asksAgain = isExpired(code, now) && whyOutdated(code, state, inventory.digest) === null;
     const text = `The buttons of the last question no longer work because ${why}. They have changed nothing.`;
-    session.notifier.add([announcement(code, { title: 'question closed', text, at: now, asksAgain })]);
+    const next = stepAgainstResponse(parseNodeKey(code.place), { inventory, observation, state }, started);
+    session.notifier.add([
+      announcement(code, { title: 'question closed', text, ...nextStep(next), at: now, asksAgain }),
+    ]);
+    // The node's alert brings the button back when it can work.
+    if (next !== null) await session.state.update((s) => forgetSentPart(s.needs, code.place));
   }
   updateQuestions(session, (questions) => {
     questions.codes = questions.codes.filter(({ hash }) => !ended.some(({ code }) => code.hash === hash));

@@ -3,7 +3,7 @@
 import { hostBootTime } from '../../../act/fence/marker-rule.ts';
 import { whileRenewing } from '../../../act/operation/heartbeat.ts';
 import { estimatorFromJournals } from '../../../act/operation/journals.ts';
-import { REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
+import { AddressInUseError, REPEAT_LIMIT_MS } from '../../../act/operation/read-watch.ts';
 import { resumeStoppedMoves } from '../../../act/run/await-starts.ts';
 import { continueAlone } from '../../../act/run/continue-alone.ts';
 import { loneNodeOf } from '../../../act/run/newer-copies.ts';
@@ -18,6 +18,7 @@ import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision, FailoverRequest } from '../../../model/decision.ts';
 import { hintOf, nextStep } from '../../../model/remedy.ts';
+import { forgetSentPart } from '../../../model/state/need.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
 import type { Notice } from '../../../tell/notify/notices.ts';
@@ -105,6 +106,7 @@ export async function carryOutRequest(
     const hasResponded = request.outage !== outageOf(state, request.place);
     const asksAgain =
       !hasResponded &&
+      !(error instanceof AddressInUseError) &&
       guestsAffectedBy(session, request.place).some(({ name }) => state.containers[name]?.error == null);
     announce(session, request, {
       title: 'request not completed',
@@ -114,6 +116,9 @@ export async function carryOutRequest(
       asksAgain,
     });
     end();
+    // The node's alert brings the button back when it can work.
+    if (error instanceof AddressInUseError)
+      await session.state.update((s) => forgetSentPart(s.needs, request.place));
     throw error;
   }
   end();

@@ -12,7 +12,10 @@ function replaced(lines: RegExp, by: string, more: Partial<Fault> = {}): Fault {
   return fault('inventory', edit(lines, `${by}#old $&`), edit(/^.*#old /gm, ''), more);
 }
 
-const RENAMED = replaced(/^cluster:/m, 'cluster: cellar ', { risk: 'cluster-name', endedBy: /proxwarden validate/ });
+const RENAMED = replaced(/^cluster:/m, 'cluster: cellar ', {
+  risk: 'cluster-name',
+  endedBy: /proxwarden validate/,
+});
 const isToldToRename = ({ stage }: Home): boolean =>
   stage.ntfy.received.some(({ message }) => message.includes('change the name back to cellar'));
 
@@ -39,7 +42,10 @@ const INVENTORY: Readonly<Record<string, Fault>> = {
     risk: 'auto',
   }),
   // The notes of a copy keep the name that the cluster had at the time.
-  'cluster-renamed': { ...RENAMED, end: [...RENAMED.end, 180, { when: isToldToRename, actions: [...RENAMED.begin, Infinity] }] },
+  'cluster-renamed': {
+    ...RENAMED,
+    end: [...RENAMED.end, 180, { when: isToldToRename, actions: [...RENAMED.begin, Infinity] }],
+  },
   'wrong-vmid': mistake('entry web', 'vmid: 101', 'vmid: 110'),
   'taken-vmid': mistake('inventory', 'web:\n    vmid: 101', 'web:\n    vmid: 102'),
   'wrong-entry': mistake('entry wiki', '\nguests:\n', WIKI),

@@ -50,8 +50,7 @@ const REMEDIES: Record<string, [(w: World) => Advice | null, Remedy['kind'][]]> 
   fenceForOperation: [(w) => fenceForOperation(lost(w.plug('pve1'))), ['power-off']],
   afterFailedFence: [(w) => afterFailedFence(lost(w)), ['power-off', 'confirm-off']],
   'the hint of an error': [(w) => hintOf(new BlockedError('', { hint: unplug(w, PVE1) })), ['power-off']],
-  lowerVotes: [(w) => lowerVotes({ ...w.view, quorate: false }, NODES), ['power-off', 'lower-votes']],
-  acceptReturnRisk: [(w) => acceptReturnRisk(w.view, 'pve1', 'dns'), ['power-off', 'accept-risk']],
+  acceptReturnRisk: [(w) => acceptReturnRisk(w, PVE1, 'dns'), ['power-off', 'accept-risk']],
 };
 
 for (const [name, [advise, kinds]] of Object.entries(REMEDIES))
@@ -81,17 +80,10 @@ test('the only node that runs is not to be powered off, even if its API is stall
   }
 });
 
-test('a poll that reaches no node still knows which one ran alone', () => {
-  const blind = (othersSeenAt: number): World =>
-    world()
-      .dies('pve1')
-      .dies('pve2')
-      .dies('pve3')
-      .but(({ state }) => {
-        state.lastSeenOnline = { 'home/pve1': 60_000, 'home/pve2': othersSeenAt, 'home/pve3': 0 };
-      });
-  assert.notEqual(allOffAdvice(blind(60_000), [PVE1]), null);
-  assert.equal(allOffAdvice(blind(0), [PVE1]), null);
+test('a poll that reaches no other node advises nothing against one, which may be the first to have booted', () => {
+  const blind = world().dies('pve1').dies('pve2').dies('pve3');
+  for (const endpoint of blind.view.endpoints) endpoint.ok = false;
+  for (const [name, [advise]] of Object.entries(REMEDIES)) assert.equal(advise(blind), null, name);
 });
 
 test('an autostart block is not removed manually while it keeps its guest stopped', () => {
@@ -106,8 +98,13 @@ test('an autostart block is not removed manually while it keeps its guest stoppe
   );
 });
 
-test('the votes are not lowered while a node has quorum', () => {
-  assert.equal(lowerVotes(world().dies('pve1').view, NODES), null);
+test('the votes are lowered only without quorum, and after the other node is unplugged', () => {
+  const { view } = world().dies('pve1');
+  assert.equal(lowerVotes(view, NODES), null);
+  const steps = lowerVotes({ ...view, quorate: false }, NODES)?.remedies.map(
+    ({ kind, subject }) => `${kind} ${subject}`,
+  );
+  assert.deepEqual(steps, ['power-off home/pve1', 'lower-votes home/pve2']);
 });
 
 test('an old copy on a failed node does not hide the restart of the current one', () => {
