@@ -62,7 +62,7 @@ export async function connectCluster(
   { runtime }: Pick<Invocation, 'runtime'>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
   const { name, endpoints, tls, timeoutMs } = cluster;
-  const ifLost = `put the token there with mode 600, or replace it with \`${newTokenCommand(name)}\``;
+  const ifLost = `restore the token's file with mode 600, or replace the token with \`${newTokenCommand(name)}\``;
   const credentials: PveCredentials =
     cluster.credentials.kind === 'token'
       ? { kind: 'token', token: readSecret(cluster.credentials.token, runtime.env, ifLost) }

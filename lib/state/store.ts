@@ -143,7 +143,7 @@ function stateFile(folder: string): DurableJson<StoredState> {
     packed,
     what: 'state file',
     advice:
-      'move it away, and the next run rebuilds it from the cluster and starts paused; or restore it from a backup, to keep pauses, failure counts and acknowledgments',
+      'move it away, and the next run rebuilds it, but may start paused; or restore it from a backup, to keep pauses, failure counts and acknowledgments',
   });
 }
 

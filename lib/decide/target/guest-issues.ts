@@ -197,9 +197,9 @@ function dataIssue(
     return {
       ...blockingIssue(
         `${key} uses the node's ${configText(source)}, which is not backed up`,
-        `if it is a network share, add it to failover.shares (\`proxwarden init --keep-shares\`); for a copy without it, set failover.runWithout: [${configText(name)}]`,
+        `if ${configText(source)} is a network share, add it to failover.shares (\`proxwarden init --keep-shares\`); for a copy without it, set failover.runWithout: [${configText(name)}]`,
       ),
-      fixWithoutNode: `if it is a network share, add it to failover.shares; for a copy without it, set failover.runWithout: [${configText(name)}]`,
+      fixWithoutNode: `if ${configText(source)} is a network share, add it to failover.shares; for a copy without it, set failover.runWithout: [${configText(name)}]`,
       omits: omission.name,
     };
   const issue = (what: string, fix: string): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
@@ -238,7 +238,7 @@ function dataIssue(
       ...issue(
         `${what} and which a token cannot restore${acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
         mount.kind === 'bind' && !isShared
-          ? 'if it is a network share, run `proxwarden init --root-shell --keep-shares`'
+          ? `if ${configText(source)} is a network share, run \`proxwarden init --root-shell --keep-shares\``
           : USE_ROOT_SHELL,
       ),
       // `init` finds shares on the guest's node. A restore without the mount names the other disks.

@@ -71,6 +71,8 @@ const RISKS: Readonly<Record<string, (facts: Facts) => string>> = {
   'backup-job-elsewhere': ({ guests }) => `new backups of ${guests || 'your guests'} are not usable`,
   'backup-job-rare': ({ guests }) => `too few backups of ${guests || 'your guests'}`,
   'canary-silent': () => 'a device for the network test does not respond',
+  'restore-blocked': ({ guests }) => `${guests} cannot be restored on another node`,
+  restore: ({ guests }) => `${guests} cannot be restored on another node`,
   'drill-failed': ({ guests }) => `the test restore of ${guests} has failed`,
   'endpoint-missing': () => 'ProxWarden lacks the address of a node',
   'endpoint-moved': () => 'a node has a new address',
@@ -147,7 +149,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     title: ({ name }) => `no automatic failover from ${name}`,
     over: ({ name }) => `${name}'s fence is no longer distrusted`,
   },
-  reset: { title: ({ name }) => `${name} is cut off from the cluster`, over: nodeNeedsNoAction },
+  reset: { title: ({ name, is }) => `${name} ${is} cut off from the cluster`, over: nodeNeedsNoAction },
   unarmed: {
     title: ({ name }) => `the watchdog would not fence ${name}`,
     over: ({ name }) => `the watchdog of ${name} requires no action`,
@@ -251,22 +253,19 @@ const EVENTS = {
   },
   'up-again': {
     title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
-    todo: readWarning,
     effect: arrival,
   },
   'failed-back': {
     title: (facts) => `${are(facts)} back${onNode(facts) || ' home'}`,
-    todo: readWarning,
     effect: stillToCome,
   },
   moved: {
     title: ({ guests, n, to }) => `${guests} ${n('has', 'have')} moved${to === undefined ? '' : ` to ${to}`}`,
-    todo: readWarning,
     effect: arrival,
   },
   'not-moved': { title: ({ guests, n }) => `${guests} ${n('has', 'have')} not moved` },
   'not-moved-back': { title: ({ guests, n }) => `${guests} ${n('has', 'have')} not moved back` },
-  started: { title: ({ guests, n }) => `${guests} ${n('has', 'have')} been started`, todo: readWarning },
+  started: { title: ({ guests, n }) => `${guests} ${n('has', 'have')} been started` },
   failed: { title: ({ guests, name }) => `the ${name} of ${guests} has FAILED` },
   cancelled: { title: ({ guests, name }) => `the ${name} of ${guests} was cancelled`, ...DECIDES_AGAIN },
   'no-help': { title: (facts) => `${are(facts)} still down after a ${facts.name}`, ...DECIDES_AGAIN },
@@ -298,10 +297,6 @@ export const KINDS: readonly string[] = Object.keys(WORDINGS);
 
 export function isKnown(about: About): about is KnownAbout {
   return Object.hasOwn(WORDINGS, about.kind);
-}
-
-function readWarning(): string {
-  return 'read the warning in the details, or in `proxwarden history`';
 }
 
 function failoverCost({ lostMs, obstacle, guests, n }: Facts): string {
@@ -395,5 +390,5 @@ export function joinsNodes({ kind }: About): boolean {
 }
 
 export function quotesTitle({ kind, state }: About): boolean {
-  return getOwn(WORDINGS, kind)?.quotesTitle === true && state !== 'resolved' && state !== 'ended';
+  return getOwn(WORDINGS, kind)?.quotesTitle === true && (state === undefined || state === 'unknown');
 }

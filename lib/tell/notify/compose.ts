@@ -25,6 +25,8 @@ import type { Notice } from './notices.ts';
 
 /** Notices wait for the rest of their event, or for a target that is down. After this time they may be outdated. */
 const LATE_MS = 90_000;
+/** The title of a further event need not fit a lock screen. */
+const ALSO_MAX = 80;
 const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
@@ -76,7 +78,7 @@ export function composeMessage(
     text: [
       ...(asking === undefined
         ? [noStepLine(isInHand ? [] : open)]
-        : stepLines(asking, asking === lead ? undefined : headline(asking))),
+        : stepLines(asking, asking === lead ? undefined : headline(asking, ALSO_MAX))),
       ...(asking === undefined || asking === lead ? [] : effectLines(asking, now)),
       ...effectLines(lead, now),
       ...delayLines(lead.notices, now),
@@ -84,12 +86,12 @@ export function composeMessage(
         index === 0 ? `Details: ${line}` : line,
       ),
       ...others.flatMap((section) => [
-        `Also: ${formatMoment(timeOf(section.first), now)} ${headline(section)}`,
+        `Also: ${formatMoment(timeOf(section.first), now)} ${headline(section, ALSO_MAX)}`,
         ...[
           ...(section === asking
             ? []
             : [...stepLines(withoutStepsOf(asking, section)), ...effectLines(section, now)]),
-          ...detailsOf(section),
+          ...detailsOf(section, ALSO_MAX),
         ].map((line) => `  ${line}`),
       ]),
     ].join('\n'),
@@ -132,7 +134,7 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const recovering = guestsOf(({ about }) => about?.kind === 'down' && about.recovery === 'failover');
   const returned = new Set(notices.filter(({ topic }) => topic === 'returned').map(sectionKey));
   const returnedNodes = new Set(
-    notices.flatMap(({ about }) => (about?.kind === 'node-back' ? about.name?.split('/').at(-1) : [])),
+    notices.flatMap(({ about }) => (about?.kind === 'node-back' ? nodeIn(about) : [])),
   );
   const repeated = new Set(notices.map(({ repeats }) => repeats));
   const explainsEnd = notices.some(
@@ -141,7 +143,7 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   return notices.filter((notice) => {
     const { key, topic, urgency, container, about, follows } = notice;
     if (repeated.has(key)) return false;
-    if (isPartOfAbsence(about) && returnedNodes.has(about?.name)) return false;
+    if (isPartOfAbsence(about) && returnedNodes.has(nodeIn(about))) return false;
     if (topic === 'down') return !reported.has(container);
     if (about?.kind === 'failover-started') return !recovering.has(container);
     if (about?.kind === 'request') return !notices.some((other) => other.about?.kind === 'cancelled');
@@ -153,10 +155,16 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   });
 }
 
+/** Some notices name a node with its cluster. */
+function nodeIn(about: About | undefined): string {
+  return about?.name?.split('/').at(-1) ?? '';
+}
+
 /** Whether it is no news beside the return of its node. */
 function isPartOfAbsence(about: About | undefined): boolean {
   const { kind, state } = about ?? {};
-  return kind === 'restarted' || kind === 'without-node' || (kind === 'no-quorum' && state !== undefined);
+  if (kind === 'no-quorum' || kind === 'reset') return state !== undefined;
+  return kind === 'restarted' || kind === 'without-node';
 }
 
 /** A restart that has helped is a detail of its guest's all-clear. */
@@ -216,7 +224,7 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
   };
   const common = <K extends keyof About>(field: K): About[K] | undefined =>
     all.every((about) => about[field] === first[field]) ? first[field] : undefined;
-  const nodes = [...new Set(all.flatMap(({ name }) => name?.slice(name.indexOf('/') + 1) ?? []))].toSorted();
+  const nodes = [...new Set(all.map(nodeIn))].toSorted();
   return {
     ...first,
     guests: [...new Set(notices.flatMap(({ about, container }) => about?.guests ?? container ?? []))],
@@ -234,7 +242,7 @@ function urgencyOf({ first, hasEnded: isOver }: Section): number {
   return isOver ? -1 : RANK[first.urgency];
 }
 
-function headline({ about, first }: Section, room = TITLE_MAX): string {
+function headline({ about, first }: Section, room: number): string {
   return (about && titleOf(about, room)) ?? plainText(first.title, room);
 }
 
@@ -278,7 +286,7 @@ function delayLines(notices: readonly Notice[], now: number): string[] {
 }
 
 /** One line for the guests that have the same reasons. A title that was not shown in full comes first. */
-function detailsOf(section: Section, room = TITLE_MAX): string[] {
+function detailsOf(section: Section, room: number): string[] {
   const { notices, first, about } = section;
   const all = [...groupBy(notices, ({ container }) => container)].map(([container, own]) => ({
     container,

@@ -266,7 +266,7 @@ function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
   return status === 'cancelled' || (ending?.warnings?.length ?? 0) > 0 ? 'warning' : 'info';
 }
 
-const REPEAT_MOVE = 'fix the cause that the details name, then repeat your command';
+const REPEAT_MOVE = 'repeat your command once the cause is gone';
 
 function endedNotice(event: Ended, at: number): Notice | null {
   const { operation, of, container, status, text, next, remedies } = event;
@@ -334,8 +334,7 @@ function aboutArrival({
 
 function resultText(result: Result, now: number): Pick<Notice, 'text' | 'next'> {
   const { followUp, warnings = [] } = result[INTERNAL] ?? {};
-  // For several warnings, the catalogue's step points to the details.
-  const warning = warnings.length === 1 ? warnings[0] : undefined;
+  const warning = warnings.length === 0 ? undefined : warnings.join('; ');
   const { text, ...step } = splitOffStep({ text: result.text, next: warning ?? followUp });
   return { text: `${text}${costText(result, now)}`, ...step };
 }

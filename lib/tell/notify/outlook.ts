@@ -17,8 +17,13 @@ export function withOutlook(notice: Notice, { state, running, decisions }: Progr
   if (about === undefined) return notice;
   const adding = (facts: Partial<About>): Notice => ({ ...notice, about: { ...about, ...facts } });
   const arrivals = expectedArrivals(running, state);
-  if (ARRIVED.has(about.kind) && arrivals.size > 0)
-    return adding({ pending: [...arrivals.keys()], dueAt: Math.max(...arrivals.values()) });
+  // A late report may find its guest on the way back.
+  const pending = [...arrivals].filter(([name]) => name !== container);
+  if (ARRIVED.has(about.kind) && pending.length > 0)
+    return adding({
+      pending: pending.map(([name]) => name),
+      dueAt: Math.max(...pending.map(([, at]) => at)),
+    });
   if (topic !== 'down' && about.kind !== 'failover-started') return notice;
   // The announcement of a long recovery names all of its guests.
   if (container === null)

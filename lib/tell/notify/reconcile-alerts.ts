@@ -1,6 +1,7 @@
 /** Decides which alerts are sent, repeated or resolved in a run. Pure. */
 
 import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
+import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
 import { kindOf } from '../../model/conditions.ts';
 import { inheritSent, sentOf } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
@@ -48,7 +49,9 @@ export function reconcileAlerts(
     hasNodeReturned,
     open: needs.map(({ key }) => key),
     atRisk: new Set(
-      needs.flatMap(({ key, about }) => (kindOf(key) === 'ahead' ? (about?.guests ?? []) : [])),
+      needs.flatMap(({ key, about }) =>
+        kindOf(key) === 'ahead' && !isAboutMissingNode(key) ? (about?.guests ?? []) : [],
+      ),
     ),
   };
   const ledger: State['needs'] = {};

@@ -27,7 +27,7 @@ export interface Present {
   readonly hasPeer?: boolean | undefined;
   /** The keys of the alerts that remain. */
   readonly open: readonly string[];
-  /** The guests that a remaining warning of the daily check names. */
+  /** The guests of the remaining warnings of the daily check, unless a node's return is their all-clear. */
   readonly atRisk?: ReadonlySet<string>;
 }
 
@@ -81,6 +81,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     down: guest,
     'stopped-by-hand': guest,
     again: () => (isUp ? {} : { about: { kind: 'container' } }),
+    uncopied: () => (isUp ? { about: { kind: 'fixed' } } : {}),
     jobs: () => (hasMoved ? { follows: 'failover' } : {}),
     off: () => (isUp ? { ...nodeIsBack(name), next: failbackAdvice(`--node ${name}`) } : {}),
     reset: () => (isUp ? nodeIsBack(name) : null),

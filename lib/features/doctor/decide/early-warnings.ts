@@ -172,7 +172,7 @@ function findingWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
       key: keyOf(first),
       title: `${listed(names)}: ${first.text}`,
       text: fixText(first),
-      next: asFirstLine(fixText(first)),
+      next: fixText(first) || undefined,
       ...(first.kind === 'container' ? { guests: names } : {}),
     };
   });
@@ -180,12 +180,7 @@ function findingWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
 
 /** Earlier releases read only `text`, so it includes the fix. */
 export function withFix(reason: string, fix: string | null): Reason {
-  return fix === null ? { text: reason } : { text: `${reason} → ${fix}`, next: asFirstLine(fix) };
-}
-
-/** A fix that begins with a condition needs its reason before it. */
-function asFirstLine(fix: string): string | undefined {
-  return fix === '' || fix.startsWith('if ') ? undefined : fix;
+  return fix === null ? { text: reason } : { text: `${reason} → ${fix}`, next: fix || undefined };
 }
 
 function fixText({ fix, commands }: DoctorFinding): string {
@@ -216,7 +211,9 @@ function groupText(
   const cause = ones[0]?.cause;
   if (cause !== undefined) return { title, ...withFix(cause.text, cause.fix) };
   // The cluster can't afford to lose another node, usually because one is already down.
-  const down = listed(findings.flatMap(({ id, name }) => (id === 'node-offline' ? [name] : [])));
+  // A node that a command can repair is online, and lacks only its API.
+  const offline = findings.filter(({ id, commands }) => id === 'node-offline' && commands.length === 0);
+  const down = listed(offline.map(({ name }) => name));
   // When the last node fails, no node is left to report the failure.
   const noQuorum =
     ones.every(({ stuck }) => stuck?.gate === 'quorum') || (gate === 'inconclusive' && down !== '');
@@ -245,7 +242,7 @@ function groupText(
         ),
       }
     : {
-        title: `${down} is down: if another node failed, no failover would be possible`,
+        title: `${down} ${offline.length > 1 ? 'are' : 'is'} down: if another node failed, no failover would be possible`,
         ...withFix(
           `${names} would stay down because the remaining nodes would have no quorum`,
           `bring ${down} back online`,

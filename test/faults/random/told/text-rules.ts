@@ -33,6 +33,7 @@ export function* shape(trace: Trace): Found {
     const isQuestion = title.endsWith('?') && buttons.length > 0;
     if (urgency !== 'info' && !isQuestion && !first.startsWith('→ ') && !NO_ACTION.test(first))
       yield [at, 'the first line is no instruction'];
+    if (/\b(the details|below)\b|^→ If it /.test(first)) yield [at, 'the first line does not stand alone'];
     if (urgency !== 'info' || !first.startsWith('Nothing to do')) continue;
     // An alarm that has been answered ends without another step.
     const nextAt = Math.min(trace.deeds.find((deed) => deed.at > at)?.at ?? Infinity, at + HOUR_MS);

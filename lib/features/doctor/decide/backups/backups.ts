@@ -262,7 +262,7 @@ function checkFrequency(jobs: readonly BackupJob[], maxAgeMs: number, about: Sub
           'backup-job-rare',
           about,
           `the backup job (${listed(jobs.map((j) => `${j.id}, ${j.schedule ?? ''}`))}) leaves up to ${formatDuration(best)} between backups; a failover would be blocked whenever the newest is older than backup.maxAge (${formatDuration(maxAgeMs)})`,
-          'run the job more often, or raise backup.maxAge',
+          'schedule the backup job more often, or raise backup.maxAge in the inventory',
         ),
       ];
 }

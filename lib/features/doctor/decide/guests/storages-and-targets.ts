@@ -172,7 +172,7 @@ function checkInactiveStorage(
       about,
       `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
       none
-        ? 'correct its name in the inventory, enable it for the nodes (Datacenter → Storage), or mount it. On the node, run:'
+        ? `correct the name ${about.name} in the inventory, enable that storage for the nodes (Datacenter → Storage), or mount it. On the node, run:`
         : `check that the server of ${about.name} is online, and that the storage is enabled and mounted. On the node, run:`,
       ['pvesm status'],
     ),

@@ -1,0 +1,169 @@
+/** The title names the trouble, and the first line its step, without a look at the details. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FINDINGS } from '../../../lib/features/doctor/decide/facts.ts';
+import type { Event } from '../../../lib/model/events.ts';
+import { awaitsOthers } from '../../../lib/tell/notify/bundling.ts';
+import { titleOf } from '../../../lib/tell/notify/catalogue.ts';
+import { composeMessage } from '../../../lib/tell/notify/compose.ts';
+import { failedRunAlert } from '../../../lib/tell/notify/failed-run-alert.ts';
+import { createNotice, noticeOf, type Alert, type Notice } from '../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
+import { CorruptFileError, InputError, StateError } from '../../../lib/util/errors.ts';
+import { DAY_MS, MINUTE_MS } from '../../../lib/util/units.ts';
+import { world } from '../decide/world.ts';
+
+const { now: NOW } = world();
+const FOLD = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
+
+const ofEvent = (event: Event, at = NOW): Notice => noticeOf(event, at) ?? assert.fail('no notice');
+const ofAlerts = (...alerts: Alert[]): readonly Notice[] =>
+  reconcileAlerts(
+    {},
+    alerts.map((alert) => ({ ...alert, delayMs: 0 })),
+    FOLD,
+  ).notices;
+
+function linesOf(notices: readonly Notice[], now = NOW): string[] {
+  const { title, text } = composeMessage(notices, now);
+  return [title, ...text.split('\n')];
+}
+
+const ended = (more: Partial<Extract<Event, { kind: 'operation-ended' }>>): Notice =>
+  ofEvent({
+    kind: 'operation-ended',
+    operation: 'op-1',
+    of: 'failover',
+    container: 'web',
+    status: 'done',
+    text: 'it runs',
+    ...more,
+  });
+const up = (at: number): Notice =>
+  ofEvent(
+    { kind: 'availability', container: 'web', down: false, reason: '', since: NOW, lastedMs: 60_000 },
+    at,
+  );
+const restarted = (name: string): Notice => ({
+  ...createNotice(NOW, 'returned', 'warning', null, { kind: 'restarted', name }, `${name} restarted`),
+  next: 'check the power',
+});
+const isBack: Notice = {
+  ...createNotice(NOW, 'returned', 'info', 'web', { kind: 'node-back', name: 'pve1' }, ''),
+  next: 'move back',
+};
+const risk = (key: string, guests: string[]): Alert => ({
+  key: `ahead ${key}`,
+  container: null,
+  title: key,
+  about: { kind: 'no-failover', guests, obstacle: key },
+  text: '',
+  next: 'repair it',
+  reminderMs: DAY_MS,
+});
+
+for (const [error, step] of [
+  [
+    new CorruptFileError('it is corrupt', '/state/a b', null),
+    "Run `mv '/state/a b' '/state/a b.damaged'` on pve1",
+  ],
+  [
+    new StateError('cannot write', { cause: Object.assign(new Error('full'), { code: 'ENOSPC' }) }),
+    'Free up disk space on pve1',
+  ],
+  [new InputError('no token', { hint: 'restore the token' }), 'Restore the token'],
+  [new StateError('cannot read; check the disk'), 'On pve1, fix this error: cannot read; check the disk'],
+] as const)
+  test(`a run that fails with "${error.message}" names its step`, () => {
+    const lines = linesOf(ofAlerts(failedRunAlert('pve1', error, { offline: [], failing: [] })));
+    assert.deepEqual(lines.slice(0, 2), ['ProxWarden is failing on pve1', `→ ${step}.`]);
+    assert.equal(lines.join().split(error.message).length, 2);
+  });
+
+test('advice that is only part of the text moves to the first line', () => {
+  const text = 'its config is locked; run `pct unlock 101` on pve1';
+  assert.deepEqual(linesOf(ofAlerts({ key: 'container web', container: 'web', text })), [
+    'web requires action',
+    '→ Its config is locked; run `pct unlock 101` on pve1.',
+  ]);
+});
+
+test('the title of each finding fits a lock screen', () => {
+  const guests = Array.from({ length: 12 }, (_, n) => `homeassistant${n}`);
+  for (const obstacle of [...Object.keys(FINDINGS), 'proof', 'backup', 'restore', 'unverified'])
+    assert.doesNotMatch(titleOf({ kind: 'ahead', obstacle, guests }) ?? '…', /…/);
+});
+
+test('risks with different causes have different titles, and a shared step stands once', () => {
+  const lines = linesOf(ofAlerts(risk('backup', ['web']), risk('target', ['web'])));
+  assert.deepEqual(
+    lines.filter((line) => /^(no recent|Also|\s*→)/.test(line)).map((line) => line.replace(/\d\d:\d\d /, '')),
+    [
+      'no recent backup is available for web (+1)',
+      '→ Repair it.',
+      'Also: web would not survive a node failure',
+    ],
+  );
+});
+
+test('the all-clear of a risk is news unless another one of its guests remains, and will get its own', () => {
+  const follows = [
+    [],
+    [risk('target', ['db'])],
+    [risk('quorum', ['web'])],
+    [risk('target', ['web', 'db'])],
+  ].map((remaining) => {
+    const { ledger } = reconcileAlerts({}, [risk('backup', ['web']), ...remaining], FOLD);
+    return reconcileAlerts(ledger, remaining, FOLD).notices.map((notice) => notice.follows);
+  });
+  assert.deepEqual(follows, [[undefined], [undefined], [undefined], ['needs-person']]);
+});
+
+test('nodes that have restarted share a title, except one whose return is reported', () => {
+  const all = ['pve3', 'pve1', 'pve2'].map(restarted);
+  assert.deepEqual(linesOf(all.slice(0, 2)).slice(0, 2), [
+    'pve1 and pve3 have restarted unexpectedly',
+    '→ Check the power.',
+  ]);
+  assert.match(
+    linesOf([...all, isBack]).join('\n'),
+    /^pve1 is back online \(\+1\)[^]* pve2 and pve3 have restarted/,
+  );
+});
+
+test('a data loss is stated before the details, although its node has returned since', () => {
+  const lines = linesOf([ended({ node: 'pve2', outageMs: 60_000, lostMs: 900_000 }), isBack]);
+  assert.deepEqual(lines.slice(0, 4), [
+    'web is up again, on pve2 (+1)',
+    '→ pve1 is back online: move back.',
+    'Do not start the old web on pve1 yourself.',
+    'Down for 1 min. The changes of the last 15 min are missing.',
+  ]);
+});
+
+test('a restart that has helped is no second event', () => {
+  assert.equal(linesOf([ended({ of: 'restart' }), up(NOW + 1000)])[0], 'Resolved: web is up');
+});
+
+test('a failed failover leads its message, unless the guest has recovered long afterwards', () => {
+  const titles = [MINUTE_MS, DAY_MS].map(
+    (ms) => linesOf([ended({ status: 'failed' }), up(NOW + ms)], NOW + ms)[0],
+  );
+  assert.deepEqual(titles, ['the failover of web has FAILED (+1)', 'Resolved: web is up (+1)']);
+});
+
+test('a warning waits briefly for others, if the service is about to send it', () => {
+  const [warning = isBack] = ofAlerts(risk('backup', ['web']));
+  const state = { ...world().state, everyMs: 10_000, lastRunAt: NOW };
+  const present = { state, running: [], now: NOW };
+  assert.ok(awaitsOthers(warning, present));
+  for (const [notice, progress] of [
+    [{ ...warning, urgency: 'urgent' }, present],
+    [{ ...warning, about: { kind: 'request' } }, present],
+    [warning, { ...present, now: NOW + MINUTE_MS }],
+    [warning, { ...present, state: { ...state, everyMs: undefined } }],
+    [warning, { ...present, state: { ...state, lastRunAt: NOW - DAY_MS } }],
+  ] as const)
+    assert.ok(!awaitsOthers(notice, progress));
+});
