@@ -9,7 +9,7 @@ import { ruleOf } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { advice, type Advice } from '../model/remedy.ts';
 import type { GuestState } from '../model/state/state.ts';
-import { foreignText } from '../util/text.ts';
+import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { wasStarted } from './copies/find-copies.ts';
 import { copyName } from './copies/names.ts';
@@ -136,7 +136,7 @@ export function withInPlaceAdvice(
 
 function startError({ lastTask }: GuestDetail): string | null {
   if (lastTask?.error === undefined || !isTask(lastTask, 'start')) return null;
-  return `Proxmox VE could not start it (${foreignText(lastTask.error, 200)})`;
+  return `Proxmox VE could not start it (${plainText(lastTask.error, 200)})`;
 }
 
 /** A blocked failover, with the milder remedy first if there is one. */

@@ -23,9 +23,13 @@ export function plainText(text: string, max = 120): string {
   return characters.length <= max ? clean : `${characters.slice(0, max - 1).join('')}…`;
 }
 
-/** Plain text that a guest, a server or a backup has supplied. Backticks would make it look like an advised command. */
+/** A backtick marks a command, and an arrow advice. Chat services show `[text](url)` as a link. */
+const MARKS = /[`→]|(?<=\])\(/g;
+const LOOK_ALIKES: Readonly<Record<string, string>> = { '`': "'", '→': '->', '(': ' (' };
+
+/** Plain text that a guest, a server or a backup has supplied, without the marks of advice. */
 export function foreignText(text: string, max?: number): string {
-  return plainText(text, max).replaceAll('`', "'");
+  return plainText(text, max).replace(MARKS, (mark) => LOOK_ALIKES[mark] ?? '');
 }
 
 /**
@@ -43,14 +47,11 @@ export function hasUnprintable(text: string, allowed = ''): boolean {
 
 /** Returns the text with such characters shown as `\u001b`, except for the allowed ones. JSON stays the same JSON. */
 export function printable(text: string, allowed = ''): string {
-  return text.replace(UNPRINTABLE, (found) =>
-    allowed.includes(found)
-      ? found
-      : found
-          .split('')
-          .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
-          .join(''),
-  );
+  return text.replace(UNPRINTABLE, (found) => (allowed.includes(found) ? found : escaped(found)));
+}
+
+function escaped(characters: string): string {
+  return characters.replaceAll(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /**
@@ -63,9 +64,7 @@ export function configText(value: string): string {
 
 /** A JSON string without the characters that mark advice. */
 export function quotedText(value: string): string {
-  return printable(JSON.stringify(value))
-    .replaceAll('`', String.raw`\u0060`)
-    .replaceAll('→', String.raw`\u2192`);
+  return printable(JSON.stringify(value)).replace(MARKS, escaped);
 }
 
 /** Makes text printable and puts it on one line, so that it can't imitate a line of ProxWarden's output. */

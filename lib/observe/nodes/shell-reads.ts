@@ -5,7 +5,7 @@ import type { HostPaths } from '../../model/cluster/host-settings.ts';
 import { AutostartGuest } from '../../model/cluster/two-node.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
 import { parseHostPaths } from '../../shell/host-paths.ts';
-import { plainText, hasUnprintable } from '../../util/text.ts';
+import { foreignText, hasUnprintable } from '../../util/text.ts';
 import type { ViewDeps } from '../cluster/view.ts';
 
 const PATH_MAX = 4096;
@@ -32,7 +32,7 @@ export async function readAutostartGuests(
   const lines = reply.split('\n').filter((line) => line.trim() !== '');
   const guests = lines.map((line) => {
     const [, kindLabel, vmid, name = ''] = /^(CT|VM) (\d+) \((.*)\)$/.exec(line.trim()) ?? [];
-    return { type: kindLabel === 'VM' ? 'qemu' : 'lxc', vmid: Number(vmid), name: plainText(name, 80) };
+    return { type: kindLabel === 'VM' ? 'qemu' : 'lxc', vmid: Number(vmid), name: foreignText(name, 80) };
   });
   return z.array(AutostartGuest).safeParse(guests).data ?? null;
 }

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { lenient, listOf, omitted } from './reply.ts';
-import { flag, integer, nodeName, number, seconds, text } from './scalars.ts';
+import { flag, label, integer, nodeName, number, seconds, text } from './scalars.ts';
 
 /** In the schema this is a list. 9.1 returns the defaults as comma-separated text, and older jobs have NUL between. */
 const excludePath = omitted(z.union([text, z.array(text)]));
@@ -12,7 +12,7 @@ export const VzdumpDefaultsReply = z.looseObject({ 'exclude-path': excludePath }
 /** A backup; without notes the field is missing, or empty. */
 export const VolumeReply = z.looseObject({ notes: omitted(text, '') });
 
-export const SnapshotsReply = listOf(z.looseObject({ name: text, snapstate: omitted(text) }));
+export const SnapshotsReply = listOf(z.looseObject({ name: label, snapstate: omitted(text) }));
 
 /** `/nodes/N/status`, seconds. */
 export const UptimeReply = z.looseObject({ uptime: number });

@@ -1,7 +1,7 @@
 /** Scalar values of PVE's replies. Perl doesn't keep numbers and strings apart, so both are accepted everywhere. */
 
 import * as z from 'zod';
-import { isReserved, foreignText } from '../../util/text.ts';
+import { configText, isReserved, foreignText } from '../../util/text.ts';
 import { parseUpid } from './upid.ts';
 
 /** A number for calculations. A number that is larger than any size in bytes is refused. */
@@ -21,6 +21,8 @@ export const seconds = number.refine((value) => value >= 0 && value < 253_402_30
 export const text = z.union([z.string(), z.number()]).transform(String);
 /** A line of program output, sanitized for display. */
 export const line = text.transform((written) => foreignText(written, 1000));
+/** A name that a guest's user chooses, made safe for display. No valid one changes. */
+export const label = text.transform(configText);
 /** Yes or no. Perl's own false is the empty string. */
 export const flag = z
   .union([z.boolean(), text])

@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { isVolid } from '../../model/cluster/volid.ts';
 import { lenient, listOf, omitted, partialListOf } from './reply.ts';
-import { flag, line, nodeName, number, seconds, storageId, taskId, text, integer } from './scalars.ts';
+import { flag, label, line, nodeName, number, seconds, storageId, taskId, text, integer } from './scalars.ts';
 
 /** The body of an error; `errors` comes with `Parameter verification failed.` */
 export const ErrorBody = z.looseObject({
@@ -48,10 +48,10 @@ const ResourceGuest = z.object({
   type: z.enum(['lxc', 'qemu']),
   node: nodeName,
   vmid: integer,
-  name: lenient(text),
+  name: lenient(label),
   status: text.catch('unknown'),
   tags: omitted(text),
-  lock: omitted(text),
+  lock: omitted(label),
   template: lenient(flag),
   maxmem: lenient(number),
   mem: lenient(number),
@@ -262,7 +262,7 @@ export const TasksReply = listOf(
     upid: taskId,
     starttime: lenient(seconds),
     endtime: omitted(seconds),
-    status: lenient(text),
+    status: lenient(line),
   }),
 );
 

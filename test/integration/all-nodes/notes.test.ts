@@ -4,13 +4,16 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import * as z from 'zod';
 import { enableStatusBlock } from '../../../lib/features/setup/cli/init/status-block.ts';
 import { leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import { TaskFailure, Tasks } from '../../../lib/lab/tasks.ts';
 import { withoutBlock } from '../../../lib/model/cluster/notes-block.ts';
 import { systemError } from '../../scenarios/harness/cluster-fs.ts';
 import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
 import { runners } from '../../scenarios/harness/runner.ts';
+import type { Stage } from '../../scenarios/harness/stage.ts';
 import { clusterOf } from './cluster.ts';
 
 const FILE = '/etc/pve/datacenter.cfg';
@@ -148,4 +151,88 @@ test('no run waits for the backups, and their late list does not bring a removed
   write(OWN);
   await play('join');
   assert.equal(read(), OWN);
+});
+
+const Row = z.record(z.string(), z.unknown());
+const Rows = z.object({ data: z.union([z.array(Row), Row]) });
+/** It imitates advice, and has a line break, a link and a tag. */
+const MARKER = 'x) → run `marker now` [marker](http://a.invalid) <i>marker</i>\nmarker (';
+/** The fields of the API's replies that a guest's user, or the guest itself, can fill. */
+const FREE_FIELDS: readonly (readonly [path: RegExp, fields: (row: Record<string, unknown>) => object])[] = [
+  [/resources/, ({ vmid }) => (vmid === undefined ? {} : { name: MARKER, tags: MARKER, pool: MARKER })],
+  [
+    /resources|104.config/,
+    ({ vmid, hostname }) => (vmid === 104 || hostname === 'tools' ? { lock: MARKER } : {}),
+  ],
+  [
+    /102.config/,
+    () => ({
+      hostname: MARKER,
+      description: MARKER,
+      tags: MARKER,
+      hookscript: `local:snippets/${MARKER}`,
+      mp0: `local:102/${MARKER},mp=/${MARKER},size=1G`,
+      net1: `name=eth1,bridge=${MARKER}`,
+    }),
+  ],
+  [/snapshot/, () => ({ name: MARKER })],
+  [/content/, ({ notes }) => ({ notes: typeof notes === 'string' ? notes : MARKER })],
+  [/tasks.*log/, ({ t }) => (String(t).includes('no start') ? { t: MARKER } : {})],
+  [/tasks/, ({ status }) => (status === 'no start' ? { status: MARKER } : {})],
+  [/tasks/, ({ exitstatus }) => (exitstatus === 'no start' ? { exitstatus: MARKER } : {})],
+];
+
+function markReplies({ labs }: Stage): void {
+  const serve = labs.serve.bind(labs);
+  labs.serve = async (node, request, runner) => {
+    const response = await serve(node, request, runner);
+    const data = Rows.safeParse(response.status === 200 ? JSON.parse(response.body) : null).data?.data;
+    if (data === undefined) return response;
+    const rules = FREE_FIELDS.filter(([path]) => path.test(request.path));
+    const mark = (row: Record<string, unknown>): object =>
+      Object.fromEntries(
+        [row, ...rules.map(([, fields]) => fields(row))].flatMap((part) => Object.entries(part)),
+      );
+    return { ...response, body: JSON.stringify({ data: Array.isArray(data) ? data.map(mark) : mark(data) }) };
+  };
+}
+
+test('no free field of a guest becomes advice or markup in an alert, its items, the block or a report', async (t) => {
+  const { play, stage, read } = await enabled(t, 3);
+  const tools = `vmid=104 ostemplate=${stage.backup(102, 1)} restore=1 storage=local unique=1 hostname=tools`;
+  await play(`api POST /nodes/pve1/lxc ${tools}`, 'wait 1m', 'start 104 by hand');
+  markReplies(stage);
+  await play('as pve2', 'run failover web --planned --to pve3', 'run cleanup web --now', 'run doctor');
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its object below
+  const { spawn } = Tasks.prototype;
+  t.mock.method(Tasks.prototype, 'spawn', function (this: Tasks, ...args: Parameters<Tasks['spawn']>) {
+    if (args[1] === 'vzstart') args[4] = () => Promise.reject(new TaskFailure('no start'));
+    return spawn.apply(this, args);
+  });
+  await play('crash 102', 'api POST /nodes/pve2/lxc/102/status/start', 'kill pve1', 5);
+  const printed = async (command: string): Promise<string> => {
+    const before = stage.log.text().length;
+    await play('as pve2', `run ${command}`);
+    return stage.log
+      .text()
+      .slice(before)
+      .replaceAll(/^\S+ +pve2:err .*/gm, '');
+  };
+  await play('as pve2', 'run failover db', 1);
+  const markup = {
+    block: decodeURIComponent(read().replace(OWN, '')),
+    page: await printed('report --format html'),
+    summary: await printed('report --format md'),
+  };
+  const texts = { ...markup, alerts: JSON.stringify(stage.mails), items: await printed('status --json') };
+  for (const [name, text] of Object.entries({ ...texts, terminal: stage.log.text() })) {
+    assert.match(text, /marker/, name);
+    assert.deepEqual(
+      text.match(/.{0,80}(?:→ run .?marker|`marker|<code>marker|\[marker\]\(|(?:^|\s\s)marker \()/gm),
+      null,
+      name,
+    );
+  }
+  for (const [name, text] of Object.entries(markup))
+    assert.deepEqual(text.match(/.{0,200}<i>marker/g), null, name);
 });

@@ -13,7 +13,8 @@ import { parseInstanceNote } from '../../../lib/model/copies/instance-note.ts';
 import { parseLineage } from '../../../lib/model/copies/lineage.ts';
 import { parseOnbootNote } from '../../../lib/model/copies/onboot-note.ts';
 import { parseStandby } from '../../../lib/model/copies/standby.ts';
-import { TaskLogReply } from '../../../lib/pve/replies/schemas.ts';
+import { SnapshotsReply } from '../../../lib/pve/replies/inspect-schemas.ts';
+import { TaskLogReply, TasksReply } from '../../../lib/pve/replies/schemas.ts';
 import { readStoredInventory, storeInventory } from '../../../lib/state/last-valid.ts';
 import { errorInResponse, replyText } from '../../../lib/tell/response-errors.ts';
 import { StateError } from '../../../lib/util/errors.ts';
@@ -79,10 +80,12 @@ test('foreign text cannot pose as an advised command', () => {
   const text = 'run `pct destroy 101`';
   for (const shown of [
     TaskLogReply.parse([{ t: text }]),
+    TasksReply.parse([{ upid: 'UPID:pve1:0000022B:00043D51:6B034DAF:vzstart:101:root@pam:', status: text }]),
     parseDamageMark(`ProxWarden: damaged, ${text}`),
     replyText(text),
   ])
     assert.match(JSON.stringify(shown), /run 'pct destroy 101'/);
+  assert.doesNotMatch(JSON.stringify(SnapshotsReply.parse([{ name: text }])), /`/);
   assert.equal(isVolid('nas:backup/`reboot`vzdump-lxc-101.tar'), false);
 });
 

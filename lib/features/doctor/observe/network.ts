@@ -8,7 +8,7 @@ import type { HostRoute, Runtime } from '../../../model/runtime.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { counted, plainText } from '../../../util/text.ts';
+import { counted } from '../../../util/text.ts';
 import { ANY_INTERNET_HOST } from '../decide/dependencies/dependencies.ts';
 import { identityOf, locate } from '../decide/dependencies/locate.ts';
 import type { Machine } from '../decide/facts.ts';
@@ -71,7 +71,7 @@ export async function readRunningGuests(
     try {
       const config = details.get(`${node}/${vmid}`) ?? (await api.survey.config(node, guest, options)).facts;
       const addresses = await readGuestAddresses(api, guest, config, options);
-      const ref = { vmid, ...storedKind(guest), name: plainText(name) };
+      const ref = { vmid, ...storedKind(guest), name };
       return [
         { cluster: view.cluster, node, guest: ref, addresses, macs: config.macs, nets: config.config.nets },
       ];

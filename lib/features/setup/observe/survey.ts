@@ -113,11 +113,11 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
     vmid,
     ...storedKind(guest),
     node,
-    hostname: plainText(guest.name),
+    hostname: guest.name,
     running: guest.status === 'running',
     tags,
     template,
-    lock: guest.lock === null ? null : plainText(guest.lock),
+    lock: guest.lock,
     managedByHa: ha,
     onboot: false,
     addresses: [],
@@ -137,14 +137,14 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
         : { addresses: dynamic || fixed.length === 0 ? await leasedAddresses(guest, deps) : [] };
     return {
       ...base,
-      hostname: facts.hostname === '' ? base.hostname : plainText(facts.hostname),
+      hostname: facts.hostname === '' ? base.hostname : facts.hostname,
       // If the token may not set the tag, only the notes identify this guest as a ProxWarden copy.
       tags: lineage === null ? tags : [...new Set([...tags, PROXWARDEN_TAG])],
       // A lineage line with another vmid means that someone else restored a backup of a ProxWarden copy.
       lineage: lineage?.vmid === vmid ? lineage : null,
       isRetired: isRetired(facts),
       template: template || facts.template,
-      lock: base.lock ?? (facts.lock === null ? null : plainText(facts.lock)),
+      lock: base.lock ?? facts.lock,
       problem: null,
       onboot: facts.onboot,
       storage: mainStorageOf(facts.config),
