@@ -46,12 +46,3 @@ export function inheritSent(need: Need, earlier: Need['sent']): Need {
   if (need.toldAt !== null && parts.length === (own.parts?.length ?? 0)) return need;
   return { ...need, sent: { at: own.at, parts } };
 }
-
-/** The alerts about this part are sent again as soon as they cover it. */
-export function forgetSentPart(needs: Readonly<Record<string, Need>>, part: string): void {
-  for (const need of Object.values(needs)) {
-    const sent = sentOf(need);
-    if (sent?.parts?.includes(part) === true)
-      need.sent = { at: sent.at, parts: sent.parts.filter((other) => other !== part) };
-  }
-}

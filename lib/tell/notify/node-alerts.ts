@@ -74,7 +74,7 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
   });
   const { parts = [], ...content } = describeIsolation(result, own, failing);
   const isBooting = observation.at - own.bootedAt < STARTUP_MS;
-  const isExpected = isBooting || views.some((view) => isOutageExpected({ state }, view));
+  const isExpected = views.some((view) => isOutageExpected({ state }, view));
   return {
     ...content,
     key: 'sight',
@@ -84,13 +84,11 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
       ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
     ].join('. '),
     parts: [...parts, ...failing],
+    delayMs: isExpected ? ALERT_DELAY_MS : QUORUM_ALERT_DELAY_MS,
+    // Its API may not have started yet, and the alert may date from before the boot.
+    ...(isBooting ? { delayMs: Infinity } : {}),
     // After a boot, only a node that last had quorum alone has a button. Its peer is not about to boot too.
-    delayMs:
-      content.action !== undefined && hasRebooted(state, own.bootedAt)
-        ? 0
-        : isExpected
-          ? ALERT_DELAY_MS
-          : QUORUM_ALERT_DELAY_MS,
+    ...(content.action !== undefined && hasRebooted(state, own.bootedAt) ? { delayMs: 0 } : {}),
     ...(isPlanned(result, own, failing) ? { delayMs: Infinity } : {}),
     ...(content.delayMs === undefined ? {} : { delayMs: content.delayMs }),
   };

@@ -29,3 +29,17 @@ for (const size of [2, 3])
       await play('expect buttons none', 'expect phone /→ Find out what responds at http:..10.0.0.101/');
       await play('at 10.0.0.101:80 lab', 2, 'expect buttons Review failover');
     });
+
+test('a review that finds no choice has no button, and a run asks again when there is one', async (t) => {
+  const play = await clusterOf(t, 3, { to: PHONE });
+  await play(
+    'kill pve1',
+    4,
+    'unmount nas',
+    'press /Review/',
+    1,
+    'expect phone /asks again/',
+    'expect buttons none',
+  );
+  await play('mount nas', 2, 'press /Review/', 1, 'press /cord is pulled/', 1, 'expect answers web');
+});

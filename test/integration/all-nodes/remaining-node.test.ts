@@ -1,5 +1,6 @@
 /** The remaining node of two, whose own guests wait for quorum or whose peer has more votes. */
 
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf, PHONE } from './cluster.ts';
 
@@ -12,6 +13,18 @@ test('after a reboot, a node that last had quorum alone offers a button at once'
   const play = await clusterOf(t, 2, { to: PHONE });
   await play(...FAILOVER, 'kill pve2', 'revive pve2', 'wait 100s', 1, ...BY_PHONE, ...ON_PVE2);
   await play('expect phone /pve2 has started CT 102 .db. and CT 1000101/');
+});
+
+test('a node that boots alone sends one alarm, after its API has started', async (t) => {
+  const play = await clusterOf(t, 2, { to: PHONE });
+  await play(...FAILOVER, 'kill pve2', 'revive pve2');
+  const { received } = play.stage.ntfy;
+  await play(1, 'kill pve2', 'wait 15m', 'revive pve2');
+  received.length = 0;
+  await play(3, ...BY_PHONE);
+  assert.match(received[0]?.title ?? '', /cannot start without pve1/);
+  assert.doesNotMatch(received.map(({ message }) => message).join(), /data loss/);
+  assert.ok(received.some(({ title }) => title.startsWith('pve2 has started its guests')));
 });
 
 const MOMENTS = {

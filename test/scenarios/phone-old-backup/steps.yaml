@@ -7,6 +7,7 @@
 - join
 - expect phone /paused/
 - run unpause
+- cron 3
 - press /Review/
 - cron
 - join

@@ -14,7 +14,6 @@ import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { hasRequestedStart } from '../../../model/phase.ts';
 import { nextStep } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
-import { forgetSentPart } from '../../../model/state/need.ts';
 import { openOutbox } from '../../../tell/notify/outbox.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { guestsAffectedBy, situationOf } from '../act/situation.ts';
@@ -97,7 +96,7 @@ async function answerReview(session: Session, signal: AbortSignal): Promise<stri
   }
 }
 
-async function voidOutdatedCodes(session: Session, { observation }: RunResult): Promise<void> {
+function voidOutdatedCodes(session: Session, { observation }: RunResult): void {
   const { codes } = readQuestions(session);
   if (codes.length === 0) return;
   const { inventory, operations, runtime } = session;
@@ -134,8 +133,6 @@ async function voidOutdatedCodes(session: Session, { observation }: RunResult): 
     session.notifier.add([
       announcement(code, { title: 'question closed', text, ...nextStep(next), at: now, asksAgain }),
     ]);
-    // The node's alert brings the button back when it can work.
-    if (next !== null) await session.state.update((s) => forgetSentPart(s.needs, code.place));
   }
   updateQuestions(session, (questions) => {
     questions.codes = questions.codes.filter(({ hash }) => !ended.some(({ code }) => code.hash === hash));

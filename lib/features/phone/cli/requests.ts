@@ -18,7 +18,6 @@ import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision, FailoverRequest } from '../../../model/decision.ts';
 import { hintOf, nextStep } from '../../../model/remedy.ts';
-import { forgetSentPart } from '../../../model/state/need.ts';
 import { livenessOf, thisProcess } from '../../../state/lock/owner.ts';
 import { deliver } from '../../../tell/notify/deliver.ts';
 import type { Notice } from '../../../tell/notify/notices.ts';
@@ -55,7 +54,10 @@ export function isAbandoned({ runtime }: Session, { lease }: PhoneRequest): bool
 export function announce(
   { notifier, reporter, runtime }: Session,
   request: Offer,
-  content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies' | 'joins'> & { readonly asksAgain: boolean },
+  content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies' | 'joins'> & {
+    readonly asksAgain: boolean;
+    readonly result?: string;
+  },
 ): void {
   const notice = announcement(request, { ...content, at: runtime.clock.now() });
   reporter.report({ kind: 'note', level: 'warn', container: null, text: `${notice.title}. ${notice.text}` });
@@ -102,7 +104,7 @@ export async function carryOutRequest(
       target: parseNodeKey(request.place),
       since: request.acceptedAt,
     };
-    // A guest in the error state has its own alert, and no button helps it.
+    // A guest in the error state has its own alert, and no button helps it. Runs ask again when one does.
     const hasResponded = request.outage !== outageOf(state, request.place);
     const asksAgain =
       !hasResponded &&
@@ -116,9 +118,6 @@ export async function carryOutRequest(
       asksAgain,
     });
     end();
-    // The node's alert brings the button back when it can work.
-    if (error instanceof AddressInUseError)
-      await session.state.update((s) => forgetSentPart(s.needs, request.place));
     throw error;
   }
   end();
@@ -193,6 +192,7 @@ async function failOverAlone(session: Session, request: PhoneRequest): Promise<v
   if (starts.length > 0)
     announce(session, request, {
       title: 'request completed',
+      result: `${nodes.node} has started its guests`,
       text: `${starts.join('. ')}.`,
       asksAgain: false,
     });
@@ -207,7 +207,8 @@ async function sendQuestion(session: Session, request: PhoneRequest): Promise<vo
   if (target === undefined) throw new BlockedError(`the buttons of ${request.target} were disabled`);
   const { situation } = await decideFresh(session, request, (seen) => reviewNode(seen, at).decisions);
   const review = reviewNode(situation, at);
-  const choices = review.choices.length === 0 ? [{ kind: 'review' } as const] : review.choices;
+  // Without a choice there is no button. A run asks again as soon as one can work.
+  const { choices } = review;
   const buttons = createButtons(
     session,
     target,

@@ -51,7 +51,22 @@ export function questionOf(
   estimator: DurationEstimator,
 ): Message {
   const { decisions, choices } = review;
-  const { now } = situation;
+  const { now, state } = situation;
+  const isVacated = Object.values(state.containers).every(
+    ({ current }) => current === null || nodeKey(current) !== nodeKey(at),
+  );
+  const common = {
+    topic: 'needs-person',
+    containers: decisions.map(({ container }) => container),
+    at: now,
+  } as const;
+  if (choices.length === 0 && isVacated)
+    return {
+      ...common,
+      title: `No guest is left on ${at.node}`,
+      text: 'No failover is needed. ProxWarden alerts you if a guest requires action.',
+      urgency: 'info',
+    };
   const moves = decisions.flatMap(({ action }) => action ?? []);
   const times = forecast({ ...situation, estimator, running: [] }, moves);
   const placeOf = ({ container }: Decision): number =>
@@ -76,8 +91,10 @@ export function questionOf(
     ...(more > 0 ? [`And ${counted(more, 'other guest')}.`] : []),
     ...(moves.length === 0 ? [] : [totalText(times)]),
     ...(choices.length === 0
-      ? []
-      : [`The old disks are kept. Valid until ${formatMoment(now + DECISION_VALID_MS, now)}.`]),
+      ? ['ProxWarden asks again when a failover is possible.']
+      : [
+          `${moves.length === 0 ? '' : 'The old disks are kept. '}Valid until ${formatMoment(now + DECISION_VALID_MS, now)}.`,
+        ]),
     `Details: ${evidenceText(situation, at, decisions)}`,
   ];
   return {
@@ -86,10 +103,8 @@ export function questionOf(
         ? `No failover from ${at.node} is possible`
         : `${starts.length === 0 ? 'Fail over from' : 'Continue without'} ${at.node}?`,
     text: redact(lines.join('\n')),
-    topic: 'needs-person',
     urgency: 'urgent',
-    containers: decisions.map(({ container }) => container),
-    at: now,
+    ...common,
   };
 }
 
@@ -139,10 +154,13 @@ function adviceOf(choices: readonly Choice[], node: string): string[] {
   const bases = choices.flatMap((choice) => (choice.kind === 'failover' ? [choice.basis] : []));
   if (choices.length === 0 || bases.includes('proven')) return [];
   const restart = choices.some(({ kind }) => kind === 'power-cycle') ? 'A power cycle' : 'Restarting it';
+  const moves = choices.some((choice) => choice.kind === 'failover' && choice.moves.length > 0);
   return [
-    `IT MAY STILL BE RUNNING. ${restart} may avoid the data loss below.`,
+    `IT MAY STILL BE RUNNING. ${restart} ${moves ? 'may avoid the data loss below' : 'may be enough'}.`,
     ...(bases.includes('unplugged')
-      ? [`After unplugging ${node}, leave it unplugged until the failover ends.`]
+      ? [
+          `After unplugging ${node}, leave it unplugged until ${moves ? 'the failover ends' : 'the guests have started'}.`,
+        ]
       : []),
     ...([...new Set(bases)].join() === 'unplugged'
       ? ['If you cannot reach it, wait, or ask somebody to unplug it.']
@@ -168,16 +186,18 @@ export function announcement(
   { place, offeredAt }: Pick<Offer, 'place' | 'offeredAt'>,
   content: Pick<Notice, 'title' | 'text' | 'next' | 'remedies' | 'joins' | 'at'> & {
     readonly asksAgain: boolean;
+    /** Good news, which replaces the title. */
+    readonly result?: string;
   },
 ): Notice {
-  const { asksAgain, title, ...rest } = content;
+  const { asksAgain, title, result, ...rest } = content;
   return {
     ...(asksAgain ? { next: 'to decide, press "Review failover" in ntfy' } : {}),
     ...rest,
     key: `phone ${place} ${offeredAt} ${title}`,
-    ...worded(null, { kind: 'request', name: `${parseNodeKey(place).node}: ${title}` }),
+    ...worded(null, { kind: 'request', name: result ?? `${parseNodeKey(place).node}: ${title}` }),
     topic: 'needs-person',
-    urgency: 'warning',
+    urgency: result === undefined ? 'warning' : 'info',
     container: null,
     toAll: true,
     ...(asksAgain ? { action: { kind: 'failover', place } } : {}),
