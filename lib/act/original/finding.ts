@@ -11,7 +11,7 @@ export interface ReconcileFinding {
   readonly loud?: boolean;
   /** Fixes the problem and returns whether that succeeded; null: an operator must fix it. */
   readonly act: ((context: ActContext) => Promise<boolean>) | null;
-  /** The problem resolves when a node recovers, so it is reported but requires no action. */
+  /** The problem resolves when a node recovers or a backup ends, so it is reported but requires no action. */
   readonly later?: true;
   /** The problem neither stops the guest nor risks its data, so its alert is only a warning. */
   readonly isHarmless?: boolean;

@@ -95,6 +95,7 @@ export function returnedCopyFinding(
       container: guest.name,
       text: `${what} and is being backed up; ProxWarden will keep it stopped once the backup has finished`,
       act: null,
+      ...(detail.status === 'stopped' && !isHaStartRequested(guard?.entry) ? { later: true } : {}),
     };
   // The API can neither stop nor change a locked guest, nor remove the lock.
   if (detail.lock !== null && !unlock)

@@ -9,6 +9,7 @@ import { reactionMs } from '../../../lib/features/doctor/decide/guests/split-bra
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
+import { playHome } from './one-guest.ts';
 
 const INTERVAL_MS = 60_000;
 const MOST_MS = reactionMs({ intervalMs: INTERVAL_MS });
@@ -149,3 +150,18 @@ containers:
     checks: [http: 'http://10.0.0.101/']
 `;
 }
+
+test('a backup of the stopped old copy requires no action', () =>
+  playHome({ world: { throughputMiB: 0.5 } }, [
+    'cron',
+    'kill pve1',
+    'cron 3',
+    'run failover --node pve1 --confirm-off pve1',
+    'cron 3',
+    'revive pve1',
+    'wait 40s',
+    'api POST /nodes/pve1/vzdump vmid=101 storage=nas',
+    'cron',
+    'expect said /is being backed up/',
+    'expect 0 mails of /is being backed up/',
+  ]));
