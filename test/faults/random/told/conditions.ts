@@ -48,7 +48,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   'boot-order': { holds: any('quorum-lost'), isUrgent: true },
   'node-reset': { holds: own(ABSENT), persists: own('off cut link') },
   'low-space': exactly(any('full')),
-  'backup-not-copied': { holds: any('copying') },
+  'backup-not-copied': { holds: any('copying uncopied') },
   'stopped-manually': exactly(own('stopped')),
   inventory: { holds: any('inventory cluster-name'), persists: any('inventory'), isUrgent: true },
   paused: { holds: any('paused state'), persists: any('paused') },
@@ -62,7 +62,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
 /** The findings of the daily check, by the first word of their subject. */
 const FINDINGS: Readonly<Record<string, Meaning>> = {
   // The backups from an outage do not count as usable, nor do those from before an adoption.
-  backup: { holds: any('nas broken old-backup backup-storage schedule'), persists: any('nas') },
+  backup: { holds: any('nas broken old-backup uncopied backup-storage schedule'), persists: any('nas') },
   'backup-job-disabled': exactly(any('job')),
   target: { holds: any(`full nas targets ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),

@@ -10,7 +10,7 @@ const MAX_AGE_MS = 26 * HOUR_MS;
 
 /** `known`: the troubles that the lab does not show. */
 export function truthOf(
-  { stage: { lab, clock }, silence, names, nodes: all }: Home,
+  { stage: { lab, clock }, silence, names, nodes: all, setup }: Home,
   known: readonly string[],
 ): Truth {
   const troubles = [...known];
@@ -40,7 +40,18 @@ export function truthOf(
       'old-backup': copy !== undefined && backups.every(({ at }) => clock.now() - at > MAX_AGE_MS),
     });
   }
+  if (setup.hasNoNas === true) troubles.push(...uncopied(lab).map((name) => `uncopied ${name}?`));
   return { at: clock.now(), troubles, copies };
+}
+
+/** The running guests whose newest backup, if any, is only on their own node. */
+function uncopied(lab: Home['stage']['lab']): string[] {
+  return lab.status().containers.flatMap(({ vmid, node, hostname, state }) => {
+    const backups = lab.storages.archives.filter((one) => one.vmid === vmid && !one.unfinished);
+    const newestAt = Math.max(...backups.map(({ at }) => at));
+    const isCopied = backups.some((one) => one.at === newestAt && one.node !== node);
+    return state === 'running' && !isCopied ? hostname : [];
+  });
 }
 
 /** A reinstalled node has lost its sentinel with its configs. */
