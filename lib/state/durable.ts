@@ -10,7 +10,7 @@ import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
 import { CLUSTER_FS, isOnClusterFs, settleReplacements, NO_QUORUM_HINT } from '../util/cluster-files.ts';
 import { syncDirectory } from '../util/directory.ts';
-import { CorruptFileError, errnoOf, ReadOnlyStateError, StateError, trySyscall } from '../util/errors.ts';
+import { errnoOf, ReadOnlyStateError, StateError, trySyscall } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { plainText } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
@@ -171,6 +171,8 @@ export interface JsonFile<T> {
   readonly what: string;
   /** The advice for the operator when the file is corrupt. */
   readonly advice: string;
+  /** It is not safe to move the corrupt file away without the checks that `advice` names. */
+  readonly needsReview?: true;
   /** Spaces of indentation, unless the file is long; 0 for files that nobody reads. Default 2. */
   readonly indent?: number;
   /** Compress the file. For files that grow with the fleet and are stored where size is limited. */
@@ -288,10 +290,9 @@ export class DurableJson<T> implements SyncAdapter<T> {
   }
 
   #corrupt(where: string, cause: unknown): StateError {
-    return new CorruptFileError(
+    return new StateError(
       `${this.#file.what} ${this.path} is corrupt (${where}) and was left unchanged; ${this.#file.advice}`,
-      this.path,
-      cause,
+      { cause, dispensable: this.#file.needsReview === true ? undefined : this.path },
     );
   }
 }

@@ -81,6 +81,7 @@ function journalFile(path: string): JournalFile {
     version: 2,
     oldest: 1,
     what: 'operation journal',
+    needsReview: true,
     advice:
       'ProxWarden takes no action on its guest until you restore the file from a backup, or verify in the cluster that the operation has no running task and move the file away',
   });

@@ -58,14 +58,12 @@ export class FailedError extends ProxwardenError {
  * A state file of this host can't be read, trusted or written. This implies nothing about any guest: the current work
  * stops without further requests, and the next run resumes it. Exit 1.
  */
-export class StateError extends FailedError {}
-
-/** The runs continue once this file has been moved away. */
-export class CorruptFileError extends StateError {
-  readonly path: string;
-  constructor(message: string, path: string, cause: unknown) {
-    super(message, { cause });
-    this.path = path;
+export class StateError extends FailedError {
+  /** The path of a corrupt file that an operator may simply move away. */
+  readonly dispensable: string | undefined;
+  constructor(message: string, extra: ErrorDetails & { dispensable?: string | undefined } = {}) {
+    super(message, extra);
+    this.dispensable = extra.dispensable;
   }
 }
 

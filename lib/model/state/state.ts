@@ -223,7 +223,7 @@ export const StoredState = z.object({
           key: z.string(),
           title: z.string().default('ProxWarden requires action'),
           text: z.string(),
-          /** The part of `text` that tells the operator what to do. */
+          /** The operator's step. `text` contains it too, for earlier releases. */
           next: z.string().optional(),
           guests: z.array(z.string()).optional(),
           /** A node is down, and its return ends the problem. */

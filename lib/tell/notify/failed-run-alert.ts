@@ -2,12 +2,12 @@
 
 import type { ConditionKey } from '../../model/conditions.ts';
 import {
-  CorruptFileError,
   errnoOf,
   InputError,
   LockedError,
   messageOf,
   ProxwardenError,
+  StateError,
 } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { listed, shellWord } from '../../util/text.ts';
@@ -47,7 +47,7 @@ export function failedRunAlert(
     key: failedRunKey(host),
     container: null,
     about:
-      isStateUnread && error instanceof CorruptFileError
+      isStateUnread && dispensableOf(error) !== undefined
         ? { kind: 'state-damaged', name: listed(offline) }
         : { name: offline.length === 0 ? host : `${host}, with ${listed(offline)} offline` },
     text: [
@@ -62,9 +62,13 @@ export function failedRunAlert(
   };
 }
 
+function dispensableOf(error: unknown): string | undefined {
+  return error instanceof StateError ? error.dispensable : undefined;
+}
+
 function stepAfter(error: unknown, host: string): string | undefined {
-  if (error instanceof CorruptFileError)
-    return `run \`mv ${shellWord(error.path)} ${shellWord(`${error.path}.damaged`)}\` on ${host}`;
+  const path = dispensableOf(error);
+  if (path !== undefined) return `run \`mv ${shellWord(path)} ${shellWord(`${path}.damaged`)}\` on ${host}`;
   if (!(error instanceof ProxwardenError)) return undefined;
   return errnoOf(error.cause) === 'ENOSPC' ? `free up disk space on ${host}` : error.hint;
 }

@@ -24,7 +24,7 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
       container: null,
       title,
       about: { kind: isBlocked ? 'no-failover' : 'ahead', guests, obstacle: key.split(' ')[0] } as const,
-      ...splitOffStep({ text, next }),
+      ...(next?.endsWith(text) === true ? { text: '', next } : splitOffStep({ text, next })),
       // A missing node is one piece of news, however many guests have recovered since.
       parts: awaitsNode === true ? undefined : guests,
       // Risks can wait until the outage is over.

@@ -69,7 +69,7 @@ for (const fault of ['broken', 'stuck'])
       'expect 2 archives of 101 on proxwarden-pve2',
       CLEAN,
     );
-    await play('expect subjects Resolved: .*backup of web');
+    await play('expect subjects Resolved: the problem with web is gone');
   });
 
 test('a failover in mid-copy restores the archive that has arrived, and states its age', async (t) => {

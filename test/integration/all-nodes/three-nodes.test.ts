@@ -37,7 +37,7 @@ test('a stopped service is reported until it polls again, however long that take
   const play = await clusterOf(t, 3);
   await play('cron on pve1 pve2, 6 times', 'join', 'expect subjects ProxWarden has stopped on pve3');
   await play('wait 8d', 'cron on pve1 pve2, 2 times', 'join', 'run status', 'expect said /stopped on pve3/');
-  await play(2, 'expect 1 mails of /on pve3 requires no action/');
+  await play(2, 'expect 1 mails of /working again on pve3/');
 });
 
 test('nodes that poll rarely do not report each other', async (t) => {

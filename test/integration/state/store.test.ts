@@ -126,7 +126,7 @@ describe('update', () => {
     const path = join(store.dir, 'state.json');
     const good = readFileSync(path, 'utf8');
     for (const [text, words] of [
-      ['', /state file .*state\.json is corrupt \(empty file\).*rebuilds the state from the lineage/],
+      ['', /state file .*state\.json is corrupt \(empty file\).*the next run rebuilds it/],
       [good.slice(0, good.length / 2), /is corrupt \(unexpected end of file|is corrupt \(line/],
       [good.replace('"version": 1', '"version": 2'), /newer version of ProxWarden/],
       [good.replace('"lastRunAt": 1', '"lastRunAt": "1"'), /lastRunAt: Invalid input/],

@@ -297,7 +297,7 @@ describe('a missing state', () => {
     rmSync(join(dir, 'state.json'));
     const { paused, containers } = openState(dir, deps).read();
     assert.equal(paused?.by, 'ProxWarden');
-    assert.match(paused?.reason ?? '', /state\.json is missing; restore it from a backup, or check/);
+    assert.match(paused?.reason ?? '', /state\.json is missing, and with it any earlier pause/);
     assert.deepEqual(containers, {});
     assert.ok(!existsSync(join(dir, 'state.json')), 'reading writes nothing');
     await openState(dir, deps).update((s) => void (s.lastRunAt = 5));

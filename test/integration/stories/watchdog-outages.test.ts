@@ -104,7 +104,7 @@ test('the missing spare vote is reported after the failover, and so is its retur
     'expect 0 mails of /fence arm/',
     'revive pve1',
     'cron 2',
-    'expect 1 mails of /fence arm[^]*has a spare vote/',
+    'expect 1 mails of /fence arm[^]*can lose one again/',
     'expect 1 calls of /arm-ha/',
   ]));
 

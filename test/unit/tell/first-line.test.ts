@@ -10,7 +10,7 @@ import { composeMessage } from '../../../lib/tell/notify/compose.ts';
 import { failedRunAlert } from '../../../lib/tell/notify/failed-run-alert.ts';
 import { createNotice, noticeOf, type Alert, type Notice } from '../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
-import { CorruptFileError, InputError, StateError } from '../../../lib/util/errors.ts';
+import { InputError, StateError } from '../../../lib/util/errors.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/util/units.ts';
 import { world } from '../decide/world.ts';
 
@@ -65,7 +65,7 @@ const risk = (key: string, guests: string[]): Alert => ({
 
 for (const [error, step] of [
   [
-    new CorruptFileError('it is corrupt', '/state/a b', null),
+    new StateError('it is corrupt', { dispensable: '/state/a b' }),
     "Run `mv '/state/a b' '/state/a b.damaged'` on pve1",
   ],
   [

@@ -41,6 +41,8 @@ const FENCE_FINDINGS: readonly FindingId[] = [
   'pair-unready',
 ];
 
+const NAMED_IN_STEP: readonly DoctorFinding['kind'][] = ['node', 'endpoint'];
+
 interface Obstacle extends Consequence {
   readonly key: Cause;
   readonly gate: Gate | undefined;
@@ -168,11 +170,13 @@ function findingWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
     const [first] = group;
     if (first === undefined) return [];
     const names = group.map(({ name }) => name);
+    const fix = fixText(first);
     return {
       key: keyOf(first),
       title: `${listed(names)}: ${first.text}`,
-      text: fixText(first),
-      next: fixText(first) || undefined,
+      text: fix,
+      // A fix may speak of "that node", or of "its" address.
+      next: fix === '' ? undefined : NAMED_IN_STEP.includes(first.kind) ? `${listed(names)}: ${fix}` : fix,
       ...(first.kind === 'container' ? { guests: names } : {}),
     };
   });
