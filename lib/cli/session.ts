@@ -18,7 +18,7 @@ import { forkState, isSharedByNodes } from '../state/local-record.ts';
 import { openOperations } from '../state/operations.ts';
 import { targetsWithLog } from '../tell/notify/cluster-log.ts';
 import { createDelayedNotices } from '../tell/notify/delayed-notices.ts';
-import { noticeOf } from '../tell/notify/notices.ts';
+import { noticeOf } from '../tell/notify/event-notices.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { usableOutbox } from '../tell/notify/outbox.ts';
 import { createReporter } from '../tell/progress/reporter.ts';

@@ -7,8 +7,9 @@ import type { Event } from '../../../lib/model/events.ts';
 import { INTERNAL } from '../../../lib/model/internal.ts';
 import { KINDS, titleOf } from '../../../lib/tell/notify/catalogue.ts';
 import { composeMessage, type OpenAlert } from '../../../lib/tell/notify/compose.ts';
+import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
 import { withHost } from '../../../lib/tell/notify/message.ts';
-import { Notice, noticeOf, type Alert } from '../../../lib/tell/notify/notices.ts';
+import { Notice, type Alert } from '../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 
 const NOW = Date.UTC(2026, 10, 22, 12);

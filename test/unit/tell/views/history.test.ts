@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Operation } from '../../../../lib/model/operation.ts';
-import { noticesOfOperation } from '../../../../lib/tell/notify/notices.ts';
+import { noticesOfOperation } from '../../../../lib/tell/notify/operation-notices.ts';
 import { historyDetail, historyOf, historyTable } from '../../../../lib/tell/views/history.ts';
 import { draftOperation, elsewhere } from '../../../integration/state/fixtures.ts';
 import { at } from '../../decide/parts.ts';

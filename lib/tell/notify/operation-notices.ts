@@ -1,0 +1,174 @@
+/** Builds the notices for the start and the end of an operation. Pure. */
+
+import { arrivalOf } from '../../act/operation/end.ts';
+import { failoverCost, outageText } from '../../decide/times/cost.ts';
+import { startedText } from '../../decide/times/estimates.ts';
+import type { Event } from '../../model/events.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import type { Operation } from '../../model/operation.ts';
+import { endingOf, type Ending } from '../../model/step-names.ts';
+import { formatDuration, formatMoment } from '../../util/units.ts';
+import type { KnownAbout } from './catalogue.ts';
+import { createNotice, splitOffStep, UP_DELAY_MS, type Notice, type Urgency } from './notices.ts';
+
+/** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
+export function noticesOfOperation(op: Operation): Notice[] {
+  const base = { operation: op.id, of: op.kind, container: op.container, since: op.data.detectedAt };
+  const begin =
+    op.kind === 'failover' && op.action?.mode === 'automatic'
+      ? [startedNotice({ ...base, text: startedText(op) }, op.createdAt)]
+      : [];
+  const text =
+    op.steps.findLast(({ note, result }) => note !== '' && result !== 'skipped')?.note ?? op.reason;
+  const end =
+    op.status === 'running'
+      ? null
+      : endedNotice(
+          {
+            ...base,
+            ...failoverCost(op),
+            ...arrivalOf(op),
+            backupAt: op.data.backupAt,
+            status: op.status,
+            [INTERNAL]: endingOf(op),
+            text,
+          },
+          op.endedAt ?? op.createdAt,
+        );
+  return end === null ? begin : [...begin, end];
+}
+
+type Ended = Omit<Extract<Event, { kind: 'operation-ended' }>, 'kind'>;
+
+/** The `outage` key for `what`, shared by all attempts; empty if there is no outage. */
+function ofOutage(
+  { container, since }: Pick<Ended, 'container' | 'since'>,
+  what: string,
+): Pick<Notice, 'outage'> {
+  return since == null ? {} : { outage: `${container} ${since} ${what}` };
+}
+
+export function startedNotice(
+  event: Pick<Ended, 'operation' | 'container' | 'since' | 'text'>,
+  at: number,
+): Notice {
+  const about = { kind: 'failover-started' } as const;
+  return {
+    ...createNotice(at, 'failover', 'warning', event.container, about, event.text),
+    key: `${event.operation} started`,
+    claims: [{ condition: 'failover-started', subject: event.container, state: 'event' }],
+    ...ofOutage(event, 'started'),
+    ...(event.since == null ? {} : { follows: 'down' }),
+  };
+}
+
+/** The guest is up, although its failover has not ended. */
+export function answersNotice(event: Extract<Event, { kind: 'answers' }>, at: number): Notice {
+  const { operation, container } = event;
+  return {
+    ...createNotice(at, 'failover', 'info', container, aboutArrival(event), ''),
+    ...resultText(event, at),
+    key: `${operation} answers`,
+    claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
+    joins: 'move',
+  };
+}
+
+function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
+  if (status === 'failed' || status === 'error') return 'urgent';
+  return status === 'cancelled' || (ending?.warnings?.length ?? 0) > 0 ? 'warning' : 'info';
+}
+
+const REPEAT_MOVE = 'repeat your command once the cause is gone';
+
+export function endedNotice(event: Ended, at: number): Notice | null {
+  const { operation, of, container, status, text, next, remedies } = event;
+  if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
+  const upForMs = event[INTERNAL]?.upForMs ?? 0;
+  const topic = of === 'failover' ? 'failover' : 'restart';
+  return {
+    ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
+    ...(status === 'done' ? resultText(event, at) : { text: event.text }),
+    key: `${operation} ended`,
+    claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
+    ...(status === 'done' ? bundlingOfSuccess(event) : {}),
+    // The guest was checked before the backup of its copy, during which its node may have failed.
+    ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
+    ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
+    // The usual reason is that the guest's node has returned, and then the guest is about to be up.
+    ...(status === 'cancelled' && of === 'failover' && event.since != null ? { joins: 'return' } : {}),
+    ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true
+      ? { joins: 'move', next: REPEAT_MOVE }
+      : {}),
+    ...(next === undefined ? {} : { next, remedies }),
+  };
+}
+
+function aboutEnd(event: Ended): KnownAbout {
+  const { of, status, failback, [INTERNAL]: ending } = event;
+  const name = failback === true ? 'failback' : of;
+  if (status === 'cancelled')
+    return {
+      kind: (ending?.statusLabel ?? status) === status ? 'cancelled' : 'no-help',
+      name,
+      recovery: ending?.isAutomatic === true && event.next === undefined ? 'wait' : undefined,
+    };
+  if (status !== 'done') return { kind: 'failed', name };
+  if (of === 'failover') return aboutArrival(event);
+  return { kind: of === 'start' && ending?.wasDown === false ? 'started' : 'up-again' };
+}
+
+type Result = Pick<
+  Ended,
+  'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'uncountedMs' | 'lostMs' | 'backupAt'
+> & {
+  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp' | 'warnings'>;
+};
+
+function aboutArrival({
+  failback,
+  isStopped,
+  node,
+  outageMs,
+  uncountedMs,
+  lostMs,
+  [INTERNAL]: ending,
+}: Result): KnownAbout {
+  const hasMoved = isStopped === true || ending?.isPlanned === true;
+  return {
+    kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : 'up-again',
+    name: ending?.failedNode,
+    to: node,
+    downMs: outageMs == null ? undefined : outageMs + (uncountedMs ?? 0),
+    ...(uncountedMs === undefined ? {} : { isUpTo: true }),
+    lostMs: lostMs ?? undefined,
+  };
+}
+
+function resultText(result: Result, now: number): Pick<Notice, 'text' | 'next'> {
+  const { followUp, warnings = [] } = result[INTERNAL] ?? {};
+  const warning = warnings.length === 0 ? undefined : warnings.join('; ');
+  const { text, ...step } = splitOffStep({ text: result.text, next: warning ?? followUp });
+  return { text: `${text}${costText(result, now)}`, ...step };
+}
+
+function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
+  const { warnings, upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
+  if (event.of === 'failover')
+    return warnings?.length !== 0 || event.next !== undefined
+      ? { joins: upForMs < UP_DELAY_MS ? 'move' : 'backups' }
+      : { joins: 'move', repeats: `${event.operation} answers` };
+  // The start after a boot ends no outage.
+  return event.of === 'start' && !wasDown ? { follows: 'down' } : { joins: 'recovery' };
+}
+
+/** Describes the downtime and data loss of a failover, as a suffix for its message. */
+function costText(
+  { outageMs = null, uncountedMs, lostMs = null, backupAt = null }: Result,
+  now: number,
+): string {
+  if (outageMs === null) return '';
+  const source = backupAt === null ? '' : ` (restored from the ${formatMoment(backupAt, now)} backup)`;
+  const loss = lostMs === null ? '' : ` Data loss: ${formatDuration(lostMs)}${source}.`;
+  return `. Downtime: ${outageText(outageMs, uncountedMs)}.${loss}`;
+}
