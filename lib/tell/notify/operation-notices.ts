@@ -106,7 +106,7 @@ export function endedNotice(event: Ended, at: number): Notice | null {
 
 function aboutEnd(event: Ended): KnownAbout {
   const { of, status, failback, [INTERNAL]: ending } = event;
-  const name = failback === true ? 'failback' : of;
+  const name = failback === true ? 'failback' : ending?.isPlanned === true ? 'move' : of;
   if (status === 'cancelled')
     return {
       kind: (ending?.statusLabel ?? status) === status ? 'cancelled' : 'no-help',

@@ -13,7 +13,7 @@
 - back up 101 on nas
 - back up 102 on nas
 - cron
-- 'expect said /web would not be failed over if its node failed now: on pve2, corosync-qdevice is not running.* → run .systemctl restart corosync-qdevice. on that node/'
+- 'expect said /web would not be failed over if its node failed now: on pve2, corosync-qdevice is not running.* → run .systemctl restart corosync-qdevice. on pve2/'
 - kill pve1
 - cron 4
 - expect exit 5
