@@ -22,9 +22,11 @@ export function recheckTime(
   return settledAt > ahead.at ? settledAt : null;
 }
 
-/** Whether the alert with this key is about a missing node, and one has returned since the daily check. */
-export function isEndedByReturn(key: string, state: Pick<State, 'ahead' | 'returned'>): boolean {
-  return isAboutMissingNode(key) && recheckTime(state, Infinity) !== null;
+/** Whether the alert with this key is about missing nodes, and the last has returned since the daily check. */
+export function isEndedByReturn(key: string, state: Pick<State, 'ahead' | 'returned' | 'silent'>): boolean {
+  return (
+    isAboutMissingNode(key) && recheckTime(state, Infinity) !== null && Object.keys(state.silent).length === 0
+  );
 }
 
 export function isAboutMissingNode(key: string): boolean {

@@ -214,7 +214,10 @@ function flappingAlerts({ containers, needs }: RunResult['state'], now: number):
 
 /** The alert for a guest in the error state, which lasts until `ack`. */
 export function errorStateReason(guest: string, error: GuestState['error']): Pick<Alert, 'text' | 'next'> {
-  return { text: error?.reason ?? '', next: `fix the cause, then run \`proxwarden ack ${guest}\`` };
+  return {
+    text: error?.reason ?? '',
+    next: `find the cause with \`proxwarden history ${guest}\`, fix it, then run \`proxwarden ack ${guest}\``,
+  };
 }
 
 /** Why a decision is blocked, without gate names and proof levels, which only `decide --explain` shows. */

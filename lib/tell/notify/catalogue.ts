@@ -64,15 +64,15 @@ const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
 /** The titles of the common findings of the daily check, by the first word of their key. */
 const RISKS: Readonly<Record<string, (facts: Facts) => string>> = {
   proof: ({ guests }) => `no automatic failover for ${guests}`,
-  backup: ({ guests }) => `no recent backup is available for ${guests}`,
-  unverified: () => 'ProxWarden cannot verify that failovers work',
+  backup: ({ guests }) => `no recent backup available for ${guests}`,
+  unverified: () => 'ProxWarden cannot verify your protection',
   'address-shared': ({ guests }) => `another guest has the address of ${guests}`,
-  'backup-job-disabled': ({ guests }) => `the backup job of ${guests || 'your guests'} is disabled`,
-  'backup-job-elsewhere': ({ guests }) => `new backups of ${guests || 'your guests'} are not usable`,
+  'backup-job-disabled': ({ guests }) => `the backup job of ${guests || 'guests'} is disabled`,
+  'backup-job-elsewhere': ({ guests }) => `new backups of ${guests || 'guests'} are not usable`,
   'backup-job-rare': ({ guests }) => `too few backups of ${guests || 'your guests'}`,
-  'canary-silent': () => 'a device for the network test does not respond',
-  'restore-blocked': ({ guests }) => `${guests} cannot be restored on another node`,
-  restore: ({ guests }) => `${guests} cannot be restored on another node`,
+  'canary-silent': () => 'a network test gets no response',
+  'restore-blocked': ({ guests }) => `${guests} cannot be restored elsewhere`,
+  restore: ({ guests }) => `${guests} cannot be restored elsewhere`,
   'drill-failed': ({ guests }) => `the test restore of ${guests} has failed`,
   'endpoint-missing': () => 'ProxWarden lacks the address of a node',
   'endpoint-moved': () => 'a node has a new address',
@@ -141,8 +141,13 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     ...OF_DAILY_CHECK,
     title: (facts) =>
       namedRisk(facts) ?? `the protection of ${facts.guests || 'your guests'} ${facts.is} at risk`,
-    over: ({ state, guests }) =>
-      `${state === 'resolved' ? 'the' : 'one'} risk to ${guests || 'your guests'} is gone`,
+    over: (facts) => {
+      const risk = facts.state === 'resolved' ? undefined : namedRisk(facts);
+      const which = facts.state === 'resolved' ? 'the' : 'one';
+      return risk === undefined
+        ? `${which} risk to ${facts.guests || 'your guests'} is gone`
+        : `Fixed: ${risk}`;
+    },
   },
   off: { title: ({ name }) => `${name} is powered off`, over: nodeNeedsNoAction },
   distrusted: {
@@ -161,6 +166,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   },
   'no-spare-vote': {
     title: () => 'rebooting a node now would reset the others',
+    effect: () => 'No guest could be failed over then.',
     over: () => 'a reboot no longer resets other nodes',
   },
   'slow-polls': {

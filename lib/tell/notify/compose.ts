@@ -27,6 +27,7 @@ import type { Notice } from './notices.ts';
 const LATE_MS = 90_000;
 /** The title of a further event need not fit a lock screen. */
 const ALSO_MAX = 80;
+const STEP_MAX = 200;
 const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
@@ -107,11 +108,15 @@ export function composeMessage(
   };
 }
 
-/** That the guests are up again matters more than what is left to tidy up, above all if they have lost data. */
+/** The end of an outage or an alarm matters more than what is left to tidy up, above all if data was lost. */
 function recoveryIn(sections: readonly Section[]): Section | undefined {
   const recoveries = sections.filter(({ about }) => RECOVERIES.has(about?.kind));
   const haveMovedOn = recoveries.some(({ about }) => about?.kind === 'failed-back');
-  return recoveries.find(({ about }) => about?.lostMs !== undefined && !haveMovedOn) ?? recoveries[0];
+  return (
+    recoveries.find(({ about }) => about?.lostMs !== undefined && !haveMovedOn) ??
+    recoveries[0] ??
+    sections.find(({ about }) => about?.wasUrgent === true)
+  );
 }
 
 function timeOf({ at, seenAt = at }: Notice): number {
@@ -183,8 +188,11 @@ function sectionKey({ about, title }: Notice): string {
 
 /** Whether the notice is past, or a later one reports how its outage or its operation has ended. */
 function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
-  const { claims, about, topic, container, at } = notice;
+  const { claims, about, topic, container, at, joins } = notice;
   if (claims?.[0]?.state === 'past' || about?.state === 'past') return true;
+  // Its advice is for an outage that continues.
+  const isCancellation = joins === 'return' && (about?.kind === 'cancelled' || about?.kind === 'request');
+  if (isCancellation && all.some((other) => other.about?.kind === 'node-back')) return true;
   const since = all.slice(all.findIndex(({ key }) => key === notice.key) + 1);
   if (about?.kind === 'request') return since.some((other) => RECOVERIES.has(other.about?.kind));
   const later = since.filter((other) => other.container === container);
@@ -206,12 +214,18 @@ function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[
   const fallback = steps.length > 0 || first.urgency === 'info' ? null : defaultStep(about);
   if (fallback !== SEE_STATUS) return [{ ...common, steps: fallback === null ? steps : [fallback] }];
   // `status` would only repeat what this message advises.
-  if (commandsIn(first.text).length > 0)
-    return sectionOf(
-      notices.map((notice) => ({ ...notice, text: '', next: notice.text || undefined })),
-      all,
-    );
+  const advised = notices.map((notice) => ({ ...notice, ...withAdviceFirst(notice.text) }));
+  if (advised.some(({ next }) => next !== undefined)) return sectionOf(advised, all);
   return [{ ...common, steps: all.some(({ next }) => next !== undefined) ? [] : [fallback] }];
+}
+
+/** For a text that has a command, but no separate step. A short one is the step, because that keeps its subject. */
+function withAdviceFirst(text: string): Pick<Notice, 'text' | 'next'> {
+  const clauses = text.length <= STEP_MAX ? [text] : text.split('; ');
+  const start = clauses.findIndex((clause) => commandsIn(clause).length > 0);
+  return start === -1
+    ? { text }
+    : { text: clauses.slice(0, start).join('; '), next: clauses.slice(start).join('; ') };
 }
 
 function mergedAbout(notices: readonly Notice[]): About | undefined {
@@ -263,7 +277,7 @@ function stepLines({ steps, about }: Section, subject?: string): string[] {
 
 function noStepLine([first, ...more]: readonly OpenAlert[]): string {
   if (first === undefined) return 'Nothing to do.';
-  const { title, next = 'follow that alert' } = first;
+  const { title, next = SEE_STATUS } = first;
   return `→ Still open${more.length === 0 ? '' : ` (1 of ${more.length + 1})`}: ${title}; ${next.replace(/\.$/, '')}.`;
 }
 

@@ -129,13 +129,27 @@ function isPlanned(
   );
 }
 
+function stepToRejoin(
+  { state, observation }: Pick<RunResult, 'state' | 'observation'>,
+  node: string,
+): string {
+  const [cluster = '', { nodes = [] } = {}] =
+    Object.entries(state.clusters).find(([, own]) => own.nodes.some(({ name }) => name === node)) ?? [];
+  const silent = nodes.flatMap(({ name }) =>
+    name === node || hasResponded(observation, { cluster, node: name }) ? [] : name,
+  );
+  return silent.length === 0 || observation.clusters[cluster]?.quorate === true
+    ? `check the network cable and the corosync link of ${node}`
+    : `check the power and network cable of ${listed(silent)}, and then the network of ${node}`;
+}
+
 function describeIsolation(
   { state, observation }: RunResult,
   { inventory, isolation, bootedAt, busy }: IsolatedNode,
   failing: readonly string[],
 ): Description {
   const node = state.ownNode?.name ?? 'this node';
-  const text = `ProxWarden only monitors on ${node}, and no guest can start there`;
+  const text = `ProxWarden only monitors on ${node}, and no guest can be started or backed up there`;
   if (isolation === 'no-cluster-fs')
     return {
       about: { kind: 'no-cluster-fs', name: node },
@@ -145,7 +159,7 @@ function describeIsolation(
   const { title, about } = worded(null, { kind: 'no-quorum', name: node } as const);
   const nodes = twoNodesOf(state, node);
   if (nodes === null || observation.clusters[nodes.cluster]?.quorate === true)
-    return { about, text, next: `check the network of ${node}, and power on the nodes that are off` };
+    return { about, text, next: stepToRejoin({ state, observation }, node) };
   const { cluster, other } = nodes;
   const peer = { cluster, node: other };
   const guests = Object.keys(observation.probes).filter((name) => {

@@ -5,9 +5,11 @@ import type { RunResult } from '../../act/check-and-failover.ts';
 import { copyProblemOf } from '../../decide/backups/keepers.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
+import { kindOf } from '../../model/conditions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
+import { sentOf } from '../../model/state/need.ts';
 import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 import { isMoving } from './bundling.ts';
 import { splitOffStep, type Alert } from './notices.ts';
@@ -16,6 +18,10 @@ import { unverifiedAlert } from './unverified.ts';
 export function dailyCheckAlerts({ state }: RunResult, running: readonly Operation[], now: number): Alert[] {
   const found = (state.ahead?.found ?? []).filter(
     ({ key, awaitsNode }) => awaitsNode !== true || !isEndedByReturn(`ahead ${key}`, state),
+  );
+  // That alert is about the same missing node, and has the same step.
+  const lacksSpareVote = Object.entries(state.needs).some(
+    ([key, need]) => kindOf(key) === 'no-spare-vote' && sentOf(need) !== undefined,
   );
   return found.map(({ key, title, text, next, guests, awaitsNode, isUnknown }) => {
     const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
@@ -28,7 +34,8 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
       // A missing node is one piece of news, however many guests have recovered since.
       parts: awaitsNode === true ? undefined : guests,
       // Risks can wait until the outage is over.
-      delayMs: isMoving({ state, running, now }) ? HOUR_MS : 0,
+      delayMs:
+        awaitsNode === true && lacksSpareVote ? Infinity : isMoving({ state, running, now }) ? HOUR_MS : 0,
       reminderMs: 7 * DAY_MS,
     };
     return isUnknown === true ? unverifiedAlert(alert, 'the last check was incomplete') : alert;

@@ -99,9 +99,10 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
       const { guests } = need.about ?? {};
       // The last all-clear for these guests covers this one.
       const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
+      const about = { guests, obstacle: name.split(' ')[0] };
       return {
-        about: { guests },
-        text: `no longer applies: ${riskOf({ kind, guests, obstacle: name.split(' ')[0] }) ?? reason}`,
+        about,
+        text: `no longer applies: ${riskOf({ kind, ...about }) ?? reason}`,
         ...(remains ? { follows: 'needs-person' } : {}),
       };
     },

@@ -67,7 +67,7 @@ export function requiredActions(
     // `doctor` has seen the repair.
     if (kindOf(key) === 'ahead' && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
       return true;
-    return isEndedByReturn(key, { ahead, returned }) || (key === 'sight' && moved.length > 0);
+    return isEndedByReturn(key, { ahead, returned, silent }) || (key === 'sight' && moved.length > 0);
   };
   const others = Object.entries(needs).flatMap(
     ([

@@ -126,7 +126,7 @@ test('good news does not say that there is nothing to do while another alert nee
     [open, open.slice(1)].map((alerts) => linesOf([moved('web')], alerts)[1]),
     [
       '→ Still open (1 of 2): db is down; run `pct start 102` on pve2.',
-      '→ Still open: pve3 is down; follow that alert.',
+      '→ Still open: pve3 is down; run `proxwarden status` for the next step.',
     ],
   );
 });

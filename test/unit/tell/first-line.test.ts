@@ -10,6 +10,7 @@ import { composeMessage } from '../../../lib/tell/notify/compose.ts';
 import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
 import { failedRunAlert } from '../../../lib/tell/notify/failed-run-alert.ts';
 import { createNotice, type Alert, type Notice } from '../../../lib/tell/notify/notices.ts';
+import { dailyCheckAlerts } from '../../../lib/tell/notify/protection-alerts.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 import { InputError, StateError } from '../../../lib/util/errors.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/util/units.ts';
@@ -93,18 +94,15 @@ test('advice that is only part of the text moves to the first line', () => {
 test('the title of each finding fits a lock screen', () => {
   const guests = Array.from({ length: 12 }, (_, n) => `homeassistant${n}`);
   for (const obstacle of [...Object.keys(FINDINGS), 'proof', 'backup', 'restore', 'unverified'])
-    assert.doesNotMatch(titleOf({ kind: 'ahead', obstacle, guests }) ?? '…', /…/);
+    for (const state of [undefined, 'ended', 'resolved'] as const)
+      assert.doesNotMatch(titleOf({ kind: 'ahead', obstacle, guests, state }) ?? '…', /…/);
 });
 
 test('risks with different causes have different titles, and a shared step stands once', () => {
   const lines = linesOf(ofAlerts(risk('backup', ['web']), risk('target', ['web'])));
   assert.deepEqual(
     lines.filter((line) => /^(no recent|Also|\s*→)/.test(line)).map((line) => line.replace(/\d\d:\d\d /, '')),
-    [
-      'no recent backup is available for web (+1)',
-      '→ Repair it.',
-      'Also: web would not survive a node failure',
-    ],
+    ['no recent backup available for web (+1)', '→ Repair it.', 'Also: web would not survive a node failure'],
   );
 });
 
@@ -167,4 +165,45 @@ test('a warning waits briefly for others, if the service is about to send it', (
     [warning, { ...present, state: { ...state, lastRunAt: NOW - DAY_MS } }],
   ] as const)
     assert.ok(!awaitsOthers(notice, progress));
+});
+
+test('of a long error, only the advice moves to the first line', () => {
+  const text = `${'it has failed; '.repeat(20)}run \`proxwarden check web\`; then wait`;
+  assert.equal(linesOf([ended({ status: 'error', text })])[1], '→ Run `proxwarden check web`; then wait.');
+});
+
+test('the end of an alarm leads a message with a new warning', () => {
+  const alarm: Alert = { key: 'boot-hold pve1', container: null, text: '' };
+  const { notices } = reconcileAlerts(
+    reconcileAlerts({}, [alarm], FOLD).ledger,
+    [risk('backup', ['web'])],
+    FOLD,
+  );
+  assert.deepEqual(linesOf(notices).slice(0, 2), [
+    'the boot hold of pve1 has ended (+1)',
+    '→ no recent backup available for web: repair it.',
+  ]);
+});
+
+test('a cancellation gives no advice beside the return of its node', () => {
+  const cancelled = ended({ status: 'cancelled', since: NOW, next: 'run `proxwarden failover web`' });
+  assert.match(linesOf([cancelled]).join(), /proxwarden failover/);
+  assert.doesNotMatch(linesOf([cancelled, isBack]).join(), /proxwarden failover/);
+});
+
+test('the warning about missing nodes lasts until the last returns, and does not repeat that about the watchdogs', () => {
+  const { observation, state } = world();
+  const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
+  const delays = (): unknown[] => dailyCheckAlerts(result, [], NOW).map(({ delayMs }) => delayMs);
+  state.ahead = {
+    at: NOW,
+    found: [{ key: 'quorum', title: 'pve1 and pve2 are down', text: '', awaitsNode: true }],
+  };
+  state.returned = { 'home/pve2': { at: NOW } };
+  state.silent = { 'home/pve1': { since: NOW, at: NOW } };
+  assert.deepEqual(delays(), [0]);
+  state.needs = reconcileAlerts({}, [{ key: 'no-spare-vote home', container: null, text: '' }], FOLD).ledger;
+  assert.deepEqual(delays(), [Infinity]);
+  state.silent = {};
+  assert.deepEqual(delays(), []);
 });
