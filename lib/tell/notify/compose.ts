@@ -108,14 +108,14 @@ export function composeMessage(
   };
 }
 
-/** The end of an outage or an alarm matters more than what is left to tidy up, above all if data was lost. */
+/** The end of an outage, or of an alarm about all guests, matters more than what is left to tidy up, above all if data was lost. */
 function recoveryIn(sections: readonly Section[]): Section | undefined {
   const recoveries = sections.filter(({ about }) => RECOVERIES.has(about?.kind));
   const haveMovedOn = recoveries.some(({ about }) => about?.kind === 'failed-back');
   return (
     recoveries.find(({ about }) => about?.lostMs !== undefined && !haveMovedOn) ??
     recoveries[0] ??
-    sections.find(({ about }) => about?.wasUrgent === true)
+    sections.find(({ about, first }) => about?.wasUrgent === true && first.container === null)
   );
 }
 

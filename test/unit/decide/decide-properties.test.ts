@@ -189,14 +189,15 @@ test('an inconclusive verdict never changes a count', () => {
       const { verdict } = w.decides();
       assert.equal(verdict.kind, 'inconclusive');
       const record = w.state.containers['dns'] ?? emptyGuestState();
-      const { firstFailureAt } = record;
-      // Between two runs that are far apart the guest may have recovered, so the time of the first failure is not compared.
+      const { firstFailureAt, upUntil } = record;
+      // Between two runs that are far apart the guest may have recovered, so the times of its failure are not compared.
       const after = {
         ...updateCounts(record, verdict, w.container(), NOW + later),
         verdict: null,
         firstFailureAt,
+        upUntil,
       };
-      assert.deepEqual(after, record);
+      assert.deepEqual(after, { ...record, upUntil });
     }),
   );
 });
