@@ -5,6 +5,7 @@ import type { ConditionKind } from '../../model/conditions.ts';
 import { getOwn } from '../../util/lists.ts';
 import { counted, listed, plainText } from '../../util/text.ts';
 import { formatDuration, formatMoment, formatSpan } from '../../util/units.ts';
+import { RISKS } from './risks.ts';
 
 /** A lock screen shows this much of a title. */
 export const TITLE_MAX = 50;
@@ -61,31 +62,8 @@ const withGuests = ({ guests }: Facts): string => (guests === '' ? '' : `, with 
 const nodeIsDown = (facts: Facts): string => `${facts.name} ${facts.is} down${withGuests(facts)}`;
 const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
 
-/** The titles of the common findings of the daily check, by the first word of their key. */
-const RISKS: Readonly<Record<string, (facts: Facts) => string>> = {
-  proof: ({ guests }) => `no automatic failover for ${guests}`,
-  backup: ({ guests }) => `no recent backup available for ${guests}`,
-  unverified: () => 'ProxWarden cannot verify your protection',
-  'address-shared': ({ guests }) => `another guest has the address of ${guests}`,
-  'backup-job-disabled': ({ guests }) => `the backup job of ${guests || 'guests'} is disabled`,
-  'backup-job-elsewhere': ({ guests }) => `new backups of ${guests || 'guests'} are not usable`,
-  'backup-job-rare': ({ guests }) => `too few backups of ${guests || 'your guests'}`,
-  'canary-silent': () => 'a network test gets no response',
-  'restore-blocked': ({ guests }) => `${guests} cannot be restored elsewhere`,
-  restore: ({ guests }) => `${guests} cannot be restored elsewhere`,
-  'drill-failed': ({ guests }) => `the test restore of ${guests} has failed`,
-  'endpoint-missing': () => 'ProxWarden lacks the address of a node',
-  'endpoint-moved': () => 'a node has a new address',
-  'node-unlisted': () => 'a new node is not set up in ProxWarden',
-  'privilege-missing': () => 'ProxWarden lacks privileges in Proxmox VE',
-  'storage-missing': () => 'a backup storage is unavailable',
-  'storage-full': () => 'a backup storage is full',
-  'tls-expires': () => 'a certificate of Proxmox VE expires',
-  'token-expires': () => 'the API token of ProxWarden expires',
-};
-
 function namedRisk(facts: Facts): string | undefined {
-  return getOwn(RISKS, facts.obstacle ?? '')?.(facts);
+  return getOwn(RISKS, facts.obstacle ?? '')?.(facts.guests);
 }
 
 /** One for each kind of condition. */

@@ -1,0 +1,24 @@
+/** The titles of the common warnings of the daily check. Each leaves room for `Fixed: `. Pure. */
+
+/** By the first word of a warning's key: a precondition, or a finding of `doctor`. */
+export const RISKS: Readonly<Record<string, (guests: string) => string>> = {
+  proof: (guests) => `no automatic failover for ${guests}`,
+  backup: (guests) => `no recent backup available for ${guests}`,
+  unverified: () => 'ProxWarden cannot verify your protection',
+  'address-shared': (guests) => `another guest has the address of ${guests}`,
+  'backup-job-disabled': (guests) => `the backup job of ${guests || 'guests'} is disabled`,
+  'backup-job-elsewhere': (guests) => `new backups of ${guests || 'guests'} are not usable`,
+  'backup-job-rare': (guests) => `too few backups of ${guests || 'your guests'}`,
+  'canary-silent': () => 'a network test gets no response',
+  'restore-blocked': (guests) => `${guests} cannot be restored elsewhere`,
+  restore: (guests) => `${guests} cannot be restored elsewhere`,
+  'drill-failed': (guests) => `the test restore of ${guests} has failed`,
+  'endpoint-missing': () => 'ProxWarden lacks the address of a node',
+  'endpoint-moved': () => 'a node has a new address',
+  'node-unlisted': () => 'a new node is not set up in ProxWarden',
+  'privilege-missing': () => 'ProxWarden lacks privileges in Proxmox VE',
+  'storage-missing': () => 'a backup storage is unavailable',
+  'storage-full': () => 'a backup storage is full',
+  'tls-expires': () => 'a certificate of Proxmox VE expires',
+  'token-expires': () => 'the API token of ProxWarden expires',
+};
