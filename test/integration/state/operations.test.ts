@@ -110,6 +110,8 @@ describe('create', () => {
       message: /operation journal .*-000001\.json is corrupt/,
     });
     assert.throws(() => store.load(ID), {
+      // No alert may advise simply moving it away.
+      dispensable: undefined,
       name: 'StateError',
       message: /is corrupt \(unexpected end of file\)/,
     });

@@ -85,6 +85,17 @@ test('a damaged shared state is alerted by one node, each time, and obeying ends
   await home.step('run status', 'expect exit 0');
 });
 
+test('if the node that has reported a damaged state fails, the other one alerts', async () => {
+  const repair = damage(shared('state.json.gz'));
+  const sender = /on (pve\d)/.exec((await poll(4))[0]?.text ?? '')?.[1] ?? '';
+  await home.step(`kill ${sender}`);
+  const alerts = await poll(3);
+  await home.step(`revive ${sender}`, 'wait 3m');
+  repair();
+  await poll(3);
+  assert.deepEqual(titles(alerts), [`ProxWarden has stopped, with ${sender} offline`]);
+});
+
 test('a node with a full disk reports the failure of the other, and a reboot does not lose the all-clear', async () => {
   const repair = fillDisks();
   await poll(2);
