@@ -173,7 +173,7 @@ test('refuses a token that is missing, malformed or readable by other users', as
     place,
     ['check'],
     2,
-    /the secret file .*\.lab\/token does not exist\n {2}→ put the token there with mode 600/,
+    /the secret file .*\.lab\/token does not exist\n {2}→ restore the token's file with mode 600/,
   );
   mkdirSync(join(place.dir, '.lab'));
   const token = join(place.dir, '.lab', 'token');

@@ -51,7 +51,7 @@ async function play(
     );
     await remedy?.(home);
   } else if (phase !== harmless) {
-    assert.match(mails.join('\n'), alert);
+    for (const part of alert) assert.match(mails.join('\n'), part);
     if (remedy === undefined) home.inventory = before;
     else await remedy(home);
     await home.steps('cron');

@@ -40,6 +40,7 @@ function kindOf(text: string): string {
     .replaceAll(/backup-of-\d+\([^)]*\)|vzdump-lxc-\S+?\.tar\.zst/g, 'BACKUP')
     .replaceAll(/op#\d+|op-\d{8}T\d{6}-[0-9a-f]{6}/g, 'OP')
     .replaceAll(/< [^`]+/g, '< FILE')
+    .replaceAll(/\(\S+\.yaml:/g, '(FILE:')
     .replaceAll(/plan#\d+|\b[0-9a-f]{12}\b/g, 'PLAN')
     .replaceAll(
       /`proxwarden (maintenance end|backup (?:list|prune)|[a-z-]+) [a-z][\w-]*/g,

@@ -79,13 +79,14 @@ export class QuickPoller {
   recordFullRun(
     at: number,
     run: IterationResult,
-    { inventory, operations, state: store }: RunContext & Pick<Session, 'state'>,
+    { inventory, operations, state: store, notifier }: RunContext & Pick<Session, 'state' | 'notifier'>,
     result: RunResult,
   ): void {
     this.#last = null;
     const { state, observation } = result;
     const isQuiet = result.outcomes.length + result.findings.length + result.problems.length === 0;
-    const plan = isQuiet ? planQuickPolls(inventory, result, operations.running()) : null;
+    const plan =
+      isQuiet && !notifier.hasNews() ? planQuickPolls(inventory, result, operations.running()) : null;
     if (plan === null) return;
     const oldCopies = guestsWithOldCopies({ ...result, inventory })
       .flatMap(({ old }) => old)

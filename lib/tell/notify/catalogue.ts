@@ -63,7 +63,7 @@ const nodeIsDown = (facts: Facts): string => `${facts.name} ${facts.is} down${wi
 const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
 
 function namedRisk(facts: Facts): string | undefined {
-  return getOwn(RISKS, facts.obstacle ?? '')?.(facts.guests);
+  return getOwn(RISKS, facts.obstacle ?? '')?.(facts.guests || 'your guests');
 }
 
 /** One for each kind of condition. */

@@ -9,6 +9,7 @@ import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { openAlerts } from '../views/action-required.ts';
 import { atDelivery } from './at-delivery.ts';
@@ -36,6 +37,8 @@ export interface Notifier {
   recover(notices: readonly Notice[]): void;
   /** Sends the due messages, one per target. Failed messages stay in the outbox. Never rejects. */
   flush(signal?: AbortSignal): Promise<void>;
+  /** Whether a notice of the last minute has yet to be sent, which the next full run may do. */
+  hasNews(): boolean;
   /** The queued notices whose last delivery has failed. */
   undelivered(): readonly Notice[];
   /** Whether one of them is still urgent. Beside other targets, `proxmox` does not count: many homes cannot send mail. */
@@ -198,6 +201,10 @@ export function createNotifier({
           .catch((error: unknown) => void failures.push(messageOf(error)));
       await Promise.all(lanes.map(({ last }) => last));
     },
+    hasNews: () =>
+      tolerate(() => outbox.waiting())?.some(
+        ({ failure, notice }) => failure === null && Math.abs(runtime.clock.now() - notice.at) < MINUTE_MS,
+      ) === true,
     undelivered: () => failedEntries().map(({ notice }) => notice),
     hasStuckAlert() {
       const stuck = failedEntries().filter(({ target }) => main.some(({ name }) => name === target));

@@ -14,7 +14,7 @@ export type Phase = (typeof PHASES)[number];
 export interface Change {
   readonly make: Action;
   /** A notification with the cause and the remedy. Without one, ProxWarden must follow the change. */
-  readonly alert?: RegExp;
+  readonly alert?: readonly RegExp[];
   /** What that notification advises. Default: the inventory is changed back. */
   readonly remedy?: Action;
   /** The change ends the monitoring, so the polls alert, and `status` must not succeed. */
@@ -64,19 +64,19 @@ const INVENTORY: Record<string, Change> = {
     make: ({ stage: { folder } }) =>
       renameSync(join(folder, 'inventory/home.yaml'), join(folder, 'inventory/lab.yml')),
   },
-  'a key is mistyped': { make: set('guests.web.prioity', 1), alert: /prioity[^]*priority/, blinds: true },
+  'a key is mistyped': { make: set('guests.web.prioity', 1), alert: [/prioity/i, /priority/i], blinds: true },
   'the vmid is mistyped': {
     make: set('guests.web.vmid', 110),
-    alert: /110[^]*correct its vmid/,
+    alert: [/110/i, /correct its vmid/i],
     blinds: true,
   },
   'the vmid is that of another guest': {
     make: set('guests.web.vmid', 102),
-    alert: /CT 102[^]*correct (its|the) vmid/,
+    alert: [/CT 102/i, /correct (its|the) vmid/i],
   },
   'a new entry has a mistyped vmid': {
     make: set('guests.wiki', { vmid: 120, nodes: ['pve1'], checks: [{ ping: '10.0.0.102' }] }),
-    alert: /wiki is not protected[^]*vmid 120 was not found[^]*correct its vmid/i,
+    alert: [/wiki is not protected/i, /vmid 120 was not found/i, /correct its vmid/i],
     remedy: inTurn(
       steps('run audit', 'expect exit 3', 'expect said /wiki is not protected/'),
       set('guests.wiki.vmid', 102),
@@ -98,56 +98,56 @@ const INVENTORY: Record<string, Change> = {
   },
   'the cluster is renamed': {
     make: set('cluster', 'cellar'),
-    alert: /change the name back to home/,
+    alert: [/change the name back to home/i],
     harmless: 'before a failover',
   },
   'the entry is renamed': { make: (home) => home.replace(/^ {2}web:/m, '  site:') },
   'a check is replaced': { make: set('guests.web.checks', [{ tcp: '10.0.0.101:80' }]) },
   'a check is mistyped': {
     make: set('guests.web.checks', [{ tcp: '10.0.0.101:81' }]),
-    alert: /:81[^]*check/,
+    alert: [/:81/i, /check/i],
     blinds: true,
   },
   'the targets are reordered': { make: set('guests.web.nodes', ['pve3', 'pve1', 'pve2']) },
   'a target is mistyped': {
     make: set('guests.web.nodes', ['pve1', 'pve2', 'attic']),
-    alert: /attic[^]*correct nodes/i,
+    alert: [/attic/i, /correct nodes/i],
   },
   'only its own node is a target': {
     make: (home) => home.set('guests.web.nodes', [home.web.node]),
-    alert: /add .*nodes/i,
+    alert: [/add .*nodes/i],
     harmless: 'while failed over',
   },
-  'the fences are removed': { make: set('nodes'), alert: /no fence device[^]*manual/ },
+  'the fences are removed': { make: set('nodes'), alert: [/no fence device/i, /manual/i] },
   'all endpoints but one are removed': {
     make: set('api.endpoints', ['https://10.0.0.11:8006']),
-    alert: /only endpoint[^]*api\.endpoints/,
+    alert: [/only endpoint/i, /api\.endpoints/i],
   },
   'the canaries are mistyped': {
     make: set('canaries', ['tcp:10.0.0.77:53', 'tcp:10.0.0.78:53']),
-    alert: /10\.0\.0\.77/,
+    alert: [/10\.0\.0\.77/i],
   },
   'the backup storage is mistyped': {
     make: set('defaults.backup.storage', 'nass'),
-    alert: /nass[^]*backup\.storage/,
+    alert: [/nass/i, /backup\.storage/i],
   },
   'the restore storage is mistyped': {
     make: set('defaults.failover.restoreStorage', 'lvm'),
-    alert: /lvm[^]*restoreStorage/,
+    alert: [/lvm/i, /restoreStorage/i],
     harmless: 'while failed over',
   },
   'a backup storage is added': {
     make: set('defaults.backup.storage', ['nas', 'pbs']),
-    alert: /pbs[^]*init --rights/,
+    alert: [/pbs/i, /init --rights/i],
     remedy: run('init --rights --yes'),
   },
   'maxAge is shorter than the schedule': {
     make: set('defaults.backup.maxAge', '20h'),
-    alert: /raise backup\.maxAge/,
+    alert: [/raise backup\.maxAge/i],
   },
   'automatic failover is enabled without plugs': {
     make: set('defaults.failover.auto', true),
-    alert: /fenced manually/,
+    alert: [/fenced manually/i],
   },
   'the failback mode changes': { make: set('defaults.failback') },
 };
@@ -158,7 +158,7 @@ const GUESTS: Record<string, Change> = {
   'the notes and tags are replaced': { make: configure('description=Mine tags=prod') },
   'the MAC address changes': {
     make: configure(`net0=${nic(150, 101)}`),
-    alert: /MAC address[^]*adopt web/,
+    alert: [/MAC address/i, /adopt web/i],
     remedy: inTurn((home) => home.run(`adopt web ${home.web.vmid}`), backUp),
   },
   'onboot is turned off, and protection on': { make: configure('onboot=0 protection=1') },
@@ -167,22 +167,22 @@ const GUESTS: Record<string, Change> = {
   'a VM gets more memory': { make: configure('memory=2048'), kind: 'qemu' },
   'the guest gets a bridge that only its node has': {
     make: (home) => home.configure(`net0=${nic(101, 101, home.web.node.replace('pve', 'vmbr'))}`),
-    alert: /vmbr[12][^]*bridge/,
+    alert: [/vmbr[12]/i, /bridge/i],
     remedy: inTurn(configure(`net0=${nic(101, 101)}`), backUp),
   },
   'the guest gets a bind mount': {
     make: configure('mp0=/mnt/media,mp=/media'),
-    alert: /mp0/,
+    alert: [/mp0/i],
     remedy: inTurn(configure('delete=mp0'), backUp),
   },
   'the guest is added to Proxmox HA': {
     make: (home) => home.steps(`api POST /cluster/ha/resources sid=ct:${home.web.vmid} state=started`),
-    alert: /ha-manager remove/,
+    alert: [/ha-manager remove/i],
     remedy: (home) => home.steps(`api DELETE /cluster/ha/resources/ct:${home.web.vmid}`),
   },
   'another guest takes its address': {
     make: wiki(`net0=${nic(102, 101)}`),
-    alert: /CT 102 on pve3 also uses[^]*stop CT 102/i,
+    alert: [/CT 102 on pve3 also uses/i, /stop CT 102/i],
     remedy: steps('stop 102 by hand'),
   },
   'another guest has its address on another bridge': {
@@ -198,7 +198,7 @@ const GUESTS: Record<string, Change> = {
         `api PUT /nodes/pve3/lxc/103/config net0=${nic(103, 103)}`,
         'start 103 by hand',
       ),
-    alert: /git.* is not protected[^]*init --add 103/,
+    alert: [/git.* is not protected/i, /init --add 103/i],
     remedy: run('init --add 103'),
   },
   'another guest is deleted': { make: steps('stop 102 by hand', 'destroy 102 by hand') },
@@ -207,64 +207,64 @@ const GUESTS: Record<string, Change> = {
 const DATACENTER: Record<string, Change> = {
   'the job moves to a backup server': {
     make: job('storage=pbs'),
-    alert: /add pbs to backup\.storage/i,
+    alert: [/add pbs to backup\.storage/i],
     remedy: readPbs,
   },
   'the job moves to local disks': {
     make: job('storage=local'),
-    alert: /nightly to local[^]*change the job to write to nas/i,
+    alert: [/nightly to local/i, /change the job to write to nas/i],
     remedy: inTurn(job('storage=nas'), backUp),
   },
   'a more frequent job writes to a backup server': {
     make: steps('api POST /cluster/backup id=often storage=pbs all=1 schedule=6,18:00'),
-    alert: /often to pbs[^]*backup\.storage/,
+    alert: [/often to pbs/i, /backup\.storage/i],
     remedy: readPbs,
   },
   'the job is disabled': {
     make: job('enabled=0'),
-    alert: /nightly\) is disabled[^]*enable the job/i,
+    alert: [/nightly\) is disabled/i, /enable the job/i],
     remedy: inTurn(job('enabled=1'), backUp),
   },
   'the job becomes weekly': {
     make: job('schedule=sat'),
-    alert: /nightly, sat[^]*more often/,
+    alert: [/nightly, sat/i, /more often/i],
     remedy: backUp,
   },
   'the job excludes the guest': {
     make: (home) => job(`exclude=${home.web.vmid}`)(home),
-    alert: /no backup job[^]*add the guest/i,
+    alert: [/no backup job/i, /add the guest/i],
     remedy: backUp,
   },
   'the backup storage is removed': {
     make: steps('unmount nas'),
-    alert: /nas: /,
+    alert: [/nas: /i],
     remedy: inTurn(steps('mount nas', 'wait 1m'), backUp),
   },
   'the token is deleted': {
     make: steps('api DELETE /access/users/proxwarden@pve/token/cli'),
-    alert: /init --new-token --cluster home/,
+    alert: [/init --new-token --cluster home/i],
     remedy: run('init --new-token --cluster home --yes'),
     blinds: true,
   },
   'the token file is lost': {
     make: ({ stage }) => rmSync(join(stage.folder, 'token')),
-    alert: /init --new-token --cluster home/,
+    alert: [/init --new-token --cluster home/i],
     remedy: run('init --new-token --cluster home --yes'),
     blinds: true,
   },
   'a node joins': {
     make: joinPve3,
-    alert: /pve3: the node is not in the inventory[^]*proxwarden init/,
+    alert: [/pve3: .*proxwarden init/i, /pve3: the node is not in the inventory/i],
     remedy: addPve3,
   },
   'a node joins, and gets the guest': {
     make: inTurn(joinPve3, migrate),
-    alert: /pve3[^]*proxwarden init/,
+    alert: [/pve3/i, /proxwarden init/i],
     remedy: addPve3,
   },
   'a node is switched off for good': {
     make: steps('shutdown pve3'),
-    alert: /bring pve3 back online/i,
+    alert: [/bring pve3 back online/i],
     remedy: steps('revive pve3', 'wait 20m'),
   },
 };

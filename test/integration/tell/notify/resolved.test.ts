@@ -111,7 +111,7 @@ test('in a mutual pair, the end of a daily warning is no all-clear', () => {
     unsettled: new Set(),
     hasPeer: true,
   });
-  assert.equal(notices[0]?.title, 'one risk to your guests is gone');
+  assert.equal(notices[0]?.title, 'Fixed: no recent backup available for your guests');
 });
 
 test('the end of a backup warning does not claim that its job is repaired', () => {
