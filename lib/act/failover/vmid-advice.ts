@@ -45,6 +45,6 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
       ...notes,
       `the original's data is archived in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}`,
     ],
-    followUp: `if you miss no data, ${cleanup}. Proxmox VE may then prune the archive, which alone has the changes that the failover lost`,
+    followUp: `if you miss no data, ${cleanup}. The changes that the failover lost may then be gone for good`,
   };
 }

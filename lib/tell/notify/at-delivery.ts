@@ -49,7 +49,7 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
   if (outage?.subject == null)
     return {
       ...earlier,
-      text: `This is over, and could not be reported at the time.${silent.length === 0 ? '' : ` Unreachable then: ${listed(silent)}.`}`,
+      text: `This is over, and its message was delayed.${silent.length === 0 ? '' : ` Unreachable then: ${listed(silent)}.`}`,
       claims: past,
     };
   return {

@@ -213,11 +213,14 @@ function groupText(
   if (unreachable.length > 0 && ones.every(({ standalone }) => standalone))
     return { title, ...withFix('another node is down', `bring ${listed(unreachable)} back online`) };
   const cause = ones[0]?.cause;
-  if (cause !== undefined) return { title, ...withFix(cause.text, cause.fix) };
-  // The cluster can't afford to lose another node, usually because one is already down.
   // A node that a command can repair is online, and lacks only its API.
   const offline = findings.filter(({ id, commands }) => id === 'node-offline' && commands.length === 0);
   const down = listed(offline.map(({ name }) => name));
+  if (cause !== undefined) {
+    const awaited = cause.kind === 'quorum' && down !== '' ? ({ awaitsNode: true } as const) : {};
+    return { title, ...withFix(cause.text, cause.fix), ...awaited };
+  }
+  // The cluster can't afford to lose another node, usually because one is already down.
   // When the last node fails, no node is left to report the failure.
   const noQuorum =
     ones.every(({ stuck }) => stuck?.gate === 'quorum') || (gate === 'inconclusive' && down !== '');

@@ -147,3 +147,14 @@ test('no question follows the confirmation', async () => {
   await home.minutes(5, () => home.down.length === 0);
   assert.deepEqual([home.down, home.inbox.slice(start).flatMap(({ buttons }) => buttons)], [[], []]);
 });
+
+test('the warning about the missing node of two ends with its return, in the same message', async () => {
+  await home.step('wait 24h');
+  assert.match(JSON.stringify(await poll(3)), /would not survive a node failure/);
+  await home.step('revive pve1');
+  const later = titles(await poll(8));
+  assert.deepEqual(
+    later.filter((title) => /back online|risk/.test(title)).map((title) => title.replace(/ \(.*/, '')),
+    ['pve1 is back online'],
+  );
+});

@@ -81,7 +81,7 @@ export async function offerAlertTarget(
   const hasDefault = isFirst && isClusterFsRunning() && mayWriteNewKey('proxmox', inventory, context);
   const fallback = hasDefault || !isFirst ? 'proxmox' : 'none';
   const useDefault = (): boolean => {
-    if (hasDefault) addInNewFile({ proxmox: true }, result, context);
+    if (hasDefault) addInNewFile('proxmox', { proxmox: true }, result, context);
     return hasDefault;
   };
   if (asker === null || flags.yes) return useDefault();
@@ -113,11 +113,11 @@ async function addTarget(
 ): Promise<void> {
   const withButtons = kind === 'ntfy' ? await offerButtons(entry.secret, context.asker, context) : null;
   const target = {
-    ...storeSecret(withButtons ?? entry, kind, result, context),
     // That phone belongs to whoever runs `pause` or `maintenance`. A forgotten one still raises an alert.
     ...(kind === 'ntfy' ? { when: TOPICS.filter((topic) => topic !== 'brake') } : {}),
+    ...storeSecret(withButtons ?? entry, kind, result, context),
   };
-  if (!result.isNew) return addInNewFile(target, result, context);
+  if (!result.isNew) return addInNewFile(kind, target, result, context);
   editInventory([{ file: result.file, path: ['notify', 'to'], append: target, comment: COMMENT }]);
   if (withButtons === null || result.isPlanned === true) return;
   const inventory = loadInventory(context.dir, { env: context.invocation.runtime.env });
@@ -127,10 +127,10 @@ async function addTarget(
 }
 
 /** The owner's files may have a `notify` key already, or get one later. */
-function addInNewFile(target: object, { draft }: Destination, { dir, log }: InitContext): void {
+function addInNewFile(kind: string, target: object, { draft }: Destination, { dir, log }: InitContext): void {
   const file = freeInventoryFile(`${draft.cluster}-alerts`, dir);
   writeInventoryFile(file, dir, `${section([COMMENT], { notify: { to: [target] } })}\n`);
-  log(`wrote the notification target ${Object.keys(target)[0] ?? ''} to ${file}`);
+  log(`wrote the notification target ${kind} to ${file}`);
 }
 
 async function passesTest(entry: DeviceEntry, { invocation, log }: InitContext): Promise<boolean> {
