@@ -79,7 +79,12 @@ export class QuickPoller {
   recordFullRun(
     at: number,
     run: IterationResult,
-    { inventory, operations, state: store, notifier }: RunContext & Pick<Session, 'state' | 'notifier'>,
+    {
+      inventory,
+      operations,
+      state: store,
+      notifier,
+    }: RunContext & Pick<Session, 'state'> & { readonly notifier: Pick<Session['notifier'], 'hasNews'> },
     result: RunResult,
   ): void {
     this.#last = null;

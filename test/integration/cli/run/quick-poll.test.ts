@@ -15,7 +15,7 @@ const SECOND = 1_000;
 const RUN = { code: EXIT.ok };
 
 /** A full run that started at NOW, with these results. */
-function ran(t: TestContext, found: Partial<RunResult> = {}) {
+function ran(t: TestContext, found: Partial<RunResult> = {}, hasNews = false) {
   const { clock, context } = new ActBench(t);
   const service = { answers: true };
   const runtime = {
@@ -30,7 +30,12 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
   const { inventory, observation, state } = w;
   const calm = { observation, state, decisions: w.decisions(), outcomes: [], findings: [], problems: [] };
   const note = (): void =>
-    quickPolls.recordFullRun(NOW, RUN, { ...context, inventory }, { ...calm, ...found });
+    quickPolls.recordFullRun(
+      NOW,
+      RUN,
+      { ...context, inventory, notifier: { hasNews: () => hasNews } },
+      { ...calm, ...found },
+    );
   note();
   const poll = () => quickPolls.pollIfUnchanged(async () => ({ inventory }));
   return { clock, poll, service, note, folder };
@@ -43,6 +48,10 @@ test('the result of the last run stays valid for up to a minute while all checks
   // The next poll would come too late.
   await clock.advance(1);
   assert.equal(await poll(), null);
+});
+
+test('a notification that waits needs a full run', async (t) => {
+  assert.equal(await ran(t, {}, true).poll(), null);
 });
 
 test('the time of the last poll advances only with polls that pass', async (t) => {
