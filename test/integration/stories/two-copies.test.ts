@@ -165,3 +165,18 @@ test('a backup of the stopped old copy requires no action', () =>
     'expect said /is being backed up/',
     'expect 0 mails of /is being backed up/',
   ]));
+
+test('an old copy that runs during its backup raises an alert', () =>
+  playHome({ world: { throughputMiB: 0.5 } }, [
+    'cron',
+    'kill pve1',
+    'cron 3',
+    'run failover --node pve1 --confirm-off pve1',
+    'cron 3',
+    'revive pve1',
+    'wait 40s',
+    'start 101 by hand',
+    'api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot',
+    'cron',
+    'expect 1 mails of /is being backed up/',
+  ]));
