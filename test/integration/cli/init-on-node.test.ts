@@ -35,8 +35,12 @@ test('five prompts protect a cluster, with the buttons on a phone', async (t) =>
 
   const topic = readFileSync(join(dir, '..', 'home-ntfy.secret'), 'utf8').trim();
   assert.match(topic, /^http:\/\/10\.0\.0\.7\/pw-[0-9a-f]{32}$/);
-  assert.ok(text.includes(topic));
-  assert.ok(stage.finish().includes(renderUnicodeCompact(topic, { border: 2 }).split('\n')[5] ?? '-'));
+  const name = new URL(topic).pathname.slice(1);
+  assert.match(text, new RegExp(`Topic: +${name}\\s+Server: http://10\\.0\\.0\\.7\\s`));
+  assert.match(prompts.join(), /lock your phone/);
+  const log = stage.finish();
+  for (const row of renderUnicodeCompact(`ntfy://10.0.0.7/${name}?secure=false`, { border: 2 }).split('\n'))
+    assert.ok(log.includes(row), "the code contains the Android app's link");
 
   const steps = [...text.slice(text.indexOf('next steps')).matchAll(/`proxwarden (init [^`]+)`/g)];
   assert.deepEqual(

@@ -20,9 +20,18 @@ export async function subscribeToNewTopic(
   { invocation: { io, runtime }, log }: InitContext,
 ): Promise<string> {
   const url = siblingUrl(server, `pw-${runtime.randomHex(RANDOM_BYTES)}`);
-  log('\nSubscribe to this topic in the ntfy app. Its name is a password.');
-  if (io.ascii !== true) io.err(renderUnicodeCompact(url, { border: 2 }));
-  log(`  ${url}`);
-  await asker.ask('Press Enter when you have subscribed:');
+  const { origin, host, pathname, protocol } = new URL(url);
+  // An https link would open the browser, whose tab shows the test but no later alert. The iOS app takes no link.
+  const link = `ntfy://${host}${pathname}${protocol === 'http:' ? '?secure=false' : ''}`;
+  log("\nSubscribe in the ntfy app, not in a browser. The topic's name is a password.");
+  if (io.ascii !== true) {
+    log('On Android, scan this code, and open its link with ntfy:');
+    io.err(renderUnicodeCompact(link, { border: 2 }));
+  }
+  log(`${io.ascii === true ? 'Tap' : 'On iOS, tap'} + in the app, and enter:`);
+  log(`  Topic:  ${pathname.slice(1)}`);
+  log(`  Server: ${origin}`);
+  log('The test that follows must appear on the lock screen.');
+  await asker.ask('Subscribe, lock your phone, and press Enter:');
   return url;
 }
