@@ -122,6 +122,7 @@ const GUEST: Lifetimes<GuestDetail> = {
   storages: 'evidence',
   config: 'evidence',
   lastTask: 'evidence',
+  unreadTasks: 'evidence',
   start: 'evidence',
   neverRan: 'evidence',
   starting: 'evidence',

@@ -87,7 +87,7 @@ export async function isBackupOnlyQemu(
 /**
  * Whether a backup in mode `stop` has shut the VM down, and nobody has stopped it since. The backup uses a root task
  * that looks like an operator's, and restarts the guest without a task. If the backup is killed, or can't start the
- * guest, it stays off. False if this can't be read. `own`: the VM's tasks; `last`: the newest that has started or
+ * guest, it stays off. Throws if this can't be read. `own`: the VM's tasks; `last`: the newest that has started or
  * stopped it.
  */
 export async function isStoppedForBackup(
@@ -102,28 +102,23 @@ export async function isStoppedForBackup(
 ): Promise<boolean> {
   if (last?.type !== 'qmshutdown' || last.user !== 'root@pam' || !last.ok) return false;
   const { startedAt: at = last.endedAt } = last;
-  try {
-    for (const task of await tasks(node, { type: 'vzdump', since: at - MAX_JOB_MS }, callOptions)) {
-      const { startedAt, endedAt, upid } = task;
-      if (!mayCoverVmid(task, vmid) || at < startedAt || at > (endedAt ?? at)) continue;
-      // A second stop since the job began is an operator's: the backup had started the guest again.
-      const before = own
-        .filter(
-          (taskListEntry) =>
-            isSuccessStatus(taskListEntry.exitstatus) &&
-            taskListEntry.startedAt >= startedAt &&
-            taskListEntry.startedAt < at,
-        )
-        .find((taskListEntry) => isTask(taskListEntry, 'start', 'stop', 'shutdown', 'reboot'));
-      if (isTask(before, 'stop', 'shutdown')) continue;
-      if (logSectionOf(await taskLog(upid, callOptions), vmid).includes('INFO: stopping virtual guest'))
-        return true;
-    }
-    return false;
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, callOptions?.signal);
-    return false;
+  for (const task of await tasks(node, { type: 'vzdump', since: at - MAX_JOB_MS }, callOptions)) {
+    const { startedAt, endedAt, upid } = task;
+    if (!mayCoverVmid(task, vmid) || at < startedAt || at > (endedAt ?? at)) continue;
+    // A second stop since the job began is an operator's: the backup had started the guest again.
+    const before = own
+      .filter(
+        (taskListEntry) =>
+          isSuccessStatus(taskListEntry.exitstatus) &&
+          taskListEntry.startedAt >= startedAt &&
+          taskListEntry.startedAt < at,
+      )
+      .find((taskListEntry) => isTask(taskListEntry, 'start', 'stop', 'shutdown', 'reboot'));
+    if (isTask(before, 'stop', 'shutdown')) continue;
+    if (logSectionOf(await taskLog(upid, callOptions), vmid).includes('INFO: stopping virtual guest'))
+      return true;
   }
+  return false;
 }
 
 /** A job with several guests names none. */

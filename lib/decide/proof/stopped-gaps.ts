@@ -72,6 +72,9 @@ function gapsInDetail(detail: GuestDetail, now: number): EvidenceGap[] {
   else if (status !== 'stopped') missing.push(contradicted(`${guestLabel(detail)} is ${status}`));
   if (detail.starting !== undefined)
     missing.push(contradicted(`a ${detail.starting} task of ${guestLabel(detail)} is in progress`));
+  // A guest is reported as stopped until its start has finished.
+  if (detail.unreadTasks !== undefined)
+    missing.push(unconfirmed(`a start of ${guestLabel(detail)} may be in progress (${detail.unreadTasks})`));
   if (detail.onboot) missing.push(contradicted(`${guestLabel(detail)} has onboot=1`));
   return missing;
 }

@@ -61,7 +61,8 @@ export const GuestDetail = z.object({
   /** The parts of the guest's config that can make a restore fail. */
   config: ArchivedConfig,
   /**
-   * The guest's last start, stop or shutdown task, and its user. Read if the guest is stopped; null: not read, or none.
+   * The guest's last start, stop or shutdown task, and its user. Read if the guest is stopped; null: none, unless
+   * `unreadTasks` is set.
    */
   lastTask: z
     .object({
@@ -79,6 +80,8 @@ export const GuestDetail = z.object({
       forBackup: z.boolean().optional(),
     })
     .nullable(),
+  /** Why the stopped guest's tasks could not be read. `lastTask`, `starting` and `neverRan` are then unknown. */
+  unreadTasks: z.string().optional(),
   /**
    * Who started the running guest, and when. `system`: its node's boot, the HA manager, a backup or ProxWarden. Read
    * only where an older copy may have taken the current one's place.
@@ -93,7 +96,7 @@ export const GuestDetail = z.object({
     .optional(),
   /** The task log reaches back to the restore of this live copy, and shows that it has not run since. */
   neverRan: z.object({ failedStarts: z.number() }).optional(),
-  /** A running task that is starting the stopped guest, which may be up at any moment. Absent: not read, or none. */
+  /** A running task that is starting the stopped guest, which may be up at any moment. Absent: none. */
   starting: z.string().optional(),
   /**
    * QEMU runs only for a backup of the stopped guest, or was left behind by one. No operating system runs in it, but

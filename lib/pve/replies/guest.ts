@@ -29,6 +29,7 @@ export function guestDetailFrom(input: {
   status: string | null;
   startedAt: number | undefined;
   lastTask: GuestDetail['lastTask'];
+  unreadTasks?: string | undefined;
   starting: string | undefined;
   standby: ObservedStandby | undefined;
   savedStopped: boolean;
@@ -36,7 +37,7 @@ export function guestDetailFrom(input: {
   diskBytes: number | undefined;
 }): GuestDetail {
   const { node, vmid, type, readAt, facts, status, startedAt, lastTask, starting, standby } = input;
-  const { savedStopped, standstill, diskBytes, digest } = input;
+  const { savedStopped, standstill, diskBytes, digest, unreadTasks } = input;
   return {
     vmid,
     ...storedKind({ type }),
@@ -59,6 +60,7 @@ export function guestDetailFrom(input: {
     storages: [...facts.storages],
     config: facts.config,
     lastTask,
+    ...(unreadTasks === undefined ? {} : { unreadTasks }),
     ...(starting === undefined ? {} : { starting }),
     ...(savedStopped ? { savedStopped } : {}),
     ...(standstill === undefined ? {} : { standstill }),

@@ -24,7 +24,12 @@ import { neverRanFrom } from '../replies/never-ran.ts';
 import { configFacts, configFromReply, configFromText, netLines } from '../replies/parse.ts';
 import { ConfigReply, ExtractedConfigReply, GuestStatusReply } from '../replies/schemas.ts';
 
-const NO_TASKS = { lastTask: null, starting: undefined, tasks: [] };
+interface PowerTasks extends Pick<GuestDetail, 'lastTask' | 'unreadTasks'> {
+  readonly starting: string | undefined;
+  readonly tasks: readonly TaskListEntry[];
+}
+
+const NO_TASKS: PowerTasks = { lastTask: null, starting: undefined, tasks: [] };
 
 /** `alone`: nobody else uses the reading token or user. */
 export function detailMethods(
@@ -55,15 +60,8 @@ export function detailMethods(
     }
   }
 
-  /**
-   * The guest's start and stop tasks. They stay unknown without a response, or without the privilege to see others'
-   * tasks.
-   */
-  async function powerTasksOf(
-    node: string,
-    vmid: number,
-    options?: CallOptions,
-  ): Promise<Pick<GuestDetail, 'lastTask'> & { starting: string | undefined; tasks: TaskListEntry[] }> {
+  /** The guest's start and stop tasks. A token without Sys.Audit is not refused, but sees only its own. */
+  async function powerTasksOf(node: string, vmid: number, options?: CallOptions): Promise<PowerTasks> {
     try {
       const newest = await tasks(node, { vmid, since: 0 }, options);
       const last = lastPowerTask(newest, { alone });
@@ -72,7 +70,7 @@ export function detailMethods(
       return { lastTask, starting: runningStartTask(newest), tasks: newest };
     } catch (error) {
       rethrowUnlessRequestFailed(error, options?.signal);
-      return NO_TASKS;
+      return { ...NO_TASKS, unreadTasks: error.message };
     }
   }
 
@@ -110,6 +108,7 @@ export function detailMethods(
       };
       const savedStopped =
         isPrelaunch &&
+        power.unreadTasks === undefined &&
         (await isBackupOnlyQemu(
           { node, vmid, lock: facts.lock, lastTask: power.lastTask, startedAt },
           { runningTasks, taskLog, isEmpty: isStillPrelaunch },
