@@ -42,10 +42,12 @@ test('arguments after -- are positional', async () => {
 
 test('a long unknown argument is truncated in the error message', async () => {
   const word = 'x'.repeat(100_000);
-  assert.ok((await said(word)).length < 600);
-  assert.ok(
-    (await said('doctor', word, '--inventory', join(process.cwd(), 'inventory/example'))).length < 600,
-  );
+  const inventory = join(process.cwd(), 'inventory/example');
+  for (const words of [[word], ['doctor', word, '--inventory', inventory]]) {
+    const output = await said(...words);
+    assert.match(output, /^2: .*x{20}…/);
+    assert.ok(output.length < 600, `${output.length} characters`);
+  }
 });
 
 test('a content type from a server is quoted on one line', async (t) => {
