@@ -113,6 +113,8 @@ describe('the installed package', () => {
     const heads = text.split(`\n${'-'.repeat(80)}\n\n`);
     assert.ok(heads.length > 50);
     for (const part of heads) assert.match(part, /copyright|permission|public domain/i, part.slice(0, 200));
+    assert.match(text, /^chalk, embedded in zx\n\nMIT License/m);
+    assert.match(text, /^llhttp, embedded in undici\n\n.*\n\nCopyright Fedor Indutny/m);
     const sources = ['lib', 'scripts'].flatMap((folder) =>
       readdirSync(folder, { recursive: true, encoding: 'utf8' })
         .filter((name) => name.endsWith('.ts') && !/^(dev|package)\//.test(name))
