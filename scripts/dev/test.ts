@@ -1,34 +1,22 @@
 /**
- * Bundles every test file (shared chunks, source maps) and runs them with Node's own test runner. Their output and
- * files are searched for secrets, and they stay on loopback (preload/). With words, as in
- * `npm test -- inventory decide`, it runs the files whose path contains one of them. `--soak` adds those that read
- * the variable SOAK.
+ * Bundles the selected test files (shared chunks, source maps) and runs them with Node's own test runner. Their output
+ * and files are searched for secrets, and they stay on loopback (preload/). select-tests.ts explains the arguments.
  */
 
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { isBuilt, node } from './built.ts';
-
-/** Each directory of test/ that contains test files is a tier. These run without words. */
-const DEFAULT_TIERS = ['unit', 'scenarios', 'smoke'];
+import { selectTests } from './select-tests.ts';
 
 const words = process.argv.slice(2).filter((a) => !a.startsWith('-'));
 const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--soak');
-const allFiles = readdirSync('test', { recursive: true, encoding: 'utf8' })
-  .filter((path) => path.endsWith('.test.ts'))
-  .map((path) => join('test', path))
-  .toSorted();
-const tierOf = (file: string): string => file.split('/')[1] ?? '';
-const isSoaked = (file: string): boolean =>
-  process.argv.includes('--soak') && readFileSync(file, 'utf8').includes('SOAK');
-const files = allFiles.filter((file) =>
-  words.length > 0
-    ? words.some((word) => file.includes(word)) || isSoaked(file)
-    : DEFAULT_TIERS.includes(tierOf(file)),
-);
-if (files.length === 0) {
-  console.error(`no test file matches ${words.join(' ')}`);
+const { files, scenarios, unmatched, omitted } = selectTests(words, {
+  soak: process.argv.includes('--soak'),
+  scenarioWords: process.env['SCENARIO']?.split(','),
+});
+if (unmatched.length > 0) {
+  for (const filter of unmatched) console.error(`no test matches ${filter}`);
   process.exit(2);
 }
 /**
@@ -127,6 +115,7 @@ async function run(): Promise<number> {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GITHUB_'))),
     // The program prints times in the local time zone.
     TZ: 'UTC',
+    PROXWARDEN_SCENARIOS: scenarios?.join(','),
     PROXWARDEN_COUNTS: counts,
     PROXWARDEN_LEAKS: leaks,
     PROXWARDEN_BEYOND: beyond,
@@ -141,11 +130,17 @@ try {
   const [built] = await Promise.all([isBuilt(), bundleTests(), bundlePreload()]);
   for (const notes of [leaks, beyond]) writeFileSync(notes, '');
   process.exitCode = built ? await run() : 1;
-  if (existsSync(counts)) console.log(`\ncovered:\n${readFileSync(counts, 'utf8')}`);
+  const covered = existsSync(counts) ? readFileSync(counts, 'utf8') : '';
+  if (covered !== '') console.log(`\ncovered:\n${covered}`);
+  // The kinds of fuzzed input are spread over several processes, so only their counts show that one has matched.
+  const kind = process.env['FUZZ_NAME'];
+  if (process.exitCode === 0 && kind !== undefined && !covered.includes(kind)) {
+    console.error(`no test matches FUZZ_NAME=${kind}`);
+    process.exitCode = 2;
+  }
   failFor(leaks, 'secrets of tests have leaked');
   failFor(beyond, 'tests have tried to reach beyond loopback');
-  const leftOut = new Set(allFiles.filter((file) => !files.includes(file)).map(tierOf));
-  if (words.length === 0) console.log(`Not run: ${[...leftOut].join(', ')} (npm run test:all)`);
+  if (omitted !== null) console.log(`Not run: ${omitted} (npm run test:all)`);
 } finally {
   rmSync(outdir, { recursive: true, force: true });
 }

@@ -29,8 +29,16 @@ async function leftoverJobs(driver: LabDriver): Promise<string[]> {
   return jobs.flat().filter((id) => !isOwnJob(id));
 }
 
-for (const variant of await loadVariants(LAB_SITE)) {
-  if (!isSelected(variant.label) || variant.sequence.options.needsRealNodes === true) continue;
+const variants = (await loadVariants(LAB_SITE)).filter(
+  ({ label, sequence }) => isSelected(label) && sequence.options.needsRealNodes !== true,
+);
+for (const word of words ?? [])
+  assert.ok(
+    variants.some(({ label }) => label.includes(word)),
+    `no sequence of the lab has "${word}" in its name`,
+  );
+
+for (const variant of variants) {
   test(`sequence ${variant.label}`, async (t) => {
     const driver = new LabDriver(variant.topology, variant.combination, variant.sequence.options.runsOnNodes);
     t.after(() => {

@@ -4,12 +4,13 @@
  */
 
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
 import { readInventory } from '../scenarios/harness/inventory.ts';
+import { selectedScenarios } from '../scenarios/harness/names.ts';
 import { here } from '../scenarios/harness/programs.ts';
 import { Recordings } from '../scenarios/harness/recording.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
@@ -76,14 +77,9 @@ function shownIn(scenario: string, log: string): (Advice & { readonly at: number
 }
 
 function tell(): void {
-  const only = process.env['SCENARIO']?.split(',');
-  const scenarios = readdirSync(ROOT, { withFileTypes: true })
-    .map((entry) => entry.name)
-    .filter((name) => existsSync(join(ROOT, name, 'steps.yaml')))
-    .filter((name) => only === undefined || only.some((word) => name.includes(word)));
   const kinds = new Map<string, Advice>();
   const recordings = new Recordings();
-  const shown = scenarios.flatMap((name) => shownIn(name, recordings.log(name)));
+  const shown = selectedScenarios().flatMap((name) => shownIn(name, recordings.log(name)));
   for (const { scenario, text } of shown.toSorted((a, b) => a.at - b.at))
     if (!kinds.has(kindOf(text))) kinds.set(kindOf(text), { scenario, text });
   const workers = new Workers(import.meta.url);

@@ -1,14 +1,15 @@
 /**
- * Plays every scenario in this directory: a world, an inventory, steps, and the exact log that they must produce. `RECORD=1 npm
+ * Plays the scenarios in this directory: a world, an inventory, steps, and the exact log that they must produce. `RECORD=1 npm
  * test -- scenarios/scenarios` rewrites the logs and the phrasebook; review the changes before you commit them.
- * `SCENARIO=node,plug npm test -- scenarios/scenarios` plays only those with one of these words in their name.
+ * `npm test -- node-dies plug` plays only those with one of these words in their name.
  */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { count } from '../integration/contract/count.ts';
+import { allScenarios, selectedScenarios } from './harness/names.ts';
 import { play, Played } from './harness/play.ts';
 import { Recordings } from './harness/recording.ts';
 import { inWorker, serve, Workers } from './harness/workers.ts';
@@ -21,20 +22,15 @@ else tell();
 
 function tell(): void {
   const records = (process.env['RECORD'] ?? '') !== '';
-  const only = process.env['SCENARIO']?.split(',');
   if (records && process.env['CI'] !== undefined)
     throw new Error('CI never records: RECORD and CI are both set');
-  const names = readdirSync(ROOT, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && existsSync(join(ROOT, entry.name, 'steps.yaml')))
-    .map((entry) => entry.name)
-    .filter((name) => only === undefined || only.some((word) => name.includes(word)))
-    .toSorted();
+  const names = allScenarios();
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
 
   test('every scenario has a description, and every numbered case has a scenario', (t) => {
     const told = new Set<number>();
-    for (const name of only === undefined ? names : []) {
+    for (const name of names) {
       const [title = '', empty, intent = ''] = readFileSync(join(ROOT, name, 'README.md'), 'utf8').split(
         '\n',
       );
@@ -43,10 +39,10 @@ function tell(): void {
       assert.deepEqual([empty, intent === ''], ['', false], `${name} has no description`);
       for (const number of match?.[2]?.split(', ') ?? []) told.add(Number(number));
     }
-    if (only !== undefined) return;
     // Number 32, killed at each journal step, is a matrix: test/faults/kill.test.ts.
     const missing = Array.from({ length: 50 }, (_, n) => n + 1).filter((n) => n !== 32 && !told.has(n));
     assert.deepEqual(missing, []);
+    if (selectedScenarios().length < names.length) return;
     count(t, `${names.length} scenarios, which have all 50 of the list`);
     const steps = names.map((name) => readFileSync(join(ROOT, name, 'steps.yaml'), 'utf8'));
     const several = steps.filter((text) => /^- (as \w+|cron on .*|'?run .* &'?)$/m.test(text));
@@ -58,7 +54,7 @@ function tell(): void {
   const recordings = new Recordings();
   const logs = new Map<string, string>();
   describe('scenarios', { concurrency: true }, () => {
-    for (const name of names)
+    for (const name of selectedScenarios())
       test(name, async () => {
         const { log, written } = await playOne(name);
         const { fresh, gone } = compare(name, written);
@@ -89,7 +85,7 @@ function tell(): void {
       `${name} differs from its recorded log (- recorded, + now)`,
       ...lines.toSorted((a, b) => a.at - b.at).map(({ line }) => line),
       ...new Set(fresh),
-      `if the change is intended, run: SCENARIO=${name} RECORD=1 npm test -- scenarios/scenarios`,
+      `if the change is intended, run: RECORD=1 npm test -- scenarios/${name}/`,
     ].join('\n');
   }
 }

@@ -103,7 +103,7 @@ async function playAll({ seed, runs, path }: z.infer<typeof Task>): Promise<void
   });
   if (!result.failed) return;
   throw new Error(
-    `replay it with: FUZZ_NAME=state-run FUZZ_SEED=${result.seed} FUZZ_PATH=${result.counterexamplePath ?? ''} npm test -- fuzz/state-run\n${JSON.stringify(result.counterexample)}\n${result.errorInstance instanceof Error ? result.errorInstance.message : ''}`,
+    `replay it with: FUZZ_SEED=${result.seed} FUZZ_PATH=${result.counterexamplePath ?? ''} npm test -- fuzz/state-run\n${JSON.stringify(result.counterexample)}\n${result.errorInstance instanceof Error ? result.errorInstance.message : ''}`,
   );
 }
 

@@ -35,6 +35,7 @@ const USUAL = [
 const CHOSEN = STORIES.filter(({ name }) =>
   WORD === undefined ? ALL || USUAL.includes(name) : name.includes(WORD),
 );
+assert.ok(CHOSEN.length > 0, `no story has "${WORD}" in its name`);
 
 /** A step of an undisturbed run. */
 interface Moment {
