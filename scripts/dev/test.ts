@@ -74,7 +74,7 @@ const COMMON = { bundle: true, platform: 'node', target: 'node20', logLevel: 'wa
 function bundleTests(): Promise<unknown> {
   return build({
     ...COMMON,
-    entryPoints: files,
+    entryPoints: [...files],
     outdir,
     outbase: '.',
     splitting: true,
