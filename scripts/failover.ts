@@ -21,7 +21,7 @@ import { confirmAlone, refuseOnOutdatedNode, startsAfterLowering } from '../lib/
 import { decideWithConfirmation } from '../lib/cli/move/confirm-off.ts';
 import { moveSeveral } from '../lib/cli/move/move-several.ts';
 import { finishAndPrint, moveGuest } from '../lib/cli/move/move.ts';
-import { executePlan, saveDryRunPlan } from '../lib/cli/move/saved-plans.ts';
+import { checkPlan, executePlan, saveDryRunPlan } from '../lib/cli/move/saved-plans.ts';
 import { requireGuest } from '../lib/cli/select-guests.ts';
 import type { Session } from '../lib/cli/session.ts';
 import { printErr, printOut, printWarnings } from '../lib/cli/terminal/print.ts';
@@ -118,9 +118,9 @@ export const failover = defineCommand({
       ),
   run: (given, invocation) =>
     withFailoverSession(given, invocation, (session, args) => {
+      if (args.node !== undefined) return recoverNode(session, args, args.node);
       if (args.plan !== undefined)
         return executePlan(session, { ...args, plan: args.plan, command: 'failover' });
-      if (args.node !== undefined) return recoverNode(session, args, args.node);
       const guests = args.names.map((name) => requireGuest(session.inventory, name));
       const [guest, second] = guests;
       if (guest === undefined || second !== undefined) return moveAll(session, args, guests);
@@ -133,18 +133,26 @@ export const failover = defineCommand({
 async function recoverNode(session: Session, args: Failover, node: string): Promise<ExitCode> {
   if (session.isolation === null) await refuseOnOutdatedNode(session);
   const place = resolveNodeKey(session.inventory, session.state.read(), node);
-  if (session.isolation === null) return moveGuestsOf(session, args, place);
-  // This is the last of two nodes, which must regain quorum first.
-  const hasBooted = hasRebooted(session.state.read(), await hostBootTime(session.runtime));
+  const plan = args.plan === undefined ? null : ({ ...args, plan: args.plan, command: 'failover' } as const);
+  const move = (on: Session, agreed: Failover): Promise<ExitCode> =>
+    plan === null ? moveGuestsOf(on, agreed, place) : executePlan(on, plan);
+  if (session.isolation === null) return move(session, args);
+  // This is the last of two nodes, which must regain quorum first. A stale plan must leave the votes as they are.
+  if (plan !== null) await checkPlan(session, plan);
+  const hasBooted = await hasBootedAlone(session);
   const isAgreed = await confirmAlone(session, place, args);
-  if (args.dryRun) return moveGuestsOf(session, args, place);
+  if (args.dryRun) return move(session, args);
   const code = await withSharedSession(session, args, async (shared) => {
     await resumeStoppedMoves(shared);
-    return moveGuestsOf(shared, { ...args, confirmOff: place, yes: args.yes || isAgreed }, place);
+    return move(shared, { ...args, confirmOff: place, yes: args.yes || isAgreed });
   });
   for (const line of await startsAfterLowering(session, hasBooted))
     (args.json ? printErr : printOut)(session.invocation.io, line);
   return code;
+}
+
+async function hasBootedAlone({ state, runtime }: Session): Promise<boolean> {
+  return hasRebooted(state.read(), await hostBootTime(runtime));
 }
 
 async function moveGuestsOf(session: Session, args: Failover, place: string): Promise<ExitCode> {
@@ -169,11 +177,11 @@ async function moveAll(
     (context, assumedOff) => decideRequests(context, wishes, assumedOff),
   );
   const requests = wishes.map(([, request]) => request);
-  // No plan can be executed without quorum.
+  // After a boot, quorum would also start this node's own guests, which no plan shows.
+  const isPlannable =
+    session.isolation === null || (confirms !== undefined && !(await hasBootedAlone(session)));
   const plan =
-    args.dryRun && session.isolation === null
-      ? saveDryRunPlan(session, decisions, requests, { confirms, node })
-      : null;
+    args.dryRun && isPlannable ? saveDryRunPlan(session, decisions, requests, { confirms, node }) : null;
   return moveSeveral(session, { decisions, plan, requests }, { ...args, yes: args.yes || isAgreed });
 }
 

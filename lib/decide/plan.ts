@@ -2,8 +2,11 @@
 
 import { createHash } from 'node:crypto';
 import { canonicalJson } from '../inventory/digest.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
+import { SAME_BOOT_MS } from '../model/cluster/two-node.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
+import type { Operation } from '../model/operation.ts';
 import { MINUTE_MS } from '../util/units.ts';
 
 const LIFETIME_MS = 30 * MINUTE_MS;
@@ -49,15 +52,35 @@ export function makePlan(
   };
 }
 
-/** Whether a fresh decision does the same as the planned one. A node that has been fenced meanwhile needs no fence. */
+/** Whether a fresh decision does the same as the planned one. The fencing or the lowering of votes may be done by now. */
 export function isSameAction(fresh: StoredDecision, planned: StoredDecision): boolean {
   const fence = fresh.action?.fence ?? [];
   if (!fence.every((node) => planned.action?.fence.includes(node) ?? false)) return false;
+  const survivor = fresh.action?.lowerVotes;
+  // The boot time of the remaining node differs slightly at every read.
+  const bootedAt = planned.action?.lowerVotes?.bootedAt ?? Infinity;
+  if (survivor !== undefined && Math.abs(survivor.bootedAt - bootedAt) > SAME_BOOT_MS) return false;
   // The measured use of memory and storage differs at every read, and queuing changes no action.
-  const ignored = { fence: [], takes: undefined, inTurn: undefined };
+  const ignored = { fence: [], lowerVotes: undefined, takes: undefined, inTurn: undefined };
   const strip = ({ action, ...decision }: StoredDecision): string =>
     canonicalJson(planIdentity({ ...decision, action: action === null ? null : { ...action, ...ignored } }));
   return strip(fresh) === strip(planned);
+}
+
+/** The operations that have carried out one of the plan's actions, or are doing so, whoever has started them. */
+export function executionsOf(plan: Plan, operations: readonly Operation[]): Operation[] {
+  return operations.filter(
+    (op) =>
+      op.createdAt >= plan.at &&
+      (op.status === 'done' || op.status === 'running') &&
+      plan.decisions.some((decision) => isCarriedOutBy(decision, op)),
+  );
+}
+
+function isCarriedOutBy({ container, kind, action }: StoredDecision, op: Operation): boolean {
+  if (op.container !== container || op.kind !== kind) return false;
+  if (action === null || op.action === null) return action === op.action;
+  return op.action.from.epoch === action.from.epoch && nodeKey(op.action.target) === nodeKey(action.target);
 }
 
 export function planHasActions(plan: Plan): boolean {

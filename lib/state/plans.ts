@@ -44,10 +44,10 @@ export function savePlan(dir: string, plan: Plan, now: number): void {
 }
 
 /**
- * Loads a plan that is still valid. Throws InputError when the id can't be one, BlockedError when there is no such plan
- * or it has expired, StateError when its file is corrupt.
+ * Reads a plan of any age. Throws InputError when the id can't be one, BlockedError when there is no such plan,
+ * StateError when its file is corrupt.
  */
-export function loadPlan(dir: string, id: string, now: number): Plan {
+export function readPlan(dir: string, id: string): Plan {
   if (!PLAN_ID.test(id))
     throw new InputError(
       `"${id.slice(0, 80)}" is not a plan id; use the id that \`proxwarden decide\` prints`,
@@ -62,6 +62,12 @@ export function loadPlan(dir: string, id: string, now: number): Plan {
     throw new StateError(
       `plan ${file.path} contains a different id (${plainText(plan.id, 80)}); delete it and run \`proxwarden decide\` again`,
     );
+  return plan;
+}
+
+/** Loads a plan that is still valid. Throws like `readPlan`, and BlockedError when it has expired. */
+export function loadPlan(dir: string, id: string, now: number): Plan {
+  const plan = readPlan(dir, id);
   if (now >= plan.expiresAt)
     throw new BlockedError(
       `plan ${id} is stale: it expired ${Math.round((now - plan.expiresAt) / 60_000)} min ago; run \`proxwarden check\` and \`proxwarden decide\` again`,

@@ -4,10 +4,15 @@
  */
 
 import { isActionable } from '../../lib/cli/move/move.ts';
+import { executionsOf } from '../../lib/decide/plan.ts';
+import { nodeKey } from '../../lib/model/cluster/node-key.ts';
+import type { Plan } from '../../lib/model/decision.ts';
 import { stateLocation } from '../../lib/state/directory/location.ts';
-import { loadPlan } from '../../lib/state/plans.ts';
+import { isolationOf } from '../../lib/state/local-record.ts';
+import { openOperations } from '../../lib/state/operations.ts';
+import { loadPlan, readPlan } from '../../lib/state/plans.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
-import { dryRun } from './dry-run.ts';
+import { dryRun, type DryRun } from './dry-run.ts';
 import { reportEarlierRuns } from './earlier-runs.ts';
 import { codeBlock, report, setOutput, summarize, type Job } from './job.ts';
 import { contradictions } from './plan-inputs.ts';
@@ -15,6 +20,7 @@ import { privilegedProgram, type Program } from './program.ts';
 
 /** A name must not be taken for a flag. */
 const NAME = /^[A-Za-z0-9][\w./-]*$/;
+const PLAN_AGAIN = 'run the workflow again with an empty plan field';
 
 interface Request {
   readonly command: 'failover' | 'failback';
@@ -104,14 +110,18 @@ async function showPlan(
   const { command, node } = request;
   const words = [...commandOf(request), ...flags];
   const unconfirmed = await dryRun(proxwarden, words);
-  const failed = unconfirmed.decisions.flatMap(({ gates }) => gates.filter(({ ok }) => !ok));
-  const [place] = mode === 'emergency' ? failed.flatMap(({ confirms }) => confirms ?? []) : [];
+  const place = mode === 'emergency' ? nodeToConfirm(unconfirmed) : undefined;
   const { code, plan, decisions, text } =
     place === undefined ? unconfirmed : await dryRun(proxwarden, [...words, ...flag('confirm-off', place)]);
   report(job, `### Plan of a ${command} (${mode})\n\n${codeBlock(`${requesterText(job)}\n\n${text}`)}`);
   if (plan === undefined) {
+    if (node === '' && command === 'failover' && isolationOf(proxwarden.state) === 'no-quorum')
+      report(job, 'In a cluster of two, enter the failed `node` instead of `guests`.');
     if (node !== '' && decisions.some(isActionable))
-      report(job, `A plan needs quorum. Run \`proxwarden failover --node ${node}\` on the runner's node.`);
+      report(
+        job,
+        `There is no plan, because the runner's node has booted without quorum, and quorum would also start its own guests. Run \`proxwarden failover --node ${node}\` in its shell.`,
+      );
     return code;
   }
 
@@ -142,8 +152,24 @@ async function showPlan(
   return EXIT.ok;
 }
 
+/** The node (`cluster/node`) that a plan needs confirmed as off. Lowering the votes always takes a new confirmation. */
+function nodeToConfirm({ decisions }: DryRun): string | undefined {
+  const [place] = decisions.flatMap(({ gates, action }) =>
+    action?.lowerVotes?.isHost === true
+      ? nodeKey({ cluster: action.from.cluster, node: action.lowerVotes.other })
+      : gates.flatMap(({ ok, confirms }) => (ok ? [] : (confirms ?? []))),
+  );
+  return place;
+}
+
 async function execute(job: Job, proxwarden: Program, request: Request): Promise<ExitCode> {
-  assertInputsAgree(job, proxwarden, request.plan);
+  const { plan, isExecuted } = findPlan(job, proxwarden, request);
+  const found = contradictions(plan, job.variable);
+  if (found.length > 0)
+    throw new InputError(
+      `nothing was done, because plan ${plan.id} contradicts the inputs: ${found.join('; ')}`,
+      { hint: `enter the inputs that the plan shows, or ${PLAN_AGAIN}` },
+    );
   report(job, `### Execution of plan ${request.plan}\n\n${codeBlock(requesterText(job))}`);
   const { code, text } = await proxwarden(
     [
@@ -156,26 +182,27 @@ async function execute(job: Job, proxwarden: Program, request: Request): Promise
     { live: true },
   );
   summarize(job, codeBlock(text));
-  if (code === EXIT.blocked) report(job, 'For a new plan, run the workflow again with an empty plan field.');
+  if (code === EXIT.blocked && !isExecuted) report(job, `For a new plan, ${PLAN_AGAIN}.`);
   return code;
 }
 
-/** Throws InputError, or BlockedError if the plan is not available. */
-function assertInputsAgree({ runtime, variable }: Job, { state }: Program, id: string): void {
-  const again = 'run the workflow again with an empty plan field';
-  let found: string[];
+/** Throws BlockedError if the plan is not available. An executed one may have expired, since the command refuses it. */
+function findPlan(
+  { runtime: { clock } }: Job,
+  { state }: Program,
+  { plan: id }: Request,
+): { readonly plan: Plan; readonly isExecuted: boolean } {
+  const { dir, local } = stateLocation(state);
   try {
-    found = contradictions(loadPlan(stateLocation(state).local, id, runtime.clock.now()), variable);
+    const plan = readPlan(local, id);
+    const isExecuted = executionsOf(plan, openOperations(dir, { clock }).recent().operations).length > 0;
+    return { plan: isExecuted ? plan : loadPlan(local, id, clock.now()), isExecuted };
   } catch (error) {
     if (!(error instanceof BlockedError)) throw error;
     throw new BlockedError(`plan ${id} has expired, or does not exist on this runner's host`, {
-      hint: `${again}; if several nodes have a runner, enter the same one in both runs`,
+      hint: `${PLAN_AGAIN}; if several nodes have a runner, enter the same one in both runs`,
     });
   }
-  if (found.length > 0)
-    throw new InputError(`nothing was done, because plan ${id} contradicts the inputs: ${found.join('; ')}`, {
-      hint: `enter the inputs that the plan shows, or ${again}`,
-    });
 }
 
 function commandOf({ command, guests, node }: Request): string[] {

@@ -153,7 +153,7 @@ describe("an operator's commands in sequence", () => {
     assertRefused(
       await stage.run('failover', 'db', '--plan', id),
       4,
-      /plan [0-9a-f]+ is stale because the situation has changed \(db is blocked: .*\n {2}→ run `proxwarden failover db --dry-run` again, with the same flags/,
+      /plan [0-9a-f]+ has already been executed for db; nothing was done\n {2}→ run `proxwarden history`/,
     );
   });
 
@@ -178,12 +178,9 @@ describe("an operator's commands in sequence", () => {
       done.stdout,
       /^dns is running on pve2 as CT 1000101; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
     );
-    const stale = await stage.run('failover', 'dns', '--plan', id);
-    assert.equal(stale.code, 4, told(stale));
-    assert.match(
-      stale.stderr,
-      /^proxwarden: plan \w+ is stale because the situation has changed \(dns: nothing to do: .*\)\n/,
-    );
+    const repeated = await stage.run('failover', 'dns', '--plan', id);
+    assert.equal(repeated.code, 4, told(repeated));
+    assert.match(repeated.stderr, /^proxwarden: plan \w+ has already been executed for dns;/);
   });
 
   test('--detach completes the operation in a process that outlives the run', async () => {

@@ -74,7 +74,7 @@ function sessionOptions(
     requestedBy: requesterOf(args, runtime.env),
     // A guest that is down must not wait until the inventory is fixed.
     despiteBroken: args.planned !== true,
-    despiteIsolation: args.node !== undefined && args.plan === undefined,
+    despiteIsolation: args.node !== undefined,
   };
 }
 

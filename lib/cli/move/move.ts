@@ -122,7 +122,10 @@ export function planCommand({ failback }: Plan): 'failover' | 'failback' {
 
 /** The command that executes a plan. */
 export function planLine(plan: Plan, name: string): string {
-  const command = `proxwarden ${planCommand(plan)} ${name} --plan ${plan.id}`;
+  // A node without quorum accepts only --node.
+  const isAlone = plan.decisions.some(({ action }) => action?.lowerVotes?.isHost === true);
+  const selection = isAlone && plan.node !== undefined ? `--node ${plan.node}` : name;
+  const command = `proxwarden ${planCommand(plan)} ${selection} --plan ${plan.id}`;
   const place = plan.confirms?.place;
   return place === undefined
     ? `to execute this plan within 30 min, run \`${command}\``

@@ -11,6 +11,7 @@ import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { decide } from '../../decide/decide.ts';
 import { outageOf } from '../../decide/nodes/confirmed-off.ts';
 import {
+  executionsOf,
   makePlan,
   planHasActions,
   isPlannedMove,
@@ -20,11 +21,13 @@ import {
 } from '../../decide/plan.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { observe } from '../../observe/observe.ts';
-import { loadPlan, savePlan } from '../../state/plans.ts';
+import { loadPlan, readPlan, savePlan } from '../../state/plans.ts';
 import { decisionText } from '../../tell/progress/format.ts';
 import { BlockedError, InputError, type ExitCode } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
 import { requireGuest } from '../select-guests.ts';
 import type { Session } from '../session.ts';
 import { operatorName } from '../user-name.ts';
@@ -56,14 +59,33 @@ interface PlanArgs extends MoveArgs {
   readonly despitePower?: boolean;
 }
 
-/** Moves the selected guests of a plan. Throws BlockedError unless a fresh poll leads to the same decisions. */
+/** Moves the selected guests of a plan. Throws like `checkPlan`. */
 export async function executePlan(session: Session, args: PlanArgs): Promise<ExitCode> {
+  const { plan, guest, decisions } = await checkPlan(session, args);
+  if (!args.dryRun) await recordConfirmation(session, plan, decisions, args);
+  const [decision] = decisions;
+  return guest === undefined || decision === undefined
+    ? moveSeveral(session, { decisions, requests: plan.confirms === undefined ? plan.requests : [] }, args)
+    : moveGuest(session, { guest, decision }, args);
+}
+
+interface CheckedPlan {
+  readonly plan: Plan;
+  /** Undefined unless exactly one guest is named. */
+  readonly guest: ProtectedGuest | undefined;
+  readonly decisions: readonly Decision[];
+}
+
+/** Changes nothing. Throws BlockedError unless a fresh poll leads to the plan's decisions on the selected guests. */
+export async function checkPlan(session: Session, args: PlanArgs): Promise<CheckedPlan> {
   const { inventory, state, runtime } = session;
-  const [first, second] = args.names.map((name) => requireGuest(inventory, name));
-  const guest = second === undefined ? first : undefined;
-  const plan = loadPlan(state.local, args.plan, runtime.clock.now());
-  const isPlanned = plan.failback !== undefined || isPlannedMove(plan);
+  const named = args.names.map((name) => requireGuest(inventory, name));
+  const guest = named.length === 1 ? named[0] : undefined;
+  const stored = readPlan(state.local, args.plan);
+  const isPlanned = stored.failback !== undefined || isPlannedMove(stored);
   if (guest !== undefined) refuseBusyMove(session, guest.name, { isPlanned });
+  refuseExecuted(session, stored, named);
+  const plan = loadPlan(state.local, args.plan, runtime.clock.now());
   assertSameKind(plan, args);
   if (plan.inventory !== inventory.digest) throw staleError(plan, 'the inventory has changed');
   assertConfirmationOpen(plan, state.read());
@@ -80,11 +102,31 @@ export async function executePlan(session: Session, args: PlanArgs): Promise<Exi
     const change = now === undefined ? `${before.container} ${gone}` : decisionText(now, true);
     throw staleError(plan, `the situation has changed (${change})`);
   });
-  if (!args.dryRun) await recordConfirmation(session, plan, decisions, args);
-  const [decision] = decisions;
-  return guest === undefined || decision === undefined
-    ? moveSeveral(session, { decisions, requests: plan.confirms === undefined ? plan.requests : [] }, args)
-    : moveGuest(session, { guest, decision }, args);
+  return { plan, guest, decisions };
+}
+
+/** Such a plan is not called stale, because a new one would move its guests again. No `named` guests: all of them. */
+function refuseExecuted({ operations }: Session, plan: Plan, named: readonly ProtectedGuest[]): void {
+  const selected = plan.decisions
+    .filter(isActionable)
+    .map(({ container }) => container)
+    .filter((container) => named.length === 0 || named.some(({ name }) => name === container));
+  const executions = executionsOf(plan, operations.recent().operations).filter(({ container }) =>
+    selected.includes(container),
+  );
+  if (executions.length === 0) return;
+  const begun = selected.filter((name) => executions.some(({ container }) => container === name));
+  const rest = selected.filter((name) => !begun.includes(name));
+  const isRunning = executions.some(({ status }) => status === 'running');
+  throw new BlockedError(
+    `plan ${plan.id} ${isRunning ? 'is already being' : 'has already been'} executed for ${listed(begun)}; nothing was done`,
+    {
+      hint:
+        rest.length === 0
+          ? 'run `proxwarden history` to see the result'
+          : `for ${listed(rest)}, ${planAgain(plan, rest)}`,
+    },
+  );
 }
 
 /** Throws InputError if the plan does something other than the command line states. */
@@ -180,14 +222,15 @@ async function decideAgain(context: ActContext, plan: Plan): Promise<readonly De
 }
 
 function staleError(plan: Plan, why: string): BlockedError {
-  const names = plan.decisions.map(({ container }) => container).join(' ');
-  const selection = plan.node === undefined ? names : `--node ${plan.node}`;
-  return new BlockedError(`plan ${plan.id} is stale because ${why}`, {
-    hint:
-      (plan.request ?? plan.requests ?? plan.failback) === undefined
-        ? 'run `proxwarden check` and `proxwarden decide` again'
-        : `run \`proxwarden ${planCommand(plan)} ${selection} --dry-run\` again, with the same flags`,
-  });
+  const names = plan.decisions.map(({ container }) => container);
+  return new BlockedError(`plan ${plan.id} is stale because ${why}`, { hint: planAgain(plan, names) });
+}
+
+function planAgain(plan: Plan, names: readonly string[]): string {
+  const selection = plan.node === undefined ? names.join(' ') : `--node ${plan.node}`;
+  return (plan.request ?? plan.requests ?? plan.failback) === undefined
+    ? 'run `proxwarden check` and `proxwarden decide` again'
+    : `run \`proxwarden ${planCommand(plan)} ${selection} --dry-run\` again, with the same flags`;
 }
 
 /** The automatic decisions that are due now, based on a fresh poll. */

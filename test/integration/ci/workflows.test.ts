@@ -304,7 +304,8 @@ test('the workflows run in a separate inventory repository, with the installed p
       const again = await dispatch({ container: 'db', mode: 'planned', plan: id, confirm: 'db' });
       assert.equal(again.code, 4, says(again));
       assert.match(again.summary, /db: .* done, CT 103 on pve2 → CT 1000103 on pve3 \(somebody/);
-      assert.match(again.summary, /is stale because the situation has changed/);
+      assert.match(again.summary, /has already been executed for db/);
+      assert.doesNotMatch(again.summary, /For a new plan/);
     },
   );
 

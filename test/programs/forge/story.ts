@@ -200,7 +200,7 @@ assertJob(await dispatch('failover', { ...confirmed, confirm: 'pve1' }), false, 
 assert.deepEqual(stage.running(), []);
 assertJob(await dispatch('failover', confirmed), true, /owner confirmed that pve1 is powered off/);
 assert.deepEqual(stage.running(), ['db', 'web.example.org']);
-assertJob(await dispatch('failover', confirmed), false, /already been used/);
+assertJob(await dispatch('failover', confirmed), false, /has already been executed/);
 const history = z
   .array(z.object({ kind: z.string(), requestedBy: z.unknown().optional() }))
   .parse(await $`proxwarden history --json`.json());
