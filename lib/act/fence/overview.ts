@@ -71,7 +71,6 @@ async function rowsOf(
     const { power, detail } = await readPower(driver, runtime.clock, signal);
     return [row(power, detail, switchProblem(power, online))];
   }
-  const key = nodeKey(place);
   switch (config.driver) {
     case 'ha-watchdog': {
       const cluster = context.inventory.clusters[place.cluster];
@@ -111,18 +110,25 @@ async function rowsOf(
         row(power, detail, power === 'unknown' && online === true ? 'cannot power off the node' : null),
       ];
     }
-    case 'manual': {
-      const now = runtime.clock.now();
-      const confirmation = confirmationStatus(key, fencesOf(context.inventory, place), state.read(), now);
-      if (confirmation === null) return [];
-      const message = `confirmed by ${confirmation.by} ${formatAgo(confirmation.at, now)}`;
-      return [
-        confirmation.leftMs > 0
-          ? row('off', `${message}, valid for ${formatUntil(now + confirmation.leftMs, now)}`)
-          : row('unknown', `${message}, no longer valid (${confirmation.void})`),
-      ];
-    }
+    case 'manual':
+      return readConfirmation(context, place).map(({ power, detail }) => row(power, detail));
   }
+}
+
+/** An operator's confirmation that the node is off, if there is one. */
+function readConfirmation(
+  { inventory, runtime, state }: ConfirmContext,
+  place: NodeRef,
+): Pick<FenceRow, 'power' | 'detail'>[] {
+  const now = runtime.clock.now();
+  const confirmation = confirmationStatus(nodeKey(place), fencesOf(inventory, place), state.read(), now);
+  if (confirmation === null) return [];
+  const message = `confirmed by ${confirmation.by} ${formatAgo(confirmation.at, now)}`;
+  return [
+    confirmation.leftMs > 0
+      ? { power: 'off', detail: `${message}, valid for ${formatUntil(now + confirmation.leftMs, now)}` }
+      : { power: 'unknown', detail: `${message}, no longer valid (${confirmation.void})` },
+  ];
 }
 
 /** Describes the privilege that the token lacks to shut the node down; null if it has it, or if the request failed. */

@@ -20,22 +20,8 @@ export async function runHooks(
   when: 'before' | 'after',
   hooks: readonly Hook[],
 ): Promise<StepNote> {
-  const { op, runtime, guest, signal } = context;
-  const facts = {
-    PROXWARDEN_HOOK: when,
-    PROXWARDEN_OPERATION: op.id,
-    PROXWARDEN_CONTAINER: op.container,
-    PROXWARDEN_CLUSTER: guest.cluster,
-    PROXWARDEN_FROM_CLUSTER: op.action?.from.cluster ?? '',
-    PROXWARDEN_FROM_NODE: op.action?.from.node ?? '',
-    PROXWARDEN_FROM_VMID: String(op.action?.from.vmid ?? ''),
-    PROXWARDEN_TO_CLUSTER: op.data.target?.cluster ?? op.action?.target.cluster ?? '',
-    PROXWARDEN_TO_NODE: op.data.target?.node ?? op.action?.target.node ?? '',
-    // A later attempt may have taken the next vmid.
-    PROXWARDEN_TO_VMID: String(op.data.live?.vmid ?? op.action?.vmid ?? ''),
-    PROXWARDEN_BACKUP: op.data.volid ?? op.action?.volid ?? '',
-    PROXWARDEN_REASON: op.reason,
-  };
+  const { runtime, signal } = context;
+  const facts = hookVariables(context, when);
   for (const hook of hooks) {
     const why = whyUnsafeToRun(hook.path, runtime.env);
     if (why !== null) throw new FailedError(`hook ${hook.path} ${why}`);
@@ -61,4 +47,24 @@ export async function runHooks(
   return hooks.length === 0
     ? { note: 'no hooks configured', result: 'skipped' }
     : `${hooks.length} of ${hooks.length} succeeded`;
+}
+
+function hookVariables({ op, guest }: OperationContext, when: 'before' | 'after'): Record<string, string> {
+  const target = op.data.target ?? op.action?.target;
+  const from = op.action?.from;
+  return {
+    PROXWARDEN_HOOK: when,
+    PROXWARDEN_OPERATION: op.id,
+    PROXWARDEN_CONTAINER: op.container,
+    PROXWARDEN_CLUSTER: guest.cluster,
+    PROXWARDEN_FROM_CLUSTER: from?.cluster ?? '',
+    PROXWARDEN_FROM_NODE: from?.node ?? '',
+    PROXWARDEN_FROM_VMID: String(from?.vmid ?? ''),
+    PROXWARDEN_TO_CLUSTER: target?.cluster ?? '',
+    PROXWARDEN_TO_NODE: target?.node ?? '',
+    // A later attempt may have taken the next vmid.
+    PROXWARDEN_TO_VMID: String(op.data.live?.vmid ?? op.action?.vmid ?? ''),
+    PROXWARDEN_BACKUP: op.data.volid ?? op.action?.volid ?? '',
+    PROXWARDEN_REASON: op.reason,
+  };
 }

@@ -17,6 +17,7 @@ import {
   type TrackedGuest,
 } from '../../decide/copies/removed-guests.ts';
 import { assess } from '../../decide/decide.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -54,95 +55,104 @@ export function reconcileFindings(
   busy: ReadonlyMap<string, string>,
   assessWith = assess,
 ): ReconcileFinding[] {
-  const found: ReconcileFinding[] = [];
   const state = context.state.read();
-  for (const assessment of assessWith(context.inventory, observation, state)) {
-    const { guest, copies } = assessment;
-    if (otherInstance({ ...assessment, inventory: context.inventory, observation }) !== null) {
-      if (!busy.has(guest.name)) found.push(...peerGuestFindings(context, assessment, observation));
-      continue;
-    }
-    if (guest.mode !== 'protect') {
-      // In this mode ProxWarden never acts, but every run reports two concurrent copies.
-      found.push(...observeModeFindings(guest, copies, observation));
-      continue;
-    }
-    const op = busy.get(guest.name);
-    // An operation handles the original itself until its copy is live. Its remaining steps may take a long time.
-    if (op !== undefined && copies.current?.operation !== op) continue;
-    const subject = { guest, observation, record: state.containers[guest.name] };
-    const voided = op === undefined ? findVoidFailover(subject, copies) : null;
-    // A partial restore is not an older copy, even after a newer copy has taken over.
-    const remains = copies.superseded.filter((old) => {
-      const detail = detailOfCopy(observation, old);
-      const isComplete = detail !== undefined && !isHalfRestored(detail);
-      return isAttempt(old, state.containers[guest.name]) && !isComplete;
-    });
-    for (const old of copies.superseded.filter(
-      (copy) => !remains.includes(copy) && copy !== voided?.original,
-    )) {
-      const finding = olderCopyFinding(context, guest, copies, old, observation);
-      if (finding !== null) found.push(finding);
-    }
-    if (voided !== null) found.push(voidFailoverFinding(guest, voided));
-    if (op !== undefined || voided !== null) continue;
-    const problems = copies.problems.map((text): ReconcileFinding => ({
-      container: guest.name,
-      text,
-      next: copies.unsettled?.next ?? copies.next,
-      blocksFailover: true,
-      act: null,
-    }));
-    found.push(...identityFindings(subject, copies));
-    // Nothing else is changed until an operator has adopted a guest.
-    if (copies.unsettled !== undefined) {
-      found.push(...problems);
-      continue;
-    }
-    const { current, pending, kept } = copies;
-    const standbys = Object.values(observation.clusters)
-      .flatMap((view) => view.standbys ?? [])
-      .filter((standby) => standby.container === guest.name);
-    for (const copy of [...(current === null ? [] : [current]), ...pending, ...kept, ...standbys]) {
-      const locked = staleLockFinding(context, guest, copy, observation);
-      if (locked !== null) found.push(locked);
-    }
-    const counting = copiesThatMayTakeOver(context, guest, copies, observation);
-    // A copy that a backup has locked cannot be deleted.
-    const isFree = (copy: Copy): boolean => !mayBeBackupLock(detailOfCopy(observation, copy)?.lock);
-    for (const copy of [...pending, ...remains].filter(isFree)) {
-      const down = counting.includes(copy)
-        ? keptStoppedFinding(context, guest, copies, copy, observation)
-        : null;
-      found.push(down ?? unstartedCopyFinding(context, guest, copy, observation));
-    }
-    for (const copy of kept.filter(isFree)) {
-      const finding = reusableCopyFinding(context, assessment, copy, observation);
-      if (finding !== null) found.push(finding);
-    }
-    const guard = leftoverGuardFinding(guest, { ...copies, pending: counting }, observation);
-    if (guard !== null) found.push(guard);
-    const config = movedConfigFinding(context, guest, copies, observation);
-    if (config !== null) found.push(config);
-    const marked = wronglyRetiredFinding(context, guest, { ...copies, pending: counting }, observation);
-    if (marked !== null) found.push(marked);
-    const onboot = unwantedOnbootFinding(guest, copies, observation);
-    if (onboot !== null) found.push(onboot);
-    const missingOnboot =
-      missingOnbootFinding(state.containers[guest.name], guest, copies, observation) ??
-      withheldOnbootFinding(state.containers[guest.name], guest, copies, observation);
-    if (missingOnboot !== null) found.push(missingOnboot);
-    found.push(...migrationFindings(guest, observation));
-    found.push(...problems);
-  }
-  found.push(...trackedGuestFindings(context, observation, busy));
-  for (const view of Object.values(observation.clusters))
-    found.push(...orphanFindings(context, observation, view));
+  const found = [
+    ...assessWith(context.inventory, observation, state).flatMap((assessment) =>
+      guestFindings({ context, observation, state, assessment }, busy.get(assessment.guest.name)),
+    ),
+    ...trackedGuestFindings(context, observation, busy),
+    ...Object.values(observation.clusters).flatMap((view) => orphanFindings(context, observation, view)),
+  ];
   // On an outdated view nothing is written except what prevents two copies.
   return found.filter(
     ({ container, neverTwo }) =>
       neverTwo === true || outdatedGate(observation, state.containers[container]?.current ?? null) === null,
   );
+}
+
+interface GuestInput {
+  readonly context: ActContext;
+  readonly observation: Observation;
+  readonly state: State;
+  readonly assessment: Assessment;
+}
+
+/** `op`: the id of the guest's running operation. */
+function guestFindings(input: GuestInput, op: string | undefined): ReconcileFinding[] {
+  const { context, observation, state, assessment } = input;
+  const { guest, copies } = assessment;
+  if (otherInstance({ ...assessment, inventory: context.inventory, observation }) !== null)
+    return op === undefined ? peerGuestFindings(context, assessment, observation) : [];
+  // In this mode ProxWarden never acts, but every run reports two concurrent copies.
+  if (guest.mode !== 'protect') return observeModeFindings(guest, copies, observation);
+  // An operation handles the original itself until its copy is live. Its remaining steps may take a long time.
+  if (op !== undefined) return copies.current?.operation === op ? olderCopyFindings(input) : [];
+  const subject = { guest, observation, record: state.containers[guest.name] };
+  const voided = findVoidFailover(subject, copies);
+  if (voided !== null)
+    return [...olderCopyFindings(input, voided.original), voidFailoverFinding(guest, voided)];
+  return [
+    ...olderCopyFindings(input),
+    ...identityFindings(subject, copies),
+    // Nothing else is changed until an operator has adopted a guest.
+    ...(copies.unsettled === undefined ? leftoverFindings(input) : []),
+    ...copies.problems.map((text): ReconcileFinding => ({
+      container: guest.name,
+      text,
+      next: copies.unsettled?.next ?? copies.next,
+      blocksFailover: true,
+      act: null,
+    })),
+  ];
+}
+
+/** A partial restore is not an older copy, even after a newer copy has taken over. */
+function partialRestores({ observation, state, assessment: { guest, copies } }: GuestInput): Copy[] {
+  return copies.superseded.filter((old) => {
+    const detail = detailOfCopy(observation, old);
+    const isComplete = detail !== undefined && !isHalfRestored(detail);
+    return isAttempt(old, state.containers[guest.name]) && !isComplete;
+  });
+}
+
+function olderCopyFindings(input: GuestInput, except?: Copy): ReconcileFinding[] {
+  const { context, observation } = input;
+  const { guest, copies } = input.assessment;
+  const partial = partialRestores(input);
+  return copies.superseded
+    .filter((old) => !partial.includes(old) && old !== except)
+    .flatMap((old) => olderCopyFinding(context, guest, copies, old, observation) ?? []);
+}
+
+/** What ended operations, backups and migrations have left on the guest's copies, in the order of its removal. */
+function leftoverFindings(input: GuestInput): ReconcileFinding[] {
+  const { context, observation, state, assessment } = input;
+  const { guest, copies } = assessment;
+  const { current, pending, kept } = copies;
+  const record = state.containers[guest.name];
+  const standbys = Object.values(observation.clusters)
+    .flatMap((view) => view.standbys ?? [])
+    .filter((standby) => standby.container === guest.name);
+  const contenders = copiesThatMayTakeOver(context, guest, copies, observation);
+  // A copy that a backup has locked cannot be deleted.
+  const isFree = (copy: Copy): boolean => !mayBeBackupLock(detailOfCopy(observation, copy)?.lock);
+  const unfinishedCopyFinding = (copy: Copy): ReconcileFinding =>
+    (contenders.includes(copy) ? keptStoppedFinding(context, guest, copies, copy, observation) : null) ??
+    unstartedCopyFinding(context, guest, copy, observation);
+  return [
+    ...[...(current === null ? [] : [current]), ...pending, ...kept, ...standbys].map((copy) =>
+      staleLockFinding(context, guest, copy, observation),
+    ),
+    ...[...pending, ...partialRestores(input)].filter(isFree).map(unfinishedCopyFinding),
+    ...kept.filter(isFree).map((copy) => reusableCopyFinding(context, assessment, copy, observation)),
+    leftoverGuardFinding(guest, { ...copies, pending: contenders }, observation),
+    movedConfigFinding(context, guest, copies, observation),
+    wronglyRetiredFinding(context, guest, { ...copies, pending: contenders }, observation),
+    unwantedOnbootFinding(guest, copies, observation),
+    missingOnbootFinding(record, guest, copies, observation) ??
+      withheldOnbootFinding(record, guest, copies, observation),
+    ...migrationFindings(guest, observation),
+  ].filter((finding) => finding !== null);
 }
 
 /** Findings about superseded copies that are only reported, never acted on. */

@@ -96,7 +96,7 @@ export async function planBootWatch(
 export async function watchBoot(context: ActContext, watch: BootWatch): Promise<string> {
   const { runtime, signal } = context;
   const { clock } = runtime;
-  const { place, api, mayCut, hasDelay } = watch;
+  const { place, api, mayCut } = watch;
   const names = listed(watch.guests.map(({ name }) => name));
   const cutText = `; if that fails before ${place.node} starts its guests, the node is powered off again (--keep-power prevents that)`;
   note(
@@ -113,7 +113,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
     const { ok } = await api.endpointView(endpoint, { signal });
     let isPending = false;
     if (ok) {
-      const wasStuck = exposed?.some(({ isStuck }) => isStuck) === true;
+      const wasStuck = hasStuckCopy(exposed);
       exposed = await stopOlderCopies(context, watch);
       const startall = await readStartall(context, watch);
       isPending = startall === 'pending';
@@ -122,17 +122,13 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       // cleared.
       if (exposed?.length === 0 && (startall === 'pending' || startall === 'ended'))
         return `${place.node} is online, and the old copies of ${names} are stopped with onboot=0`;
-      const isStuck = exposed?.some((copy) => copy.isStuck) === true;
+      const isStuck = hasStuckCopy(exposed);
       if (isStuck && mayCut && isPending) throw await cutPower(context, watch, exposed);
       if (isStuck && !wasStuck)
         note(context, `${problemText(place, exposed)}; ${consoleSteps(place, exposed)}`);
     } else if ((await pingNode(runtime, hostIn(endpoint), signal)) !== true) offNetworkAt = polledAt;
-    const sinceOnNetwork = clock.now() - offNetworkAt;
-    const isDelayEnding =
-      sinceOnNetwork >= CUT_AFTER_MS &&
-      (isPending || (hasDelay && sinceOnNetwork < ONBOOT_DELAY_SECONDS * 1000));
-    if (mayCut && !hasStartedGuests && isDelayEnding && exposed?.length !== 0)
-      throw await cutPower(context, watch, exposed);
+    const isLastChance = !hasStartedGuests && isDelayEnding(watch, clock.now() - offNetworkAt, isPending);
+    if (mayCut && isLastChance && exposed?.length !== 0) throw await cutPower(context, watch, exposed);
     if (clock.now() - begun >= WATCH_MS)
       throw new FailedError(
         `${place.node} has been powered on for ${formatDuration(WATCH_MS)}, and may start the old copies of ${names}: ${problemText(place, exposed)}`,
@@ -145,6 +141,16 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       signal,
     );
   }
+}
+
+/** Whether the node is about to start its guests. `isPending`: its `startall` is known not to have begun. */
+function isDelayEnding({ hasDelay }: BootWatch, onNetworkMs: number, isPending: boolean): boolean {
+  if (onNetworkMs < CUT_AFTER_MS) return false;
+  return isPending || (hasDelay && onNetworkMs < ONBOOT_DELAY_SECONDS * 1000);
+}
+
+function hasStuckCopy(exposed: readonly ExposedCopy[] | null): boolean {
+  return exposed?.some(({ isStuck }) => isStuck) === true;
 }
 
 /** Reconciles the older copies on the node, as a run would. Returns those still exposed, or null if unreadable. */

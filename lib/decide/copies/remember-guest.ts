@@ -21,47 +21,71 @@ const MACS_MAX = 32;
 
 /** The record after a poll. A cluster without quorum erases nothing. */
 export function rememberGuest(subject: Subject, copies: Copies): KnownGuest {
-  const { guest, observation, record } = subject;
+  const { guest, record } = subject;
   const { current, superseded, rival } = copies;
   const before = isRecordOf(guest, record) ? record?.known : undefined;
-  const isUnseen = ({ cluster }: Pick<Copy, 'cluster'>): boolean =>
-    observation.clusters[cluster]?.quorate !== true;
   const all = [...(current === null ? [] : [current]), ...superseded];
-  const detail =
-    current !== null && identifyGuest(subject, current, true) === 'copy'
-      ? detailOfCopy(observation, current)
-      : undefined;
-  const uuid = detail?.uuid ?? before?.uuid;
+  const { macs, uuid } = identifiersToRecord(subject, current, before);
   const line = (current === null ? undefined : lineOf(subject, current)) ?? before?.line;
   const isHomeCounted = [...all, ...copies.pending, ...copies.kept].some((copy) => isSameVmid(copy, guest));
-  const isOriginalGone = isUnseen(guest)
+  const isOriginalGone = isUnseen(subject, guest)
     ? before?.isOriginalGone === true
     : !isHomeCounted && (current?.epoch ?? 0) > 0;
-  const rivalPlace = rival?.isCertain === true ? rival.copy : undefined;
-  const unseen = (before?.copies ?? []).filter(
-    (old) => isUnseen(old) && !all.some((copy) => isSameVmid(copy, old)),
-  );
   const home = isHomeCounted ? null : listedPlace(subject, { ...guest, ...storedKind(current ?? {}) });
   return {
-    macs: [
-      ...new Set([...(detail?.macs ?? []), ...(before?.macs ?? []), ...identityNoteOf(subject).macs]),
-    ].slice(0, MACS_MAX),
+    macs,
     ...(uuid === undefined ? {} : { uuid }),
-    copies: [...all.filter((copy) => copy.phase === 'live' && !isSameVmid(copy, guest)), ...unseen],
+    copies: copiesToRecord(subject, all, before),
     ...(line === undefined ? {} : { line }),
-    mismatches: [
-      ...[...all, ...(home === null ? [] : [home])].flatMap((place) =>
-        mismatchAt(subject, place, place !== home),
-      ),
-      ...(before?.mismatches ?? []).filter(
-        (other) =>
-          ![...all, ...(home === null ? [] : [home])].some((place) => isSameVmid(place, other)) &&
-          (isUnseen(other) || (other.isDismissed === true && listedPlace(subject, other) !== null)),
-      ),
-    ],
+    mismatches: mismatchesToRecord(subject, all, home, before),
     ...(isOriginalGone ? { isOriginalGone } : {}),
-    ...(rivalPlace === undefined ? {} : { rival: { cluster: rivalPlace.cluster, vmid: rivalPlace.vmid } }),
+    ...(rival?.isCertain === true ? { rival: { cluster: rival.copy.cluster, vmid: rival.copy.vmid } } : {}),
   };
+}
+
+function isUnseen({ observation }: Subject, { cluster }: Pick<Copy, 'cluster'>): boolean {
+  return observation.clusters[cluster]?.quorate !== true;
+}
+
+/** The identifiers of the current copy, if it is the guest, before those that were known. */
+function identifiersToRecord(
+  subject: Subject,
+  current: Copy | null,
+  before: KnownGuest | undefined,
+): { macs: string[]; uuid: string | undefined } {
+  const detail =
+    current !== null && identifyGuest(subject, current, true) === 'copy'
+      ? detailOfCopy(subject.observation, current)
+      : undefined;
+  const macs = new Set([...(detail?.macs ?? []), ...(before?.macs ?? []), ...identityNoteOf(subject).macs]);
+  return { macs: [...macs].slice(0, MACS_MAX), uuid: detail?.uuid ?? before?.uuid };
+}
+
+function copiesToRecord(
+  subject: Subject,
+  seen: readonly Copy[],
+  before: KnownGuest | undefined,
+): KnownGuest['copies'] {
+  const unseen = (before?.copies ?? []).filter(
+    (old) => isUnseen(subject, old) && !seen.some((copy) => isSameVmid(copy, old)),
+  );
+  return [...seen.filter((copy) => copy.phase === 'live' && !isSameVmid(copy, subject.guest)), ...unseen];
+}
+
+/** `home`: another guest on the original's vmid. */
+function mismatchesToRecord(
+  subject: Subject,
+  seen: readonly Copy[],
+  home: Place | null,
+  before: KnownGuest | undefined,
+): Mismatch[] {
+  const places = [...seen, ...(home === null ? [] : [home])];
+  const kept = (before?.mismatches ?? []).filter(
+    (other) =>
+      !places.some((place) => isSameVmid(place, other)) &&
+      (isUnseen(subject, other) || (other.isDismissed === true && listedPlace(subject, other) !== null)),
+  );
+  return [...places.flatMap((place) => mismatchAt(subject, place, place !== home)), ...kept];
 }
 
 function mismatchAt(subject: Subject, place: Place, isRecorded: boolean): Mismatch[] {

@@ -37,41 +37,66 @@ export function updateCounts(
   verdict: Verdict,
   guest: ProtectedGuest,
   now: number,
-  {
-    held = false,
-    failing = 'failing',
-    unproven = false,
-    repeated = false,
-    hasStandby = false,
-    runs = [],
-  }: CountContext = {},
+  context: CountContext = {},
 ): GuestState {
+  const { held = false, failing = 'failing', unproven = false, runs = [] } = context;
   const previous = verdict.kind === 'unhealthy' ? withoutOtherFailures(record, unproven) : record;
-  const lastsMs = countLifetimeMs(guest, runs);
-  const follows = (at: number | null, withinMs = lastsMs): boolean =>
-    at !== null && now - at >= -MAX_CLOCK_SKEW_MS && now - at <= withinMs;
-  // After a longer gap between runs, the service may have been healthy in between.
-  const known = follows(runs.at(-1) ?? previous.countedAt) ? previous.firstFailureAt : null;
-  const firstFailureAt = held || isHealthyOrStopped(verdict) ? null : (known ?? now);
-  const upUntil = unproven ? now : lastUpTime(previous, verdict, now);
-  const shown = { ...previous, verdict, firstFailureAt, upUntil, ...manualStopOf(previous, verdict, now) };
+  const isFailing = !held && !isHealthyOrStopped(verdict);
+  const shown = {
+    ...previous,
+    verdict,
+    firstFailureAt: isFailing ? failingSince(previous, guest, runs, now) : null,
+    upUntil: unproven ? now : lastUpTime(previous, verdict, now),
+    ...manualStopOf(previous, verdict, now),
+  };
   if (verdict.kind === 'inconclusive' || verdict.kind === 'stopped-by-hand') return shown;
   if (held && verdict.kind === 'unhealthy') return resetCounts(shown);
-  if (repeated) return shown;
-  // A count outlasts the polls that skip an infrequent check.
-  const skippedMs = Math.max(0, ...guest.checks.map(({ intervalMs = 0 }) => intervalMs));
-  const isConsecutive = follows(previous.countedAt, lastsMs + (follows(runs.at(-1) ?? null) ? skippedMs : 0));
-  if (isConsecutive && now - (previous.countedAt ?? now) < guest.intervalMs / 2)
+  if (context.repeated === true) return shown;
+  const kind = verdict.kind === 'healthy' ? 'healthy' : failing;
+  const isConsecutive = continuesCount(previous, guest, runs, now);
+  if (isConsecutive && isCountedRecently(previous, guest, now))
     // A node's grace period can end between two counts. The decision sees that, so its alert and `down` must agree.
-    return verdict.kind === 'unhealthy' && failing === 'silent' && shown.streak?.kind === 'silent'
+    return kind === 'silent' && shown.streak?.kind === 'silent'
       ? withOutage(shown, guest, shown.streak, now)
       : shown;
   const base = isConsecutive ? shown : resetCounts(shown);
-  const kind = verdict.kind === 'healthy' ? 'healthy' : failing;
-  const streak = withStandby(nextStreak(base, kind, now), hasStandby);
+  const streak = withStandby(nextStreak(base, kind, now), context.hasStandby === true);
   return kind === 'healthy'
     ? countSuccess(base, guest, recoveryStreak(previous, streak), now)
     : countFailure(base, guest, unproven ? { ...streak, unproven } : streak, now);
+}
+
+/** Whether `at` lies at most `limitMs` before now, on a clock that has not been set back. */
+function isWithin(at: number | null, now: number, limitMs: number): boolean {
+  return at !== null && now - at >= -MAX_CLOCK_SKEW_MS && now - at <= limitMs;
+}
+
+/** After a longer gap between runs, the service may have been healthy in between. */
+function failingSince(
+  { countedAt, firstFailureAt }: GuestState,
+  guest: ProtectedGuest,
+  runs: readonly number[],
+  now: number,
+): number {
+  return isWithin(runs.at(-1) ?? countedAt, now, countLifetimeMs(guest, runs))
+    ? (firstFailureAt ?? now)
+    : now;
+}
+
+function continuesCount(
+  { countedAt }: GuestState,
+  guest: ProtectedGuest,
+  runs: readonly number[],
+  now: number,
+): boolean {
+  const lastsMs = countLifetimeMs(guest, runs);
+  // A count outlasts the polls that skip an infrequent check.
+  const skippedMs = Math.max(0, ...guest.checks.map(({ intervalMs = 0 }) => intervalMs));
+  return isWithin(countedAt, now, lastsMs + (isWithin(runs.at(-1) ?? null, now, lastsMs) ? skippedMs : 0));
+}
+
+function isCountedRecently({ countedAt }: GuestState, { intervalMs }: ProtectedGuest, now: number): boolean {
+  return now - (countedAt ?? now) < intervalMs / 2;
 }
 
 /**

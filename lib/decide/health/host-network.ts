@@ -3,7 +3,7 @@
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { ownMember } from '../../model/inventory/mutual.ts';
 import type { NetworkContext } from '../../model/state/network-position.ts';
 import type { GuestState } from '../../model/state/state.ts';
@@ -88,33 +88,40 @@ function independentFailures(
 
 function failingOnOnlineNodes(
   inventory: Inventory,
-  { observation, current, records, byThemselves }: PollContext & Pick<HostNetworkHealth, 'byThemselves'>,
+  poll: PollContext & Pick<HostNetworkHealth, 'byThemselves'>,
   counts: (cluster: string) => boolean,
 ): Ratio {
-  let total = 0;
-  let count = 0;
-  for (const guest of Object.values(inventory.guests)) {
-    if (guest.mode === 'off') continue;
-    const at = current.get(guest.name) ?? null;
-    if (!counts(at?.cluster ?? guest.cluster)) continue;
-    if (at !== null && knownOffline(observation, at.cluster, at.node)) continue;
-    if (at !== null && isOnlyUnresponsiveNode(observation.clusters[at.cluster], at.node)) continue;
-    // A guest that the cluster reports as stopped is no evidence about the host's network.
-    if (at !== null && isStopped(observation, at)) continue;
-    // Neither is a VM whose storage is full.
-    if (at !== null && detailOfCopy(observation, at)?.standstill === 'no-room') continue;
-    const probes = observation.probes[guest.name];
-    const record = records[guest.name];
-    // Nor is a check that this host has run before, and that has never passed.
-    if (record?.passed !== undefined && unprovenFailure(guest, record, probes ?? []) !== null) continue;
-    if (probes === undefined && record?.streak?.unproven === true) continue;
-    total += 1;
-    // If this run checks only some guests, the state has the last results of the others.
-    const failedAt = record?.firstFailureAt ?? null;
-    // An earlier failure was that of an older copy.
-    const isKnownToFail = failedAt !== null && failedAt >= (at?.since ?? 0);
-    const fails = probes === undefined ? isKnownToFail : !probesPass(guest, probes);
-    if (fails && !byThemselves.has(guest.name)) count += 1;
-  }
-  return { count, total };
+  const witnesses = Object.values(inventory.guests).filter((guest) => {
+    const copy = poll.current.get(guest.name) ?? null;
+    if (guest.mode === 'off' || !counts(copy?.cluster ?? guest.cluster)) return false;
+    return (copy === null || !cannotRespond(poll.observation, copy)) && !hasUnprovenCheck(guest, poll);
+  });
+  const failing = witnesses.filter((guest) => isFailing(guest, poll) && !poll.byThemselves.has(guest.name));
+  return { count: failing.length, total: witnesses.length };
+}
+
+/** Whether the cluster shows why the copy fails. Its failure is then no evidence about the host's network. */
+function cannotRespond(observation: Observation, copy: Copy): boolean {
+  return (
+    knownOffline(observation, copy.cluster, copy.node) ||
+    isOnlyUnresponsiveNode(observation.clusters[copy.cluster], copy.node) ||
+    isStopped(observation, copy) ||
+    detailOfCopy(observation, copy)?.standstill === 'no-room'
+  );
+}
+
+/** Whether the failing check is one that this host has run before, and that has never passed. */
+function hasUnprovenCheck(guest: ProtectedGuest, { observation, records }: PollContext): boolean {
+  const [probes, record] = [observation.probes[guest.name], records[guest.name]];
+  if (record?.passed !== undefined && unprovenFailure(guest, record, probes ?? []) !== null) return true;
+  return probes === undefined && record?.streak?.unproven === true;
+}
+
+function isFailing(guest: ProtectedGuest, { observation, current, records }: PollContext): boolean {
+  const probes = observation.probes[guest.name];
+  if (probes !== undefined) return !probesPass(guest, probes);
+  // If this run checks only some guests, the state has the last results of the others.
+  const failedAt = records[guest.name]?.firstFailureAt ?? null;
+  // An earlier failure was that of an older copy.
+  return failedAt !== null && failedAt >= (current.get(guest.name)?.since ?? 0);
 }

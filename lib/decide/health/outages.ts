@@ -54,21 +54,28 @@ export function updateOutages(before: GuestState, after: GuestState, around: Out
     return open === undefined || open.known === true
       ? others
       : [...others, { at: open.at, ms: open.ms + added, ...(open.page === true ? { page: true } : {}) }];
-  const begun = open ?? { at: now, ms: 0, page: true as const };
+  return [...others, openOutage(open, added, before, around)];
+}
+
+/** The outage that is in progress, with `addedMs` more. `open` is undefined if it begins with this run. */
+function openOutage(
+  open: Outage | undefined,
+  addedMs: number,
+  before: GuestState,
+  around: OutageContext,
+): Outage {
+  const begun = open ?? { at: around.now, ms: 0, page: true as const };
   const isKnownNow = hasKnownCause(begun.at, before, around) || (open === undefined && around.lacksNeed);
   const isErrorResponse =
     begun.page === true &&
     (around.elsewhere || respondsWithError(around.observation.probes[around.guest.name] ?? []));
-  return [
-    ...others,
-    {
-      at: begun.at,
-      ms: begun.ms + added,
-      open: true,
-      ...(open?.known === true || isKnownNow ? { known: true } : {}),
-      ...(isErrorResponse ? { page: true } : {}),
-    },
-  ];
+  return {
+    at: begun.at,
+    ms: begun.ms + addedMs,
+    open: true,
+    ...(open?.known === true || isKnownNow ? { known: true } : {}),
+    ...(isErrorResponse ? { page: true } : {}),
+  };
 }
 
 function isRecent({ at, ms }: Outage, now: number): boolean {

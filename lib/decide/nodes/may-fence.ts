@@ -13,44 +13,68 @@ import { respondingGuestOn, type WithSignsOfLife } from './signs-of-life.ts';
 import { whyNotContinueAlone } from './two-node.ts';
 import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
 
+interface FenceInput extends WithSignsOfLife {
+  readonly inventory: Inventory;
+  readonly observation: Observation;
+  readonly state: State;
+}
+
 /**
  * Why a node may not be powered off for a failover, or null when it may. `isRequested`: an operator has asked for that
  * failover. In a mutual pair this replaces the second observer, since each node may find the other unreachable.
  */
 export function whyNotFence(
-  {
-    inventory,
-    observation,
-    state,
-    signOfLife = respondingGuestOn,
-  }: WithSignsOfLife & {
-    readonly inventory: Inventory;
-    readonly observation: Observation;
-    readonly state: State;
-  },
+  input: FenceInput,
   view: ClusterView,
   name: string,
   isRequested = false,
 ): string | null {
-  const drivers = fencesOf(inventory, { cluster: view.cluster, node: name }).filter(switchesPower);
-  if (drivers.length === 0) return `${name} has no fence device`;
-  const node = view.nodes.find((n) => n.name === name);
+  if (!fencesOf(input.inventory, { cluster: view.cluster, node: name }).some(switchesPower))
+    return `${name} has no fence device`;
+  return (
+    mutualPairObjection(input, view, name, isRequested) ??
+    missingSecondObserver(input, view, name) ??
+    signThatNodeRuns(input, view, name) ??
+    doubtAboutDevice(input, view, name) ??
+    pairObjection(input, view, name)
+  );
+}
+
+function isMutual({ inventory }: FenceInput, view: ClusterView): boolean {
+  return view.standalone && peerOf(inventory, view.cluster) !== null;
+}
+
+function mutualPairObjection(
+  input: FenceInput,
+  view: ClusterView,
+  name: string,
+  isRequested: boolean,
+): string | null {
+  if (!isMutual(input, view)) return null;
+  if (!isRequested) return `${name} is powered off only after your confirmation`;
+  return ownMember(input.inventory)?.cluster === view.cluster ? `ProxWarden runs on ${name}` : null;
+}
+
+function missingSecondObserver(input: FenceInput, view: ClusterView, name: string): string | null {
   // With two nodes, the surviving node's report replaces the cluster's, under stricter conditions.
-  const alone = view.leftAlone?.other === name;
-  const cluster = inventory.clusters[view.cluster];
-  const paired = view.standalone && isPaired(cluster) ? cluster : null;
-  const isMutual = view.standalone && peerOf(inventory, view.cluster) !== null;
-  if (isMutual && !isRequested) return `${name} is powered off only after your confirmation`;
-  if (isMutual && ownMember(inventory)?.cluster === view.cluster) return `ProxWarden runs on ${name}`;
-  const hasObserver = isMutual || paired !== null || (!view.standalone && (view.quorate || alone));
-  if (!hasObserver || node?.online !== false)
+  const isAlone = view.leftAlone?.other === name;
+  const hasObserver = view.standalone
+    ? isMutual(input, view) || isPaired(input.inventory.clusters[view.cluster])
+    : view.quorate || isAlone;
+  if (!hasObserver || view.nodes.find((n) => n.name === name)?.online !== false)
     return `no node with quorum reports ${name} as offline, so it will not be fenced`;
   if (view.runnerOnOne === true)
     return `ProxWarden runs on the other node of a two-node cluster without a QDevice, so ${name} will not be fenced`;
-  const not = alone ? whyNotContinueAlone(view, { inventory, observation, state }) : null;
-  if (not !== null) return `${not.why}, so ${name} will not be fenced`;
+  const { inventory, observation, state } = input;
+  const obstacle = isAlone ? whyNotContinueAlone(view, { inventory, observation, state }) : null;
+  return obstacle === null ? null : `${obstacle.why}, so ${name} will not be fenced`;
+}
+
+function signThatNodeRuns(input: FenceInput, view: ClusterView, name: string): string | null {
+  const { inventory, observation, state, signOfLife = respondingGuestOn } = input;
+  const node = view.nodes.find((n) => n.name === name);
   if (
-    node.apiAnswers !== false ||
+    node?.apiAnswers !== false ||
     node.isIsolated === true ||
     view.endpoints.some((e) => e.ok && e.node === name)
   )
@@ -60,13 +84,23 @@ export function whyNotFence(
   if (node.pingAnswers === true)
     return `${name} responds to ping (${node.ip ?? 'its own address'}), so it will not be fenced`;
   const responding = signOfLife({ inventory, observation, state }, view, name);
-  if (responding !== null && responding.source !== 'foreign')
-    return `${responding.container} on ${name} responds (${responding.probe}), so ${name} will not be fenced`;
+  return responding === null || responding.source === 'foreign'
+    ? null
+    : `${responding.container} on ${name} responds (${responding.probe}), so ${name} will not be fenced`;
+}
+
+function doubtAboutDevice({ state }: FenceInput, view: ClusterView, name: string): string | null {
   // The proof gives the reason.
   if (fenceDoubt(state, view, name) !== null) return `${name} will not be fenced automatically`;
   const alarm = wrongPlugAlarm(state, view);
-  const why =
-    alarm ?? (paired === null ? null : whyPairCannotFence({ inventory, observation, state }, paired, view));
+  return alarm === null ? null : `${alarm}, so ${name} will not be fenced`;
+}
+
+function pairObjection(input: FenceInput, view: ClusterView, name: string): string | null {
+  const { inventory, observation, state } = input;
+  const cluster = inventory.clusters[view.cluster];
+  if (!view.standalone || !isPaired(cluster)) return null;
+  const why = whyPairCannotFence({ inventory, observation, state }, cluster, view);
   return why === null ? null : `${why}, so ${name} will not be fenced`;
 }
 

@@ -82,11 +82,31 @@ function dataBytes(
       : backup.size - maxContentBytes(saved.filter((disk) => !isHere(disk)));
     return Math.max(used ?? passedBytes, rest);
   }
+  if (!isPbsSnapshot(backup.volid)) return bytesFromArchive(storage, saved, backup, used);
+  // A backup server lists a VM's nominal size, which says nothing about its data.
+  return isVm ? passedBytes : bytesFromServer(storage, saved, backup, used);
+}
+
+type Backup = NonNullable<RestoreContent['backup']>;
+
+/** An archive is compressed, so its size is a lower bound. `used`: the bytes in use on the root disk. */
+function bytesFromArchive(
+  storage: StorageView,
+  saved: readonly Mount[],
+  backup: Backup,
+  used: number | null,
+): number {
   const unpacked = saved.some(isOnZfs) && !isCompressing(storage) ? (backup.unpackedBytes ?? 0) : 0;
-  if (!isPbsSnapshot(backup.volid)) return Math.max(backup.size, used ?? 0, unpacked);
-  // A backup server lists a VM's nominal size, and a container's uncompressed data, including the holes of sparse
-  // files.
-  if (isVm) return passedBytes;
+  return Math.max(backup.size, used ?? 0, unpacked);
+}
+
+/** A backup server lists a container's uncompressed data, including the holes of sparse files. */
+function bytesFromServer(
+  storage: StorageView,
+  saved: readonly Mount[],
+  backup: Backup,
+  used: number | null,
+): number {
   const isMeasured = used !== null && saved.length === 1 && !saved.some(isOnZfs);
   const mayShrink = isCompressing(storage) || backup.size > maxContentBytes(saved);
   return isMeasured || mayShrink ? Math.min(used ?? 0, backup.size) : backup.size;

@@ -180,7 +180,7 @@ function dataIssue(
   { mounts }: ArchivedConfig,
   omission: Omission,
 ): RestoreIssue | null {
-  const { kind, key, source, by = '' } = omission;
+  const { kind, key, source } = omission;
   const { acceptLoss, restoreVia, shares = {}, runWithout = [] } = guest.failover;
   const name = kind === 'raw-mount' ? source : key;
   const isHostPath = kind !== 'volume' && kind !== 'path' && source.startsWith('/');
@@ -202,8 +202,18 @@ function dataIssue(
       fixWithoutNode: `if ${configText(source)} is a network share, add it to failover.shares; for a copy without it, set failover.runWithout: [${configText(name)}]`,
       omits: omission.name,
     };
+  return missingDataIssue(guest, omission, { mount: mounts.find((each) => each.key === key), isShared });
+}
+
+/** The issue by the kind of the omitted data, if neither failover.shares nor failover.runWithout covers it. */
+function missingDataIssue(
+  guest: RestoredGuest,
+  omission: Omission,
+  { mount, isShared }: { readonly mount: Mount | undefined; readonly isShared: boolean },
+): RestoreIssue | null {
+  const { kind, key, source, by = '' } = omission;
+  const { acceptLoss, restoreVia } = guest.failover;
   const issue = (what: string, fix: string): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
-  const mount = mounts.find((each) => each.key === key);
   if (kind === 'path')
     return issue(
       `${by} excludes ${configText(source)} from every backup, so the copy lacks that data`,

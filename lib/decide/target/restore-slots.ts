@@ -20,8 +20,6 @@ export function pendingCopyOf(op: JournalPart): PendingCopy | null {
   const { id, container, kind, status, action, data } = op;
   const target = data.target ?? action?.target ?? null;
   if (status !== 'running' || target === null || (kind !== 'failover' && kind !== 'restore')) return null;
-  const volid = data.volid ?? action?.volid ?? null;
-  const storage = action?.takes?.backups ?? volid?.split(':')[0];
   return {
     operation: id,
     container,
@@ -30,9 +28,15 @@ export function pendingCopyOf(op: JournalPart): PendingCopy | null {
     vmid: data.vmid ?? data.live?.vmid ?? action?.vmid ?? null,
     restoring: !hasCopy(op) && !hasBegunRollback(op) && currentSource(op, action ?? {}).restores,
     turn: data.turn,
-    backups: storage === undefined ? null : `${action?.from.cluster ?? target.cluster}/${storage}`,
+    backups: backupStorageOf(op, target),
     takes: action?.takes ?? null,
   };
+}
+
+/** The storage that the operation restores from, as `cluster/storage`; null: it has no backup yet. */
+function backupStorageOf({ action, data }: JournalPart, target: Target): string | null {
+  const storage = action?.takes?.backups ?? (data.volid ?? action?.volid)?.split(':')[0];
+  return storage === undefined ? null : `${action?.from.cluster ?? target.cluster}/${storage}`;
 }
 
 /** A failover that is decided but not started, so that later decisions account for it. */

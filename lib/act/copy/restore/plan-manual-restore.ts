@@ -93,7 +93,7 @@ export async function planRestore(
     ...savedRootSettings(state.containers[name], detailOfCopy(observation, current)?.config),
     approval: options.approveSettings,
   };
-  const command = `proxwarden restore ${name} ${start ? '--start' : `--vmid ${options.vmid}`} --backup ${shellWord(chosen.volid)}${options.to === undefined ? '' : ` --to ${options.to}`}`;
+  const command = restoreCommand(name, chosen.volid, options);
   const bars = [...(config === null ? [] : rootSettingIssues(guest, config, trust, command)), ...place.bars];
   if (to === null || bars.length > 0)
     throw new BlockedError(`cannot restore ${name}: ${bars.map((bar) => bar.what).join('; ')}`, {
@@ -120,6 +120,12 @@ export async function planRestore(
   };
   if (start) await assertCouldStart(context, plan, current, options);
   return plan;
+}
+
+/** The command that repeats this restore. */
+function restoreCommand(name: string, volid: string, { start, vmid, to }: RestoreOptions): string {
+  const mode = start ? '--start' : `--vmid ${vmid}`;
+  return `proxwarden restore ${name} ${mode} --backup ${shellWord(volid)}${to === undefined ? '' : ` --to ${to}`}`;
 }
 
 /**

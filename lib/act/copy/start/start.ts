@@ -91,18 +91,8 @@ async function startNow(
       issue: (to) => gated.issue(to, () => (sent = true)),
     });
   } catch (error) {
-    // A gate failed after the copy was marked live. Nothing was sent, so the original may still take precedence.
-    if (!wasStartRequested && !sent && hasTakenOver(op) && !isResumable(error, context))
-      await unmarkLive(context, copy, action);
-    // The copy's start still counts as requested, so it would take precedence over an original that recovers meanwhile.
-    if (error instanceof MissingEvidenceError && !wasStartRequested && hasTakenOver(op))
-      throw new BlockedError(messageOf(error), { cause: error });
-    if (sent && mayStillStart(error))
-      throw new BlockedError(
-        `${messageOf(error)}; no other node is tried, because the start may still take effect and cause split-brain`,
-        { cause: error },
-      );
-    throw error;
+    if (!wasStartRequested && !sent) await withdrawUnsentStart(context, copy, action, error);
+    throw startFailure(error, { sent, isLeftLive: !wasStartRequested && hasTakenOver(op) });
   }
   return `${guestLabel(copy)} started on ${copy.node}`;
 }
@@ -134,8 +124,7 @@ export async function takeOverStopped(
       await markLive(context, api, copy, action);
       await nameSuccessor(context, copy, action);
     } catch (error) {
-      if (!wasStartRequested && hasTakenOver(op) && !isResumable(error, context))
-        await unmarkLive(context, copy, action);
+      if (!wasStartRequested) await withdrawUnsentStart(context, copy, action, error);
       throw error;
     }
   }
@@ -149,6 +138,35 @@ export async function takeOverStopped(
     throw new FailedError(`cannot read ${guestLabel(copy)} on ${copy.node} after making it the current copy`);
   markVerified(op, runtime.clock.now());
   return `${guestLabel(copy)} on ${copy.node} is now the current copy (${after.status})`;
+}
+
+/**
+ * After an error between `markLive` and the start, the original may still take precedence. An operation that will be
+ * resumed keeps its mark.
+ */
+async function withdrawUnsentStart(
+  context: OperationContext,
+  copy: AttemptCopy,
+  action: FailoverAction,
+  error: unknown,
+): Promise<void> {
+  if (hasTakenOver(context.op) && !isResumable(error, context)) await unmarkLive(context, copy, action);
+}
+
+/**
+ * The error of a failed start. It is a BlockedError where neither a retry nor another node is safe. `isLeftLive`: this
+ * try has marked the copy live, and could not withdraw that.
+ */
+function startFailure(error: unknown, { sent, isLeftLive }: Record<'sent' | 'isLeftLive', boolean>): unknown {
+  // While waiting for evidence, the copy would take precedence over an original that recovers meanwhile.
+  if (error instanceof MissingEvidenceError && isLeftLive)
+    return new BlockedError(messageOf(error), { cause: error });
+  if (sent && mayStillStart(error))
+    return new BlockedError(
+      `${messageOf(error)}; no other node is tried, because the start may still take effect and cause split-brain`,
+      { cause: error },
+    );
+  return error;
 }
 
 /**
