@@ -85,6 +85,10 @@ export interface StorageSpec {
   readonly shared?: boolean;
   /** Each node has its own content, although the storage is marked as shared. */
   readonly separate?: boolean | undefined;
+  /** The opposite: a share from fstab that is not marked as shared. */
+  readonly unmarked?: boolean | undefined;
+  /** A user other than root owns its directory. */
+  readonly foreignOwner?: boolean | undefined;
   readonly nodes?: readonly string[];
   readonly sizeMiB?: number;
   /** For a zfspool: a VM's disk takes only the space that it uses. Default: its whole size is reserved. */

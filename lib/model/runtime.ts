@@ -229,6 +229,14 @@ export type ShellCommand =
   | { readonly kind: 'read-copying'; readonly directory: string }
   /** Read-only: tests whether this node can pull files from that one. */
   | { readonly kind: 'check-copying'; readonly source: Omit<ArchiveCopy['source'], 'directory'> }
+  /** Creates a file for a moment, and prints `same` if the other node sees it in its directory, else `separate`. */
+  | {
+      readonly kind: 'compare-directories';
+      readonly directory: string;
+      readonly other: ArchiveCopy['source'];
+    }
+  /** Read-only: prints the index of each directory in which a user other than root could replace a subdirectory. */
+  | { readonly kind: 'find-replaceable'; readonly directories: readonly string[] }
   /** Shuts the node down cleanly, right after it has responded. */
   | { readonly kind: 'power-off' }
   /** Installs or removes the boot hold (cluster/boot-hold.ts). */

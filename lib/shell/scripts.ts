@@ -18,10 +18,12 @@ import { CHECK_CONTAINER_SCRIPT, askArguments } from './check-container-copy.ts'
 import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './check-vm-copy.ts';
 import {
   CHECK_COPYING_SCRIPT,
+  COMPARE_DIRECTORIES_SCRIPT,
   COPY_ARCHIVE_SCRIPT,
   copyArguments,
   READ_COPYING_SCRIPT,
 } from './copy-archive.ts';
+import { FIND_REPLACEABLE_SCRIPT } from './directories.ts';
 import { LOOKUP_FUNCTIONS, READ_PATHS_SCRIPT } from './host-paths.ts';
 
 /** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
@@ -33,6 +35,9 @@ const WATCH_SECONDS = 2;
  */
 const STALE_SECONDS = 20;
 
+/** Starts the line of a refusal that has its remedy. */
+export const HINT_MARK = 'proxwarden: hint ';
+
 /** uname and not hostname, since Proxmox VE names its nodes by uname. */
 const PREAMBLE = `
 PATH=$PATH:/usr/sbin:/sbin
@@ -42,7 +47,7 @@ umask 022
 export LC_ALL=C
 node=$1 root=$2
 shift 2
-refuse() { echo "$1"; echo 'proxwarden: not begun'; exit 0; }
+refuse() { echo "$1"; [ -z "$2" ] || echo "${HINT_MARK}$2"; echo 'proxwarden: not begun'; exit 0; }
 ended() { echo; echo "proxwarden: ended $1"; exit 0; }
 name=$(uname -n)
 [ "\${name%%.*}" = "$node" ] || refuse "connected to $name instead of $node"
@@ -384,6 +389,16 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       return call(READ_COPYING_SCRIPT, order.directory);
     case 'check-copying':
       return call(CHECK_COPYING_SCRIPT, order.source.node, order.source.host);
+    case 'compare-directories':
+      return call(
+        COMPARE_DIRECTORIES_SCRIPT,
+        order.directory,
+        order.other.node,
+        order.other.host,
+        order.other.directory,
+      );
+    case 'find-replaceable':
+      return call(FIND_REPLACEABLE_SCRIPT, ...order.directories);
     case 'power-off':
       return call(POWER_OFF);
     case 'install-hold':

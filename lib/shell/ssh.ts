@@ -12,7 +12,7 @@ import { errnoOf } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';
-import { scriptOf } from './scripts.ts';
+import { HINT_MARK, scriptOf } from './scripts.ts';
 
 const CONNECT_SECONDS = 10;
 const TIMEOUT_MS = 60_000;
@@ -170,9 +170,13 @@ function scriptResult(stdout: string, isComplete: boolean): ShellResult | null {
   if (outcome === undefined) return null;
   if (outcome === 'proxwarden: begun') return { kind: 'begun' };
   const output = lines.slice(0, end).join('\n').trim();
-  return code === undefined
-    ? { kind: 'not-sent', why: plainText(output, 300) || 'the command could not be started' }
-    : { kind: 'ended', exitCode: Number(code), output };
+  if (code !== undefined) return { kind: 'ended', exitCode: Number(code), output };
+  const [why = '', hint] = output.split(`\n${HINT_MARK}`);
+  return {
+    kind: 'not-sent',
+    why: plainText(why, 300) || 'the command could not be started',
+    ...(hint === undefined ? {} : { hint: plainText(hint, 300) }),
+  };
 }
 
 function parseShellResult(

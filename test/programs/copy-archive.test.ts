@@ -2,9 +2,20 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { isCopiedOrOwn, notesOfCopiedArchive } from '../../lib/decide/backups/notes.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { pollUntil } from '../../lib/util/poll.ts';
 import { LOCAL_SSH, MIB, TwoDirectories } from '../integration/shell/copy-nodes.ts';
@@ -13,6 +24,11 @@ import { mountTmpfs, scratchFolder } from '../scratch.ts';
 const skip = spawnSync('rsync', ['--version']).status === 0 ? false : 'rsync is not installed';
 /** An archive of 4 MiB takes a minute at this rate. */
 const SLOW = { bytesPerSecond: 64 * 1024 };
+
+const GREETING = LOCAL_SSH.replace('exec sh', 'echo Welcome\nexec sh');
+const CHANGED_KEY = `#!/bin/sh
+printf '%s\\r\\n' @@@@@@@@ '@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @' 'Host key verification failed.' >&2
+exit 255`;
 
 function directories(t: TestContext, to?: string): TwoDirectories {
   const root = scratchFolder('copy');
@@ -63,6 +79,16 @@ describe('copying an archive', { skip, concurrency: true }, () => {
       /Host key/,
       (nodes) => nodes.setSsh('#!/bin/sh\necho Host key verification failed. >&2\nexit 255'),
     ],
+    [
+      'the host key has changed',
+      /^the SSH host key of pve1 has changed$/,
+      (nodes) => nodes.setSsh(CHANGED_KEY),
+    ],
+    [
+      'the login prints a greeting',
+      /^root's shell on pve1 prints a greeting/,
+      (nodes) => nodes.setSsh(GREETING),
+    ],
     ['nothing arrives', /no data arrived for 3 s/, (nodes) => nodes.setSsh('#!/bin/sh\nexec sleep 60')],
     [
       'it cannot be flushed to the disk',
@@ -100,7 +126,7 @@ describe('copying an archive', { skip, concurrency: true }, () => {
   test('it takes at most half of the link', async (t) => {
     const nodes = directories(t);
     // The source reports a port of 100 Mbit/s.
-    nodes.setSsh('#!/bin/sh\necho 100');
+    nodes.setSsh('#!/bin/sh\ncase $* in *" sh") echo 100 ;; esac');
     nodes.setProgram('rsync', '#!/bin/sh\necho "$*" | grep -o "bwlimit=[0-9]*"; exit 1');
     await nodes.start(nodes.archive(101, 1));
     assert.match(JSON.stringify(await nodes.end()), /"bwlimit=6100"/);
@@ -157,5 +183,118 @@ describe('copying an archive', { skip, concurrency: true }, () => {
       JSON.stringify(await nodes.run(check)),
       /cannot log in to pve1 over SSH \(Permission denied\)/,
     );
+    nodes.setSsh(GREETING);
+    assert.deepEqual(await nodes.run(check), {
+      kind: 'not-sent',
+      why: "root's shell on pve1 prints a greeting, which breaks rsync",
+      hint: 'put the line `case $- in *i*) ;; *) return ;; esac` at the top of /root/.bashrc on pve1',
+    });
+    // What goes to standard error does not disturb rsync.
+    nodes.setSsh(GREETING.replace('Welcome', 'Welcome >&2'));
+    assert.equal((await nodes.run(check)).kind, 'ended');
+  });
+
+  test('any notes are copied', async (t) => {
+    for (const notes of [
+      'x'.repeat(200_000),
+      'a\0b\ud800',
+      `${'\0'.repeat(200_000)} (copied from pve3 by ProxWarden)`,
+    ]) {
+      const nodes = directories(t);
+      const copy = { ...nodes.archive(101, 1), notes: notesOfCopiedArchive(notes, 'pve1') };
+      assert.deepEqual([await nodes.start(copy), await nodes.end()], ['started', { kind: 'idle' }]);
+      assert.ok(isCopiedOrOwn(readFileSync(join(nodes.to, `${copy.name}.notes`), 'utf8')));
+    }
+  });
+
+  test('two nodes have the same directory only if one sees the file of the other', async (t) => {
+    const nodes = directories(t);
+    const compare = async (directory: string): Promise<string> => {
+      const other = { node: 'pve1', host: '127.0.0.1', directory };
+      const result = await nodes.run({ kind: 'compare-directories', directory: nodes.to, other });
+      return result.kind === 'ended' ? result.output : result.kind;
+    };
+    nodes.setSsh(GREETING);
+    assert.deepEqual(
+      [await compare(nodes.to), await compare(nodes.from), await compare('/missing')],
+      ['same', 'separate', 'not-sent'],
+    );
+    nodes.setSsh(CHANGED_KEY);
+    assert.deepEqual([await compare(nodes.to), readdirSync(nodes.to)], ['not-sent', []]);
+  });
+});
+
+describe('a directory that another user can write to', { skip, concurrency: true }, () => {
+  /** A directory outside the storage, with the names that the scripts use. */
+  function outside({ from }: TwoDirectories) {
+    const dir = join(from, 'outside');
+    const files = ['lock', 'job', 'error', 'stop', 'data/file'];
+    mkdirSync(join(dir, 'data'), { recursive: true });
+    for (const file of files) writeFileSync(join(dir, file), 'precious');
+    const assertIntact = (): void => {
+      assert.equal(readdirSync(dir, { recursive: true }).length, files.length + 1);
+      for (const file of files) assert.equal(readFileSync(join(dir, file), 'utf8'), 'precious');
+    };
+    return { dir, assertIntact };
+  }
+
+  for (const link of [
+    '.proxwarden',
+    ...['lock', 'job', 'error', 'stop', 'data'].map((name) => `.proxwarden/${name}`),
+    'NAME.notes',
+  ])
+    test(`the link ${link} is not followed, and the archive arrives`, async (t) => {
+      const nodes = directories(t);
+      const [copy, { dir, assertIntact }] = [nodes.archive(101, 1), outside(nodes)];
+      chmodSync(nodes.to, 0o777);
+      if (link.includes('/')) mkdirSync(join(nodes.to, '.proxwarden'));
+      symlinkSync(
+        join(dir, link === 'NAME.notes' ? 'job' : link.slice('.proxwarden'.length)),
+        join(nodes.to, link.replace('NAME', copy.name)),
+      );
+      assert.deepEqual([await nodes.start(copy), await nodes.end()], ['started', { kind: 'idle' }]);
+      assert.ok(existsSync(join(nodes.to, copy.name)));
+      assertIntact();
+    });
+
+  test('a directory that is replaced during the copy is not followed', async (t) => {
+    const nodes = directories(t);
+    const [copy, { dir, assertIntact }] = [nodes.archive(101, 1), outside(nodes)];
+    const [work, go] = [join(nodes.to, '.proxwarden'), join(nodes.from, 'go')];
+    nodes.setSsh(
+      LOCAL_SSH.replace(
+        'exec sh',
+        `timeout 60 sh -c 'until [ -e "$0" ]; do sleep 0.1; done' '${go}'\nexec sh`,
+      ),
+    );
+    assert.equal(await nodes.start(copy), 'started');
+    renameSync(work, `${work}-moved`);
+    symlinkSync(dir, work);
+    writeFileSync(go, '');
+    await until(() => existsSync(join(nodes.to, copy.name)) && !existsSync(`${work}-moved/data`));
+    assertIntact();
+  });
+
+  test('a link in the path is followed only if nobody else can replace it', async (t) => {
+    const nodes = directories(t);
+    const [copy, { dir, assertIntact }] = [nodes.archive(101, 1), outside(nodes)];
+    const [open, closed] = [join(nodes.to, 'open'), join(nodes.to, 'closed')];
+    for (const each of [open, closed, join(open, 'below')]) mkdirSync(each, { mode: 0o755 });
+    for (const each of [join(nodes.to, '..'), nodes.to]) chmodSync(each, 0o755);
+    chmodSync(open, 0o777);
+    symlinkSync(dir, join(open, 'dump'));
+    symlinkSync('../open/dump', join(closed, 'indirect'));
+    symlinkSync('../closed', join(closed, 'dump'));
+    for (const directory of [join(open, 'dump'), join(closed, 'indirect')])
+      assert.match(await nodes.start({ ...copy, directory }), /has a link that another user can replace/);
+    assertIntact();
+    assert.equal(await nodes.start({ ...copy, directory: join(closed, 'dump') }), 'started');
+    await until(() => existsSync(join(closed, copy.name)) && !existsSync(join(closed, '.proxwarden/data')));
+    const all = [closed, open, join(open, 'below'), join(closed, 'dump'), join(closed, 'indirect')];
+    assert.deepEqual(await nodes.run({ kind: 'find-replaceable', directories: all }), {
+      kind: 'ended',
+      exitCode: 0,
+      output: '1\n2\n4',
+    });
   });
 });

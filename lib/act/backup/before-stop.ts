@@ -75,7 +75,7 @@ async function assertCopyPossible(
     const bytes = await expectedBytes(context, own, from.vmid);
     await assertArchiveFits(context, own, bytes);
     await assertArchiveFits(context, { node: target.node, storage: takes.copy.storage }, bytes);
-    await assertMayPull(context, from.node, target.node);
+    await assertMayPull(context, from.node, { node: target.node, storage: takes.copy.storage });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     throw new BlockedError(`${guestLabel(from)} was not stopped: ${messageOf(error)}`, {

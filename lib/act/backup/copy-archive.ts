@@ -75,11 +75,33 @@ export async function readCopying(
   return status.kind === 'failed' ? { ...status, why: plainText(status.why, 300) } : status;
 }
 
-/** Throws PveError unless `to` can pull files from `from`. */
-export async function assertMayPull(context: GuestContext, from: string, to: string): Promise<void> {
+/** Throws FailedError or PveError unless `to` can pull files from `from`. */
+export async function assertMayPull(context: GuestContext, from: string, to: NodeStorage): Promise<void> {
   const api = await quorateApi(context, context.guest.cluster);
   const host = await resolveNodeAddress(api, from, context);
-  await runOn(context, to, { kind: 'check-copying', source: { node: from, host } });
+  await runOn(context, to.node, { kind: 'check-copying', source: { node: from, host } });
+  await readCopying(context, to);
+}
+
+/** Whether a file that one node writes to its storage appears in that of the other. Throws FailedError and PveError. */
+export async function isSameDirectory(
+  context: GuestContext,
+  own: NodeStorage,
+  other: NodeStorage,
+): Promise<boolean> {
+  const host = await resolveNodeAddress(
+    await quorateApi(context, context.guest.cluster),
+    other.node,
+    context,
+  );
+  const output = await runOn(context, own.node, {
+    kind: 'compare-directories',
+    directory: await directoryOf(context, own.storage),
+    other: { node: other.node, host, directory: await directoryOf(context, other.storage) },
+  });
+  if (output !== 'same' && output !== 'separate')
+    throw new FailedError(`${own.node} has not compared ${own.storage} with ${other.storage}`);
+  return output === 'same';
 }
 
 export function copyingAdvice(from: string, to: string): string {
@@ -128,15 +150,16 @@ async function transferNow(context: GuestContext, backup: NewBackup): Promise<st
   const [copied, name] = [volidOnStorage(to.storage, volid), archiveFileName(volid)];
   const archive = (await find(to.node, copied)) ?? (await find(from, volid));
   if (archive === undefined) throw new FailedError(`${volid} is no longer on ${from}`);
-  const failure = (why: string): FailedError =>
-    new FailedError(`cannot copy ${volid} to ${to.node}: ${why}`, { hint: copyingAdvice(from, to.node) });
+  const failure = (why: string, hint = copyingAdvice(from, to.node)): FailedError =>
+    new FailedError(`cannot copy ${volid} to ${to.node}: ${why}`, { hint });
   let [hasStarted, missed] = [false, 0];
   const hasArrived = async (): Promise<boolean> => {
     await backup.assertWanted?.();
     const status = await readCopying(context, to);
     if (status.kind === 'running' && status.name === name) return false;
     if ((await find(to.node, copied)) !== undefined) return true;
-    if (status.kind === 'failed' && status.name === name && hasStarted) throw failure(status.why);
+    if (status.kind === 'failed' && status.name === name && hasStarted)
+      throw failure(status.why, status.hint);
     await startTransfer(context, { archive, from, to }, { isUrgent: true });
     hasStarted = true;
     return false;
@@ -155,7 +178,7 @@ async function transferNow(context: GuestContext, backup: NewBackup): Promise<st
       } catch (error) {
         rethrowUnlessRequestFailed(error, signal);
         missed += 1;
-        if (missed > MAX_MISSED_POLLS) throw failure(messageOf(error));
+        if (missed > MAX_MISSED_POLLS) throw failure(messageOf(error), error.hint);
         return false;
       }
     },

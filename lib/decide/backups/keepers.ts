@@ -80,9 +80,13 @@ export function copyProblemOf(
   guest: ProtectedGuest,
 ): CopyProblem | undefined {
   if (guest.mode !== 'protect' || guest.backup.copy === undefined) return undefined;
-  return backupStoragesIn(guest, guest.cluster)
-    .map((storage) => getOwn(keepers?.[`${guest.cluster}/${storage}`]?.problems ?? {}, guest.name))
-    .find((problem) => problem !== undefined);
+  const records = backupStoragesIn(guest, guest.cluster).flatMap(
+    (storage) => keepers?.[`${guest.cluster}/${storage}`] ?? [],
+  );
+  return [
+    ...records.map(({ sharing }) => sharing),
+    ...records.map(({ problems }) => getOwn(problems, guest.name)),
+  ].find((problem) => problem !== undefined);
 }
 
 /** The bytes that always stay free on a file system of this size. */

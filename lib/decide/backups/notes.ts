@@ -2,6 +2,7 @@
  * The notes of the backups that ProxWarden creates. They state a backup's purpose, and identify it for pruning. Pure.
  */
 
+import { plainText } from '../../util/text.ts';
 import { firstLineWithoutMark } from './damaged.ts';
 
 /** The reason why a backup was made. */
@@ -31,12 +32,16 @@ export function parseBackupNotes(notes: string): Pick<BackupNotes, 'container' |
   return container === undefined || epoch === undefined ? null : { container, epoch: Number(epoch) };
 }
 
-const COPIED_MARK = /\(copied from [\w.-]+ by ProxWarden\)$/;
+const COPIED_MARK = /\(copied from [\w.-]{1,64} by ProxWarden\)$/;
+/** The notes are an argument of a command, which has a limited length and cannot contain every byte. */
+const MAX_NOTE_LENGTH = 500;
 
 /** The notes that mark an archive as one that ProxWarden may delete. Those of our own backups already do. */
 export function notesOfCopiedArchive(notes: string, node: string): string {
   const line = firstLineWithoutMark(notes).trim();
-  return isCopiedOrOwn(line) ? line : `${line} (copied from ${node} by ProxWarden)`.trim();
+  if (parseBackupNotes(line) !== null) return line;
+  const mark = COPIED_MARK.exec(line)?.[0] ?? `(copied from ${node} by ProxWarden)`;
+  return `${plainText(line.replace(COPIED_MARK, ''), MAX_NOTE_LENGTH)} ${mark}`.trim();
 }
 
 export function isCopiedOrOwn(notes: string): boolean {

@@ -124,6 +124,14 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
       return { kind, directory: first };
     case 'check-copying':
       return { kind, source: { node: first, host: second } };
+    case 'compare-directories':
+      return {
+        kind,
+        directory: first,
+        other: { node: second, host: args[2] ?? '', directory: args[3] ?? '' },
+      };
+    case 'find-replaceable':
+      return { kind, directories: args };
     case 'ask-boot':
     case 'disarm':
     case 'list-onboot':

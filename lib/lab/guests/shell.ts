@@ -74,6 +74,10 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return world.copying.read(node, order.directory);
     case 'check-copying':
       return world.copying.check(node, order.source.node);
+    case 'compare-directories':
+      return world.copying.compare(node, order.directory, order.other);
+    case 'find-replaceable':
+      return world.copying.findReplaceable(node, order.directories);
     case 'power-off':
       shutdownNode(world, node, { reboot: false, by: 'hand' });
       return ended(0);

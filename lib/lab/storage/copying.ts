@@ -44,6 +44,25 @@ export class Copying {
     return why === null ? ended('') : refuse(`${node} cannot log in to ${source} over SSH (${why})`);
   }
 
+  compare(node: string, directory: string, other: ArchiveCopy['source']): Result {
+    const { storages } = this.#world;
+    const [here, there] = [{ node, directory }, other].map((at) => {
+      const storage = storages.find(this.#storageAt(at.node, at.directory) ?? '');
+      return storage && `${storages.placeOf(storage, at.node) ?? ''}/${storage.export ?? storage.id}`;
+    });
+    if (here === undefined || there === undefined || this.#whyUnreachable(node, other.node) !== null)
+      return refuse(`${node} cannot read ${other.directory} on ${other.node}`);
+    return ended(here === there ? 'same' : 'separate');
+  }
+
+  findReplaceable(node: string, directories: readonly string[]): Result {
+    const foreign = this.#world.storages.on(node).filter(({ foreignOwner }) => foreignOwner === true);
+    const indexes = directories.flatMap((directory, index) =>
+      foreign.some(({ path }) => `${directory}/`.startsWith(`${path}/`)) ? [index] : [],
+    );
+    return ended(indexes.join('\n'));
+  }
+
   read(node: string, directory: string): Result {
     const storage = this.#storageAt(node, directory);
     if (storage === undefined) return refuse(`cannot create ${directory}/.proxwarden on ${node}`);
@@ -112,7 +131,8 @@ export class Copying {
     const volid = `${storage}:backup/${order.name}`;
     this.#work.delete(`${node}/${storage}`);
     // The protection is a separate file, which is not copied.
-    storages.addArchive({ ...archive, volid, storage, node, notes: order.notes, protected: false });
+    const place = storages.placeOf(storages.demand(storage, node), node);
+    storages.addArchive({ ...archive, volid, storage, node: place, notes: order.notes, protected: false });
     core.event(`${node}: ${volid} copied from ${order.source.node}`);
   }
 

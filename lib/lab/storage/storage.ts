@@ -314,7 +314,7 @@ export class Storages {
 
   /** The node that a volume on this storage belongs to, seen from `node`; null if the storage is shared. */
   placeOf(storage: StorageSpec, node: string): string | null {
-    return isShared(storage) && storage.separate !== true ? null : node;
+    return storage.unmarked === true || (isShared(storage) && storage.separate !== true) ? null : node;
   }
 
   disk(volid: string, node: string): Disk | undefined {

@@ -22,5 +22,7 @@ export const KeeperRecord = z.object({
   started: z.string().optional(),
   /** By guest. */
   problems: z.record(z.string(), CopyProblem),
+  /** The storage is the same directory as that of another node. Each deletion tests that again. */
+  sharing: CopyProblem.optional(),
 });
 export type KeeperRecord = z.infer<typeof KeeperRecord>;

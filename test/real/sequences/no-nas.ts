@@ -7,7 +7,7 @@ import { exposeDevices, installDeb, PURGE, run } from '../on-nodes.ts';
 import { Sequence } from '../sequence.ts';
 
 const FILES = '/etc/pve/priv/proxwarden/inventory/*.yaml';
-const DIRECTORY = '/var/lib/vz/proxwarden';
+const directoryOn = (node: string): string => `/var/lib/vz/proxwarden-${node}`;
 
 export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['two'] }, async (t) => {
   const { cluster, nodes, step } = t;
@@ -32,12 +32,14 @@ export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['tw
     assert.notEqual(wanted.trim(), '');
     await t.until(
       `${to} has the archive of ${vmid}`,
-      async () => (await newest(to, DIRECTORY, vmid)) === wanted,
+      async () => (await newest(to, directoryOn(to), vmid)) === wanted,
       PATIENT,
     );
   };
   const hasPartial = async (node: string, { vmid }: Guest): Promise<boolean> =>
-    (await quietly(node, `find ${DIRECTORY}/dump/.proxwarden -name '*-${vmid}-*' -size +2M`)).trim() !== '';
+    (
+      await quietly(node, `find ${directoryOn(node)}/dump/.proxwarden -name '*-${vmid}-*' -size +2M`)
+    ).trim() !== '';
   const failOver = async (guest: Guest, failed: string, survivor: string, marker: string): Promise<void> => {
     await guest.write('not backed up');
     const command = await notifiedCommand(t, 'failover', () => cluster.crash(failed));
@@ -47,7 +49,8 @@ export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['tw
 
   await step('apt install and init', async () => {
     t.defer(async () => {
-      for (const node of nodes) await paste(t, node, `pvesm remove proxwarden-${node}; rm -rf ${DIRECTORY}`);
+      for (const node of nodes)
+        await paste(t, node, `pvesm remove proxwarden-${node}; rm -rf ${directoryOn(node)}`);
     });
     await installDeb(t, [first]);
     t.defer(async () => void (await paste(t, second, PURGE)));
@@ -76,7 +79,7 @@ export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['tw
     const copy = web.copies()[0]?.vmid ?? 0;
     await t.until(
       'the backup arrives',
-      async () => (await newest(first, DIRECTORY, copy)).trim() !== '',
+      async () => (await newest(first, directoryOn(first), copy)).trim() !== '',
       PATIENT,
     );
     return command;

@@ -122,6 +122,8 @@ const Storage = z.strictObject({
   content: z.array(z.string()),
   shared: z.boolean().default(false),
   separate: z.boolean().optional(),
+  unmarked: z.boolean().optional(),
+  foreignOwner: z.boolean().optional(),
   /** Below the path of another storage, both share one file system. */
   path: z.string().optional(),
   nodes: z.array(z.string()).optional(),

@@ -139,7 +139,7 @@ test('a new storage goes on a mounted data disk, and a backup disk of one node i
   const place = (node: string, listed: string) =>
     placeOn(node, storages, { listed: [listed], from: 'local' });
   const { path, is_mountpoint: mountPoint } = place('pve1', 'local')?.params ?? {};
-  assert.deepEqual([path, mountPoint], ['/mnt/usb/proxwarden', '/mnt/usb']);
-  assert.equal(place('pve2', 'local')?.params?.['path'], '/var/lib/vz/proxwarden');
+  assert.deepEqual([path, mountPoint], ['/mnt/usb/proxwarden-pve1', '/mnt/usb']);
+  assert.equal(place('pve2', 'local')?.params?.['path'], '/var/lib/vz/proxwarden-pve2');
   assert.deepEqual([place('pve1', 'usb')?.storage, place('pve1', 'usb')?.params], ['usb', null]);
 });

@@ -29,6 +29,12 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
   },
   'read-copying': { kind: 'read-copying', directory: '/mnt/a b/dump' },
   'check-copying': { kind: 'check-copying', source: { node: 'pve1', host: '10.0.0.11' } },
+  'compare-directories': {
+    kind: 'compare-directories',
+    directory: '/mnt/a b/dump',
+    other: { node: 'pve1', host: '10.0.0.11', directory: '/mnt/c/dump' },
+  },
+  'find-replaceable': { kind: 'find-replaceable', directories: ['/mnt/a b', '/var/lib/vz'] },
   'read-config': { kind: 'read-config', path: 'nodes/pve1/lxc/101.conf' },
   'move-config': { kind: 'move-config', from: 'nodes/pve1/lxc/101.conf', to: 'away/101', sha1: 'abc' },
   'set-onboot': {

@@ -56,7 +56,9 @@ export async function pullNext(
       }
       const name = archiveFileName(due.archive.volid);
       if (name === record.started)
-        throw new FailedError(status.kind === 'failed' ? status.why : 'the copying was interrupted');
+        throw status.kind === 'failed'
+          ? new FailedError(status.why, { hint: status.hint })
+          : new FailedError('the copying was interrupted');
       const transfer = { archive: due.archive, from: current.node, to: keeper };
       await startTransfer({ ...context, guest }, transfer, { isUrgent: false });
       started = name;

@@ -24,6 +24,7 @@ import { getOwn, groupBy } from '../../../util/lists.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import { pruneArchives } from '../act/prune.ts';
 import { pullNext } from '../act/pull.ts';
+import { findSharing } from '../act/sharing.ts';
 import { msUntilRetry, RETRY_MS, type KeptGuest } from '../decide/due.ts';
 import { listArchives } from '../observe/listings.ts';
 
@@ -106,10 +107,15 @@ async function serve(
   }
 
   const isIdle = ({ guest }: KeptGuest): boolean => !run.busy.has(guest.name);
+  const { separate, sharing } = await findSharing(session, place, crowded, record.sharing);
   const pruned: (readonly string[] | null)[] = [];
   for (const kept of crowded) {
     const mayPrune = isIdle(kept) && !run.isHeld(kept.guest.name) && inventory.standIn === undefined;
-    pruned.push(mayPrune ? await pruneArchives(session, kept, place.storage) : null);
+    pruned.push(
+      mayPrune
+        ? await pruneArchives(session, kept, place.storage, separate.includes(kept.keeper.node))
+        : null,
+    );
   }
   // Nothing new is known about a guest that is busy, or whose node does not respond.
   const open = keptHere.filter(
@@ -134,7 +140,7 @@ async function serve(
     ...(reachable.every(isIdle) ? [] : [LIST_MS]),
     ...(started === undefined ? [] : [0]),
   ];
-  await save({ seen, dueAt: runtime.clock.now() + Math.min(...waits), started, problems });
+  await save({ seen, dueAt: runtime.clock.now() + Math.min(...waits), started, problems, sharing });
   return pruned.flatMap((errors) => errors ?? []);
 }
 

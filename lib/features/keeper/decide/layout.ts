@@ -29,15 +29,17 @@ export interface NodePlace extends NodeStorage {
 export interface Storages {
   readonly views: readonly StorageView[];
   readonly definitions: readonly StorageDefinition[];
+  /** The directories in which a user other than root could replace a new storage. */
+  readonly replaceable?: readonly NodeStorage[];
 }
 
 /**
  * The node's existing storage among `listed`, else a new one: on its data disk with the most free space, or else below
- * `from`. Null: the node has no such directory.
+ * `from` or `local`. Null: the node has no such directory that only root controls.
  */
 export function placeOn(
   node: string,
-  { views, definitions }: Storages,
+  { views, definitions, replaceable = [] }: Storages,
   { listed, from }: { readonly listed: readonly string[]; readonly from: string },
 ): NodePlace | null {
   const directories = views.flatMap((view) => {
@@ -54,16 +56,21 @@ export function placeOn(
   );
   if (existing !== undefined)
     return { node, storage: existing.view.storage, disk: existing.view, params: null };
+  const safe = directories.filter(
+    ({ view }) => !replaceable.some((each) => each.node === node && each.storage === view.storage),
+  );
   const base =
-    directories
+    safe
       .filter(({ mountPoint }) => mountPoint !== undefined)
       .toSorted((a, b) => freeBytes(b.view) - freeBytes(a.view))[0] ??
-    directories.find(({ view }) => view.storage === from);
+    safe.find(({ view }) => view.storage === from) ??
+    safe.find(({ view }) => view.storage === DEFAULT_COPY.from);
   if (base === undefined || definitions.some((definition) => definition.storage === storage)) return null;
   const params = {
     storage,
     type: 'dir',
-    path: `${base.path}/proxwarden`,
+    // The directory may be a share that is not marked as one.
+    path: `${base.path}/${storage}`,
     content: 'backup',
     nodes: node,
     ...(base.mountPoint === undefined ? {} : { is_mountpoint: base.mountPoint }),

@@ -24,7 +24,7 @@ import {
 import { uninstallBlockers, removeCreatedResources } from '../install/privileges/remove.ts';
 import { revokeCommand } from '../install/ssh-key.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
-import { withRootClient } from './init/access/update-privileges.ts';
+import { withRootClient, type RootLogin } from './init/access/update-privileges.ts';
 import type { InitContext } from './init/types.ts';
 import { withdrawWatchdog } from './watchdog.ts';
 
@@ -50,10 +50,10 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   const also = lines.map((text) => `; also ${text}`).join('');
   // If the operator created the token, `init` can only have set a stand-alone node's start delay, or the boot hold.
   if (createdHere === undefined && cluster !== undefined && hasDelay)
-    return withRootClient(cluster, context, async (root, password) => {
+    return withRootClient(cluster, context, async (root, login) => {
       await confirmRemoval(context, `This will be removed from ${name}: the start delay${also}.`);
       const delay = await restoreOnbootDelay(root, name, context);
-      const key = await removeSshKey(context, cluster, root, password);
+      const key = await removeSshKey(context, cluster, root, login);
       return [...delay, ...key, ...(await removeInstanceLines(root, log, signal))];
     });
   if (createdHere === undefined && cluster !== undefined && (cluster.shell !== null || lines.length > 0)) {
@@ -89,7 +89,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     throw new BlockedError(`the service is still installed on this host, and uses the token (${installed})`, {
       hint: 'run `proxwarden uninstall` first',
     });
-  return withRootClient(cluster, { asker, flags, invocation, log }, async (root, password) => {
+  return withRootClient(cluster, { asker, flags, invocation, log }, async (root, login) => {
     const localRecords = { ...readLocalRecords(context), cluster: name, now: runtime.clock.now() };
     const blockers = await uninstallBlockers(root, createdHere, localRecords, signal);
     for (const { text, commands } of blockers) {
@@ -109,7 +109,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds, ...delay];
     // Without the token, an instance that still runs cannot write its line again.
     removed.push(...(await removeInstanceLines(root, log, signal)));
-    removed.push(...(await removeSshKey(context, cluster, root, password)));
+    removed.push(...(await removeSshKey(context, cluster, root, login)));
     forgetCreatedResources(stateDir, runtime.clock, name);
     for (const line of await keptBackupsText(root, signal)) log(line);
     return removed;
@@ -144,20 +144,18 @@ async function removeBootHold(
 /** Removes the key that `init` has authorized. Without root's password, or after a failure, prints the command. */
 async function removeSshKey(
   { invocation: { io, runtime, signal }, log }: UninstallContext,
-  { name, shell, tls }: Cluster,
+  { name, shell }: Cluster,
   api: PveReads,
-  password: string | null,
+  login: RootLogin | null,
 ): Promise<string[]> {
   const script = shell?.kind === 'ssh' && shell.key !== null ? revokeCommand(shell.key) : null;
   if (script === null) return [];
   const view = await readQuorateView(api, signal);
-  if (password !== null && view?.node != null)
+  if (login !== null && view?.node != null)
     try {
       await runtime.console({
         cluster: name,
-        endpoint: view.endpoint,
-        tls,
-        password,
+        ...login(view.endpoint),
         node: view.node,
         script,
         signal,

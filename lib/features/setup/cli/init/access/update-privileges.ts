@@ -6,6 +6,7 @@ import { mayChangeBridges } from '../../../../../decide/target/bridges.ts';
 import type { OptionalRoles } from '../../../../../model/cluster/roles.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
+import type { ConsoleRequest } from '../../../../../model/runtime.ts';
 import { createPveClient } from '../../../../../pve/client.ts';
 import { isLoginRefused, pendingLogin } from '../../../../../pve/http/tickets.ts';
 import { FailedError, InputError, PveError } from '../../../../../util/errors.ts';
@@ -134,6 +135,9 @@ export function storagesUsedIn(inventory: Inventory | null, cluster: string): st
     ]);
 }
 
+/** Root's login for a console. It goes to the given endpoint only if the operator has entered the password. */
+export type RootLogin = (endpoint: string) => Pick<ConsoleRequest, 'endpoint' | 'tls' | 'password'>;
+
 /**
  * Runs `work` as root. Except on a node of the cluster, it prompts until the password is correct. Throws InputError if prompting is impossible, and
  * PveError if the cluster rejects a request.
@@ -152,7 +156,7 @@ export async function withRootClient<T>(
     /** How an operator does the work without entering root's second factor. */
     readonly manualAdvice?: string;
   },
-  work: (root: ReturnType<typeof createPveClient>, password: string) => Promise<T>,
+  work: (root: ReturnType<typeof createPveClient>, login: RootLogin) => Promise<T>,
 ): Promise<T> {
   const [first = ''] = cluster.endpoints;
   let known = rootPasswords?.get(first) ?? null;
@@ -161,19 +165,20 @@ export async function withRootClient<T>(
   for (;;) {
     const password =
       local?.ticket ?? known ?? (await obtainRootPassword(flags.passwordFile, asker, invocation));
+    const tls = local?.tls ?? cluster.tls;
     const api = createPveClient({
       cluster: cluster.name,
       // A login that nobody has typed goes only to this node, whatever the inventory lists.
       endpoints: local === null ? cluster.endpoints : [local.endpoint],
       credentials: { kind: 'password', user: ROOT_PAM, password },
-      tls: local?.tls ?? cluster.tls,
+      tls,
       timeoutMs: cluster.timeoutMs,
       runtime: invocation.runtime,
     });
     try {
       await useQuorateEndpoint(api, invocation.signal);
       if (local === null) rootPasswords?.set(first, password);
-      return await work(api, password);
+      return await work(api, (endpoint) => ({ endpoint: local?.endpoint ?? endpoint, tls, password }));
     } catch (error) {
       if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
       if (local !== null) {

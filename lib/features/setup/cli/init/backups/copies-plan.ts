@@ -7,6 +7,7 @@ import { guestForTarget } from '../../../../../decide/copies/clusters-and-vmids.
 import type { BackupView, JobChange } from '../../../../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import { DEFAULT_COPY, type ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
+import type { ShellReadDeps } from '../../../../../observe/nodes/shell-reads.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { BlockedError } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
@@ -20,6 +21,7 @@ import {
   type Sizing,
 } from '../../../../keeper/decide/layout.ts';
 import { freeJobName, JOB_SCHEDULE } from '../../../install/backup-job.ts';
+import { readReplaceable } from '../../../observe/replaceable.ts';
 
 export interface CopiesPlan {
   readonly from: string;
@@ -67,7 +69,7 @@ export async function planCopies(
   root: PveApi,
   context: DoctorContext,
   cluster: ClusterContext,
-  signal: AbortSignal,
+  { runtime, signal }: Pick<ShellReadDeps, 'runtime'> & { readonly signal: AbortSignal },
 ): Promise<CopiesPlan> {
   const [{ guests: all, storages: views }, definitions, jobs] = await Promise.all([
     root.resources({ signal }),
@@ -91,14 +93,24 @@ export async function planCopies(
       (view) => view.node === node && view.storage === from && view.active && view.content.includes('backup'),
     ),
   );
-  const places = nodes.flatMap((node) => placeOn(node, { views, definitions }, { listed: ids, from }) ?? []);
+  const replaceable = await readReplaceable(
+    root,
+    { views, definitions },
+    { cluster: cluster.config, runtime, signal },
+  );
+  const places = nodes.flatMap(
+    (node) => placeOn(node, { views, definitions, replaceable }, { listed: ids, from }) ?? [],
+  );
   const lacking = nodes.filter(
     (node) => !having.includes(node) || !places.some((place) => place.node === node),
   );
   if (lacking.length > 0)
-    throw new BlockedError(`${from} is not an active directory for backups on ${listed(lacking)}`, {
-      hint: `bring all nodes online, and allow backups on ${from} (Datacenter → Storage); if it is a disk of one node, restrict it to that node there`,
-    });
+    throw new BlockedError(
+      `${from} is not an active directory for backups that only root controls on ${listed(lacking)}`,
+      {
+        hint: `bring all nodes online, and allow backups on ${from} (Datacenter → Storage); if it is a disk of one node, restrict it to that node there`,
+      },
+    );
   const own = places.map(({ storage }) => storage);
   const listOf = (guest: ProtectedGuest): string[] => [
     ...new Set([...own, ...backupStoragesIn(guest, cluster.name).filter((id) => !isOnEachNode(id))]),

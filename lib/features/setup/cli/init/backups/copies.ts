@@ -64,7 +64,7 @@ async function offer(
   context: InitContext,
 ): Promise<boolean> {
   const { invocation, log } = context;
-  const plan = await planCopies(root, doctor, cluster, invocation.signal);
+  const plan = await planCopies(root, doctor, cluster, invocation);
   const { from, places, sizing, job, protect } = plan;
   const large = largeGuestsText(sizing);
   if (large !== null) {

@@ -132,15 +132,13 @@ async function authorizeKey(
   const { key, knownHosts } = keyFiles(cluster, context);
   const request = {
     cluster: cluster.name,
-    endpoint,
-    tls: cluster.tls,
     script: authorizeScript(publicKey),
     signal,
   };
   try {
-    await withRootClient(cluster, context, async (_, password) => {
+    await withRootClient(cluster, context, async (_, login) => {
       for (const { node, host } of nodes) {
-        const output = await runtime.console({ ...request, password, node });
+        const output = await runtime.console({ ...request, ...login(endpoint), node });
         rewriteFile(knownHosts, withHostKeys(readRegularText(knownHosts), host, output));
       }
     });
