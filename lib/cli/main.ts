@@ -1,6 +1,6 @@
 /** Runs the command line: finds the command, parses its flags, and runs it. */
 
-import yargs from 'yargs';
+import yargs, { type Argv } from 'yargs';
 import { closestMatch } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { escapeWorkflowCommands } from '../tell/progress/github-actions.ts';
@@ -8,12 +8,13 @@ import { InputError, EXIT, type ExitCode } from '../util/errors.ts';
 import { redact } from '../util/redact.ts';
 import { printable } from '../util/text.ts';
 import { VERSION } from '../util/version.ts';
+import { keepLastValues, readCommandLine, type FlagTable } from './arguments/command-line.ts';
 import { completions } from './arguments/completion.ts';
 import { resolveGuestArgs } from './arguments/guest-names.ts';
 import { formatHelp } from './arguments/help.ts';
 import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
-import { keepLastValue } from './arguments/repeated-flags.ts';
-import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
+import { reviewInput } from './arguments/slips.ts';
+import { toUsageError, UnknownFlagError, UsageError, withSuggestion } from './arguments/usage-errors.ts';
 import { delegateToOwner } from './as-owner.ts';
 import type { CommandHelp, Invocation, RegisteredCommand } from './command.ts';
 import { withDebug } from './debug.ts';
@@ -21,6 +22,14 @@ import { stateOfOpenOperations } from './local-state.ts';
 import { openInventory } from './open-inventory.ts';
 import { isDebug, reportError } from './report-error.ts';
 import type { Io } from './terminal/io.ts';
+import { printWarnings } from './terminal/print.ts';
+
+declare module 'yargs' {
+  interface Argv {
+    /** Public, but missing from yargs' types. */
+    getOptions(): FlagTable;
+  }
+}
 
 /** An entry in the list of commands. The command is loaded when it runs. */
 export interface CommandEntry extends CommandHelp {
@@ -52,12 +61,14 @@ export async function main(
       return EXIT.ok;
     }
     const first = words.find((word) => !word.startsWith('-'));
-    if (words[0] === 'daemon' || (commandName === undefined && first === 'daemon'))
+    if (words[0] === 'daemon' || (commandName === undefined && words.includes('daemon')))
       throw new InputError('ProxWarden has no daemon; a timer runs `check-and-failover` every minute', {
         hint: 'run `proxwarden install` to schedule it, or `proxwarden check-and-failover --for 1h` to poll in this terminal',
       });
     if (commandName === undefined && first !== undefined)
       throw new UsageError(`unknown command ${first}`, closestMatch(first, Object.keys(commands)));
+    if (words.slice(0, words.indexOf(commandName ?? '') + 1).includes('--'))
+      throw new UsageError('remove the `--` before the command');
     // Without arguments on a terminal, list the commands.
     if (commandName === undefined && (words.includes('--help') || (words.length === 0 && io.tty))) {
       io.out((words.includes('--all') ? fullHelp : shortHelp)(commands, widthOf(io)));
@@ -86,12 +97,7 @@ export async function main(
   } catch (error) {
     if (error instanceof UnknownFlagError && commandName !== undefined) {
       const { printed } = await parseAndRun([commandName, '--help'], commandName, commands, invocation);
-      return reportError(
-        new UsageError(error.message, suggestFlag(error, printed)),
-        words,
-        invocation,
-        commandName,
-      );
+      return reportError(withSuggestion(error, printed), words, invocation, commandName);
     }
     return reportError(error, words, invocation, commandName);
   }
@@ -127,7 +133,9 @@ async function parseAndRun(
 ): Promise<{ readonly code: ExitCode; readonly printed: string }> {
   let code: ExitCode = EXIT.ok;
   const { usage = '<command>', takesPassword = false } = commands[commandName ?? ''] ?? {};
-  let cli = yargs([...words])
+  const line = () => readCommandLine(commandName ?? '', words, cli.getOptions());
+  const { io, runtime } = invocation;
+  let cli: Argv = yargs([...words])
     .scriptName('proxwarden')
     .version('version', 'print the version', VERSION)
     .help('help', 'print this help')
@@ -139,7 +147,12 @@ async function parseAndRun(
       'boolean-negation': false,
       'dot-notation': false,
     })
-    .middleware(keepLastValue, true)
+    .middleware((args) => keepLastValues(line(), args), true)
+    .middleware((args) => {
+      // A help text is also read for completion and for suggestions.
+      if (args['help'] !== true && args['version'] !== true)
+        printWarnings(io, reviewInput({ ...line(), args, env: runtime.env, takesPassword }));
+    })
     .demandCommand(1, 'missing command')
     .fail((message, error) => {
       // A YError is yargs' own, about a flag; any other error comes from the command.

@@ -12,18 +12,31 @@ export class UsageError extends Error {
   }
 }
 
-/** A flag that the command doesn't have. Its help lists the existing ones. */
+/** Flags that the command doesn't have. Its help lists the existing ones. */
 export class UnknownFlagError extends UsageError {
-  readonly flag: string;
-  constructor(message: string, flag: string) {
+  readonly flags: readonly string[];
+  constructor(message: string, flags: readonly string[]) {
     super(message);
-    this.flag = flag;
+    this.flags = flags;
   }
 }
 
-/** The flag in a command's help text that was probably meant by an unknown one. */
-export function suggestFlag({ flag }: UnknownFlagError, help: string): string | undefined {
-  return closestMatch(flag, flagsInHelp(help));
+/** The flags of the ProxWarden daemon, which was written in Go, with the flag that replaces each and its purpose. */
+const DAEMON_FLAGS: ReadonlyMap<string, readonly [string, string]> = new Map([
+  ['--config', ['--inventory', 'to select the configuration']],
+  ['--target-node', ['--to', 'to select the target node']],
+  ['--force', ['--planned', 'to move a healthy guest']],
+]);
+
+/** Adds the flags in a command's help text that were probably meant. */
+export function withSuggestion({ message, flags }: UnknownFlagError, help: string): UsageError {
+  const known = flagsInHelp(help);
+  const advice = flags.flatMap((flag) => {
+    const [replacement = '', purpose = ''] = DAEMON_FLAGS.get(flag) ?? [];
+    return known.includes(replacement) ? `${purpose}, use ${replacement}` : [];
+  });
+  if (advice.length > 0) return new UsageError([message, ...advice].join('; '));
+  return new UsageError(message, flags.length === 1 ? closestMatch(flags[0] ?? '', known) : undefined);
 }
 
 /** The flags that a help text describes. */
@@ -89,7 +102,7 @@ function unknownArguments(names: readonly string[], argv: readonly string[]): Us
     longFlag(name, argv) ??
     name;
   const words = [...new Set(names.map(asTyped))];
-  const typed = words.join(', ');
-  const message = `unknown ${words.length > 1 ? 'arguments or flags' : 'argument or flag'}: ${typed}`;
-  return /^--\S+$/.test(typed) ? new UnknownFlagError(message, typed) : new UsageError(message);
+  const message = `unknown ${words.length > 1 ? 'arguments or flags' : 'argument or flag'}: ${words.join(', ')}`;
+  const flags = words.filter((word) => /^--\S+$/.test(word));
+  return flags.length > 0 ? new UnknownFlagError(message, flags) : new UsageError(message);
 }

@@ -45,7 +45,7 @@ export async function runMaintenance(args: MaintenanceArgs, invocation: Invocati
   const isAction = ACTIONS.includes(args.action);
   const names = isAction || args.action === '' ? args.names : [args.action, ...args.names];
   const nothing = names.length === 0 && args.node === undefined;
-  if (args.action === 'list' || (args.action === '' && nothing)) {
+  if (args.action === 'list' || (args.action === '' && nothing && (args.for ?? args.until) === undefined)) {
     if (!nothing) throw new InputError('`maintenance list` takes no names');
     return list(args, invocation);
   }

@@ -36,8 +36,8 @@ test('control characters in names, files and responses are escaped on the termin
   assert.match(await said(`--inventory=${ESCAPE}`, 'check'), /^2: .*\\u001b\[2J\\u0085/);
 });
 
-test('arguments after -- are positional', async () => {
-  assert.match(await said('check-and-failover', '--', ':'), /^2: .*the inventory directory does not exist/);
+test('arguments after -- are refused', async () => {
+  assert.match(await said('check-and-failover', '--', ':'), /^2: .*after `--` cannot be read/);
 });
 
 test('a long unknown argument is truncated in the error message', async () => {
