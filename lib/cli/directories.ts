@@ -96,6 +96,24 @@ export function stateDir(args: CommonArgs, invocation: Invocation, system?: Dire
   const { runtime, cwd } = invocation;
   const explicit = args.state ?? runtime.env['PROXWARDEN_STATE'];
   if (explicit !== undefined) return resolve(cwd, explicit);
+  return pairedStateDir(args, invocation, system) ?? join(cwd, 'state');
+}
+
+export function isStateNamed(args: CommonArgs, { runtime }: Invocation): boolean {
+  return (args.state ?? runtime.env['PROXWARDEN_STATE']) !== undefined;
+}
+
+/** Whether only the working directory selects the state. */
+export function isStateGuessed(args: CommonArgs, invocation: Invocation): boolean {
+  return !isStateNamed(args, invocation) && pairedStateDir(args, invocation) === null;
+}
+
+/** The state of a service's or a lab's inventory; null for any other. */
+export function pairedStateDir(
+  args: CommonArgs,
+  invocation: Invocation,
+  system?: DirectoryPair,
+): string | null {
   const dirs = systemDirs(args, invocation, system);
   if (dirs !== null) return dirs.state;
   const inventory = inventoryPath(args, invocation, system);
@@ -103,7 +121,8 @@ export function stateDir(args: CommonArgs, invocation: Invocation, system?: Dire
   const service = system ?? installedDirs();
   if (service !== null && isSameDir(inventory, service.inventory)) return service.state;
   // The lab's inventory has its state beside it, so that the lab never mixes with a real installation.
-  return join(findLabDir(inventory) ?? cwd, 'state');
+  const lab = findLabDir(inventory);
+  return lab === null ? null : join(lab, 'state');
 }
 
 export function isSameDir(a: string, b: string): boolean {

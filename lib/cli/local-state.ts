@@ -1,4 +1,4 @@
-/** Earlier releases used `./state` beside the service's inventory. An operation that is open there must still finish. */
+/** Earlier releases used `./state` in place of the scheduled runs' state. An operation that is open there must still finish. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,30 +12,30 @@ import {
   directoryArgs,
   inventoryPath,
   isSameDir,
+  isStateNamed,
   stateDir,
   type DirectoryPair,
 } from './directories.ts';
 import { printWarnings } from './terminal/print.ts';
 
-/** Warns of such operations. Returns the `--state` for a command that resumes them; others use the service's state. */
+/**
+ * Warns of such operations. Returns the `--state` for a command that resumes them; others use the service's state, or
+ * the `linked` one of a cron job.
+ */
 export function stateOfOpenOperations(
   command: string,
   flags: Readonly<Record<string, unknown>>,
   invocation: Invocation,
-  installed?: DirectoryPair,
+  { installed, linked }: { readonly installed?: DirectoryPair; readonly linked?: string | undefined },
 ): { readonly state?: string } {
   const { runtime, cwd, io } = invocation;
   const args = directoryArgs(flags);
   const local = join(cwd, 'state');
-  if ((args.state ?? runtime.env['PROXWARDEN_STATE']) !== undefined || !existsSync(local)) return {};
+  if (isStateNamed(args, invocation) || !existsSync(local)) return {};
   if (!isInventoryChosen(args, invocation)) return {};
-  const service = installed ?? installedDirs();
-  if (
-    service === null ||
-    stateDir(args, invocation, service) !== service.state ||
-    isSameDir(local, service.state)
-  )
-    return {};
+  const service = installed ?? installedDirs() ?? undefined;
+  const used = linked ?? stateDir(args, invocation, service);
+  if ((linked === undefined && used !== service?.state) || isSameDir(local, used)) return {};
   try {
     const open = openOperations(local, { clock: runtime.clock }).running();
     const resumes = open.some(({ id }) => command === 'check-and-failover' || flags['resume'] === id);
@@ -46,7 +46,7 @@ export function stateOfOpenOperations(
       io,
       open.map(
         ({ id, container }) =>
-          `operation ${id} of ${container} is open in ${local}, which the service does not read; ${next}`,
+          `operation ${id} of ${container} is open in ${local}, which the scheduled runs do not read; ${next}`,
       ),
     );
     return resumes ? { state: local } : {};

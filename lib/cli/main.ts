@@ -21,6 +21,7 @@ import { withDebug } from './debug.ts';
 import { stateOfOpenOperations } from './local-state.ts';
 import { openInventory } from './open-inventory.ts';
 import { isDebug, reportError } from './report-error.ts';
+import { linkedState } from './state-links.ts';
 import type { Io } from './terminal/io.ts';
 import { printWarnings } from './terminal/print.ts';
 
@@ -187,7 +188,8 @@ async function runOnState(
   invocation: Invocation,
   run: () => Promise<ExitCode>,
 ): Promise<ExitCode> {
-  Object.assign(flags, stateOfOpenOperations(name, flags, invocation));
+  const linked = linkedState(name, flags, invocation);
+  Object.assign(flags, linked, stateOfOpenOperations(name, flags, invocation, { linked: linked.state }));
   const delegated = await delegateToOwner(name, flags, invocation);
   if (delegated !== null) return delegated;
   Object.assign(flags, await resolveGuestArgs(name, flags, invocation));

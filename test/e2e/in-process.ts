@@ -9,7 +9,15 @@ import { tmpdir } from 'node:os';
 import { main } from '../../lib/cli/main.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
-import { assertClean, openStage, type Ends, type Options, type Ran, type StageOptions } from './stage.ts';
+import {
+  assertClean,
+  NO_HOME,
+  openStage,
+  type Ends,
+  type Options,
+  type Ran,
+  type StageOptions,
+} from './stage.ts';
 
 /** Called after each printed line with all text so far, and with a function that has the effect of SIGTERM. */
 type Watch = (said: string, stop: () => void) => void;
@@ -28,7 +36,7 @@ export async function inProcess(
     options.watch?.(stdout + stderr, () => controller.abort(new Error('stopped by SIGTERM')));
   look();
   const code = await main(words, COMMANDS, {
-    runtime: systemRuntime({ PATH: process.env['PATH'], HOME: process.env['HOME'], ...options.env }),
+    runtime: systemRuntime({ PATH: process.env['PATH'], HOME: NO_HOME, ...options.env }),
     io: {
       out: (text) => {
         stdout += `${text}\n`;

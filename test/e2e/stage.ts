@@ -63,6 +63,9 @@ export const WATCHED: Readonly<Record<string, string>> = Object.fromEntries(
   }),
 );
 
+/** A scheduled run links its state in the home directory, which must not be the real one. */
+export const NO_HOME = '/nonexistent';
+
 /** No process may print these. */
 const secrets = new Set<string>();
 
@@ -75,7 +78,7 @@ export async function proxwarden(words: readonly string[], options: Options = {}
   const begun = performance.now();
   const child = spawn(process.execPath, [options.bin ?? COMMAND, ...words], {
     cwd: options.cwd ?? tmpdir(),
-    env: { PATH: process.env['PATH'], HOME: process.env['HOME'], ...WATCHED, ...options.env },
+    env: { PATH: process.env['PATH'], HOME: NO_HOME, ...WATCHED, ...options.env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const limit = setTimeout(() => child.kill('SIGKILL'), options.limitMs ?? 60_000);

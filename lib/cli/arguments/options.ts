@@ -19,7 +19,7 @@ export function commonFlags<T>(yargs: Argv<T>) {
       type: 'string',
       requiresArg: true,
       describe:
-        'state directory [$PROXWARDEN_STATE, else that of the service or lab that uses the inventory, else ./state]',
+        'state directory [$PROXWARDEN_STATE, else that of the service, cron job or lab that uses the inventory, else ./state]',
     })
     .option('json', {
       type: 'boolean',

@@ -13,7 +13,7 @@ import { pollUntil } from '../../util/poll.ts';
 import { announce } from '../announce.ts';
 import { parseEndTime } from '../arguments/end-time.ts';
 import type { Invocation } from '../command.ts';
-import { stateDir, type CommonArgs } from '../directories.ts';
+import { isStateGuessed, stateDir, type CommonArgs } from '../directories.ts';
 import { warnThatStateIsLocal } from '../instances.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
@@ -49,7 +49,8 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
   const inHand = describeRunningOperations(operations.running());
   if (args.json) io.out(toJson({ paused, inHand }));
   else for (const line of [text, ...inHand.map(runningOperationLine)]) printOut(io, line);
-  if (state.lastRunAt === null)
+  // A guessed state has its own warning (state-links.ts).
+  if (state.lastRunAt === null && !isStateGuessed(args, invocation))
     printWarnings(io, [
       `no run has used the state directory ${dir} yet; check that your timer or cron job uses the same one (--state)`,
     ]);

@@ -95,7 +95,7 @@ test("the service's clone uses the service's state, except to resume an operatio
         json: false,
         logLevel: 'info',
         ...flags,
-        ...stateOfOpenOperations(command, flags, invocation, service),
+        ...stateOfOpenOperations(command, flags, invocation, { installed: service }),
       },
       invocation,
       service,
