@@ -18,6 +18,7 @@ export function captureLog(invocation: Invocation, log: string[], changes: Chang
     ...invocation,
     io: {
       workflow: io.workflow,
+      isCiJob: io.isCiJob,
       tty: io.tty,
       ascii: io.ascii,
       json: io.json,

@@ -8,6 +8,8 @@ export interface Io {
   err(text: string): void;
   /** Sends a command to the runner of GitHub Actions, unchanged; undefined elsewhere. */
   readonly workflow?: ((line: string) => void) | undefined;
+  /** The output is the log of a CI job. */
+  readonly isCiJob?: boolean | undefined;
   readonly tty: boolean;
   /** The terminal's current width; it may be resized. */
   readonly columns: number;

@@ -1,6 +1,6 @@
 /**
- * The plain reporter: timestamped lines for cron and CI, NDJSON for --json. On a terminal, Listr2 draws the steps
- * (steps-reporter.ts).
+ * The plain reporter: timestamped lines for cron, NDJSON for --json. Listr2 draws the steps on a terminal
+ * (steps-reporter.ts) and in the log of a CI job (log-steps.ts).
  */
 
 import type { Event, Reporter } from '../../model/events.ts';
@@ -13,11 +13,13 @@ import { toJson } from '../formats/json.ts';
 import { wrapLines } from '../formats/wrap.ts';
 import { formatEvent } from './format.ts';
 import { githubActionsReporter } from './github-actions.ts';
+import { logStepsReporter, OutputQueue } from './log-steps.ts';
 
 export interface ReporterOptions {
   readonly io: {
     err(text: string): void;
     readonly workflow?: ((line: string) => void) | undefined;
+    readonly isCiJob?: boolean | undefined;
     readonly tty: boolean;
     readonly columns: number;
     readonly ascii?: boolean | undefined;
@@ -56,12 +58,26 @@ function levelOf(event: Event, json: boolean): keyof typeof RANK {
 
 /** Creates the reporter that suits the output. */
 export function createReporter(options: ReporterOptions): Reporter {
+  const { workflow, isCiJob = false } = options.io;
+  if ((isCiJob || workflow !== undefined) && !options.json) return jobReporter(options);
   const plain = plainReporter(options);
-  const { workflow } = options.io;
-  if (workflow !== undefined && !options.json) return githubActionsReporter(plain, workflow);
   // Redrawing the list would overwrite the lines of --debug.
   if (!options.steps || !options.io.tty || options.json || options.level === 'debug') return plain;
   return lazySteps(options, plain);
+}
+
+function jobReporter(options: ReporterOptions): Reporter {
+  const { io, clock, level } = options;
+  const { workflow } = io;
+  const queue = new OutputQueue();
+  const write = (line: string): void => io.err(line);
+  const plain = plainReporter({ ...options, io: { ...io, err: (line) => queue.add(() => write(line)) } });
+  const noteFailure = (operation: string, note: string): void => addTo(plain.failed, operation, note);
+  const steps =
+    RANK[level] < RANK.info ? plain : logStepsReporter(plain, { clock, queue, write, noteFailure });
+  return workflow === undefined
+    ? steps
+    : githubActionsReporter(steps, (line) => queue.add(() => workflow(line)));
 }
 
 interface PlainReporter extends Reporter {

@@ -63,6 +63,47 @@ test('groups the lines of each operation, and alternates between concurrent oper
   );
 });
 
+test('Listr2 shows each step in order, and a failed one before the result, which does not repeat it', async () => {
+  const [started, done] = [EVENTS['step-started'], EVENTS['step-done']];
+  const failed = { ...EVENTS['step-failed'], note: 'no space' };
+  const ended = { ...EVENTS['operation-ended'], status: 'failed', text: 'no space' } as const;
+  const hook = { ...done, step: 'hook', note: 'none', skipped: true } as const;
+  const lines = await log([
+    started,
+    other(started),
+    other(done),
+    failed,
+    ended,
+    other({ ...started, step: 'hook' }),
+    other(hook),
+    other({ ...started, step: 'start' }),
+  ]);
+  assert.deepEqual(
+    lines.map((line) => line.replace(/^::(\w+).*/, '$1')),
+    [
+      'group',
+      '❯ dns: restore',
+      'endgroup',
+      'group',
+      '❯ web: restore',
+      '✔ web: restore: restored [0 s]',
+      'endgroup',
+      'group',
+      '✖ dns: restore [0 s] [FAILED: no space]',
+      'warning',
+      'endgroup',
+      'dns: op-1 failed: see above',
+      'error',
+      'group',
+      '❯ web: hook',
+      '↓ web: hook [SKIPPED: none]',
+      '❯ web: start',
+      'endgroup',
+      '✖ web: start [0 s] [FAILED: interrupted]',
+    ],
+  );
+});
+
 test('only events that need attention become annotations', async () => {
   const commands = async (event: Event): Promise<string[]> =>
     (await log([event]))
