@@ -1,37 +1,59 @@
-// Chains ProxWarden's steps for one guest. Copy this file and adapt it.
+// Chains ProxWarden's steps. Copy this file and adapt it. It also runs with zx.
 //
 //   proxwarden script steps.mjs db       check db, and recover it if that is due
 //   proxwarden script steps.mjs db 901   if db is healthy, also back it up and
 //                                        restore that backup as stopped vmid 901
-const [guest, vmid] = argv._;
-if (guest === undefined) {
-  console.error('usage: proxwarden script steps.mjs GUEST [VMID]');
+//   proxwarden script steps.mjs --all    check all guests, and recover those that are due
+//
+// The chain neither raises alarms, resumes an interrupted operation, nor retires
+// an original that has returned. So let cron run `check-and-failover` instead.
+import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+const { _: given, all = false, ...unknown } = argv;
+const isValid = all === true ? given.length === 0 : all === false && [1, 2].includes(given.length);
+if (!isValid || Object.keys(unknown).length > 0) {
+  console.error('usage: proxwarden script steps.mjs GUEST [VMID], or steps.mjs --all');
   process.exit(2);
 }
+const [guests, vmid] = [given.slice(0, 1), given[1]];
+
+// A clone has the program in dist/, and not on the PATH.
+const built = fileURLToPath(new URL('../dist/proxwarden.js', import.meta.url));
+const proxwarden = existsSync(built) ? [process.execPath, built] : ['proxwarden'];
 
 /** Runs one step and returns its JSON. Any other exit code ends the script. */
 async function step(words, codes = [0]) {
-  const ran = await $({ nothrow: true, quiet: true })`proxwarden ${words} --json`;
-  if (codes.includes(ran.exitCode)) return JSON.parse(ran.stdout);
+  const ran = await $({ nothrow: true, quiet: true })`${proxwarden} ${words} --json`;
+  if (codes.includes(ran.exitCode) && ran.stdout !== '') {
+    if (ran.exitCode === 5) process.exitCode = 5;
+    return JSON.parse(ran.stdout);
+  }
   console.error(ran.stderr.trim() || ran.stdout.trim());
   return process.exit(ran.exitCode ?? 1);
 }
 
 // 3: unhealthy, or an action is planned. 4: blocked.
-await step(['check', guest, '--count'], [0, 3, 4]);
-const { plan, decisions } = await step(['decide', guest], [0, 3, 4]);
+// 5: inconclusive, which must not keep the other guests down.
+const codes = all ? [0, 3, 4, 5] : [0, 3, 4];
+await step(['check', ...guests, '--count'], codes);
+const { plan, decisions } = await step(['decide', ...guests], codes);
 
+const due = [];
 for (const { container, kind, why, verdict, gates } of decisions) {
   console.log(`${container}: ${why}`);
-  if (plan !== null) {
-    const { text } = await step(['failover', container, '--plan', plan]);
-    console.log(text);
-  } else if (verdict.kind !== 'healthy') {
+  if (['failover', 'start', 'restart'].includes(kind)) due.push(container);
+  else if (verdict.kind !== 'healthy') {
     for (const { ok, flip } of gates) if (!ok && flip) console.log(`  ${flip}`);
-    process.exitCode = kind === 'blocked' ? 4 : 3;
+    process.exitCode = Math.max(process.exitCode ?? 0, kind === 'blocked' ? 4 : 3);
   } else if (vmid !== undefined) {
     const [{ volid }] = await step(['backup', 'create', container]);
     const { node } = await step(['restore', container, '--backup', volid, '--vmid', vmid]);
     console.log(`restored ${volid} on ${node} as ${vmid}`);
   }
+}
+
+if (due.length > 0) {
+  const result = await step(['failover', ...due, '--plan', plan]);
+  for (const { text } of result.operations ?? [result]) console.log(text);
 }

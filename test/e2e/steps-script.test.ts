@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { COMMAND, openStage, proxwarden, told, type Ran } from './stage.ts';
@@ -30,6 +30,33 @@ test('the example script restores a backup of a healthy guest, and recovers a fa
   assert.match(elsewhere.stderr, /nowhere: the inventory directory does not exist/);
   writeFileSync(join(cwd, 'broken.mjs'), 'await $`exit 7`;');
   assert.match((await script('broken.mjs')).stderr, /^proxwarden: the script broken\.mjs failed: .*7.*\n$/);
+});
+
+test('under zx, --all recovers all guests of a failed node, and other flags are refused', async (t) => {
+  const stage = await openStage(t, { speed: 20 });
+  const env = { PROXWARDEN_INVENTORY: stage.dir, PROXWARDEN_STATE: stage.state };
+  const bin = resolve('node_modules/.bin/zx');
+  const zx = (...words: string[]): Promise<Ran> =>
+    proxwarden([resolve('scripts/steps.mjs'), ...words], { bin, env, limitMs: 180_000 });
+  const healthy = await stage.run('script', resolve('scripts/steps.mjs'), '--all');
+  assert.equal(healthy.code, 0, told(healthy));
+  assert.match(healthy.stdout, /^wiki: /m);
+
+  await stage.nodeDies('pve1');
+  for (const words of [
+    [],
+    ['dns', '--dry-run'],
+    ['--all', '--dry-run'],
+    ['dns', '--all'],
+    ['--all', 'dns'],
+  ]) {
+    const refused = await zx(...words);
+    assert.deepEqual([refused.code, refused.stdout], [2, ''], told(refused));
+  }
+  const failed = await zx('--all');
+  assert.equal(failed.code, 0, told(failed));
+  assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki']);
+  assert.deepEqual(stage.lab.violations, []);
 });
 
 test('the path that earlier releases documented has the same script', () => {

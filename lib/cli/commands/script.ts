@@ -12,9 +12,10 @@ export async function runScript(
   {
     file,
     words,
+    all,
     inventory,
     state,
-  }: CommonArgs & { readonly file: string; readonly words: readonly string[] },
+  }: CommonArgs & { readonly file: string; readonly words: readonly string[]; readonly all: boolean },
   { cwd, signal }: Invocation,
 ): Promise<ExitCode> {
   const path = resolve(cwd, file);
@@ -22,7 +23,7 @@ export async function runScript(
   $.signal = signal;
   if (inventory !== undefined) $.env['PROXWARDEN_INVENTORY'] = resolve(cwd, inventory);
   if (state !== undefined) $.env['PROXWARDEN_STATE'] = resolve(cwd, state);
-  Object.assign(globalThis, { $, argv: { _: words } });
+  Object.assign(globalThis, { $, argv: { _: words, ...(all ? { all } : {}) } });
   try {
     await import(pathToFileURL(path).href);
   } catch (error) {
