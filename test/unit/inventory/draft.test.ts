@@ -246,7 +246,7 @@ test('writes the expected file for a small cluster', () => {
 #   105 tpl: it is a template
 `),
   );
-  assert.match(text, /REVIEW: if one of two nodes fails, quorum is lost/);
+  assert.match(text, /REVIEW: if one of two nodes fails, the other loses quorum/);
   assert.doesNotMatch(text, / \n|\n\n\n|[^\n]$/);
 });
 

@@ -126,7 +126,8 @@ function nodes(draft: Draft): string {
     '  - shelly: { host: 10.0.0.71, gen: 2 }',
     ...(draft.lacksThirdVote
       ? [
-          'REVIEW: if one of two nodes fails, quorum is lost and no failover is possible. Add a QDevice (`proxwarden doctor` shows how).',
+          'REVIEW: if one of two nodes fails, the other loses quorum, and a failover must lower its votes (docs/two-nodes.md).',
+          'A QDevice avoids that (`proxwarden doctor` shows how).',
         ]
       : []),
   ];
