@@ -39,6 +39,7 @@ import { decideWithReusableCopy } from './reuse-copy.ts';
 import { fenceMaintenanceGate } from './suspensions.ts';
 import { existingReservations } from './target/reservations.ts';
 import { whyPreparationWaits, preparesAhead, whyRestoreWaits } from './target/restore-slots.ts';
+import { unknownShutdownGate } from './unread-tasks.ts';
 
 export function decideGuest(guestCase: GuestCase): Decision {
   const busy = guestCase.busy.get(guestCase.guest.name);
@@ -266,7 +267,8 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
   const outcome = decideWithReusableCopy(guestCase);
   const spared =
     guestCase.brakesOff === true ? null : fenceMaintenanceGate(guestCase, outcome.action?.fence ?? []);
-  const all = [...gates, ...outcome.gates, ...(spared === null ? [] : [spared])];
+  const unknown = outcome.action === null ? null : unknownShutdownGate(guestCase);
+  const all = [...gates, ...outcome.gates, ...[spared, unknown].filter((gate) => gate !== null)];
   const bad = blockingGate(all);
   // The gate will pass with time, so no action is required. A manual request is refused with the reason instead.
   if (bad?.waits === true && guestCase.request === undefined)

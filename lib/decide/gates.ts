@@ -34,6 +34,7 @@ import { whyNotContinueAlone } from './nodes/two-node.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
 import { afterCableCheck, failOver } from './remedies/failed-node.ts';
 import { removeHaEntryCommand } from './remedies/ha-entries.ts';
+import { unknownStopGate } from './unread-tasks.ts';
 
 /** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */
 export function automaticGates(input: GuestCase): Gate[] {
@@ -75,7 +76,12 @@ export function automaticGates(input: GuestCase): Gate[] {
         `wait, or run \`proxwarden failover ${name}\``,
       ),
     );
-  const others = [flappingGate(input), retryGate(input), batteryGate(input), bootGate(input)];
+  const others = [
+    flappingGate(input),
+    retryGate(input),
+    batteryGate(input),
+    bootGate(input) ?? unknownStopGate(input),
+  ];
   return [
     ...gates,
     ...others.filter((gate) => gate !== null),

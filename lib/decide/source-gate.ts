@@ -11,7 +11,9 @@ import type { GuestCase } from './decision-input.ts';
 import { fail, pass } from './gate.ts';
 import { isGuestStoppedManually, manualStopReason } from './health/manual-stop.ts';
 import { hungNodeAdvice } from './nodes/prove-off.ts';
+import { checkApiAdvice } from './proof/proof.ts';
 import { ifFailed } from './remedies/failed-node.ts';
+import { whyStopIsUnknown } from './unread-tasks.ts';
 
 /**
  * Classifies the source as online (stop it and back it up), failed (prove it off and use an existing backup), or in
@@ -41,6 +43,8 @@ function onlineSourceGate(input: GuestCase, view: ClusterView, current: Copy): G
   const { guest, request, verdict } = input;
   const { name } = guest;
   const where = `${guestLabel(current)} on ${current.node}`;
+  const unread = whyStopCannotBeProven(view, current) ?? whyStopIsUnknown(view, current);
+  if (unread !== null) return fail('source', unread, checkApiAdvice(current.node));
   if (sourceStoppedBy(input, view, current) !== undefined)
     return pass('source', `${where} is stopped; it will be backed up, and its copy kept stopped`);
   if (request?.mode === 'by-hand' && verdict.kind === 'healthy')
@@ -59,6 +63,13 @@ function onlineSourceGate(input: GuestCase, view: ClusterView, current: Copy): G
     'source',
     `${current.node} is online, so ${guestLabel(current)} will be stopped and backed up first`,
   );
+}
+
+/** A move needs its source's node to show that no interface of the guest is left. Null: the node can. */
+export function whyStopCannotBeProven(view: ClusterView | undefined, copy: Copy): string | null {
+  return view?.nodes.find(({ name }) => name === copy.node)?.netstat === null
+    ? `the netstat of ${copy.node} cannot be read, so nothing could prove that ${guestLabel(copy)} has stopped`
+    : null;
 }
 
 /** How the guest was stopped, if a planned move finds it stopped and leaves it so. Undefined: the copy is started. */

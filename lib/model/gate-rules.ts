@@ -52,6 +52,7 @@ const RULES = {
   limits: { ...RATE_LIMIT, expires: true },
   battery: { allowsManualFailover: true, allowsStartAtOnce: true },
   boot: { allowsManualFailover: true, allowsStartAtOnce: true },
+  tasks: { allowsManualFailover: true, skipsDailyWarning: true },
   nodes: { allowsManualFailover: true, allowsStartAtOnce: true },
 
   // A move is not due yet, or would not help.

@@ -20,6 +20,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   spaceGrants: 'fact',
   lacksNetworkPrivilege: 'fact',
   powerTasks: 'fact',
+  unreadTasks: 'fact',
   dumps: 'fact',
   outdated: 'fact',
   silentConfigs: 'fact',

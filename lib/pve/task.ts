@@ -7,6 +7,7 @@ import { formatDuration } from '../util/units.ts';
 import { waitingFor } from '../util/waits.ts';
 import type { PveApi, TaskStatus } from './api.ts';
 import { explainPveError } from './http/error-explanations.ts';
+import { isUnknownNode } from './http/failure.ts';
 import { missingPrivilegeText } from './http/messages.ts';
 import { isSuccessStatus } from './replies/guest.ts';
 import { rootCauseLine, failureLine } from './replies/task-log.ts';
@@ -144,7 +145,8 @@ async function followTask(
 
 /** Whether this poll learned nothing about the task, and a later one may succeed. */
 function isTransient(error: unknown): error is PveError {
-  return error instanceof PveError && error.outcome !== 'refused';
+  if (!(error instanceof PveError)) return false;
+  return error.outcome !== 'refused' || (error.status === 500 && !isUnknownNode(error));
 }
 
 function resultOrThrow(name: string, user: string, exitstatus: string, log: readonly string[]): TaskResult {

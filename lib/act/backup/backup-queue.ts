@@ -152,7 +152,10 @@ export async function waitForLateBackup(context: OperationContext, action: Failo
   const { clock } = context.runtime;
   const until = clock.now() + SHORT_WAIT_MINUTES * 60_000;
   for (let hasWaited = false; ; hasWaited = true) {
-    const why = await blockingBackup(context, from).catch((error: unknown) => ignorePveError(error, context));
+    const why = await blockingBackup(context, from).catch((error: unknown) => {
+      rethrowUnlessRequestFailed(error, context.signal);
+      return `another backup may be running (${error.message})`;
+    });
     if (why === null) return hasWaited;
     if (clock.now() >= until)
       throw new BlockedError(
@@ -171,6 +174,7 @@ function isBackedUpFirst({ sourceAlive, volid }: FailoverAction): boolean {
   return sourceAlive && volid === null;
 }
 
+/** `waitForLateBackup` repeats the read before anything is stopped. */
 function ignorePveError(error: unknown, { signal }: OperationContext): null {
   rethrowUnlessRequestFailed(error, signal);
   return null;

@@ -6,13 +6,13 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { isAtLeast } from '../../model/cluster/node-version.ts';
 import type { Copy } from '../../model/decision.ts';
-import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { BlockedError, messageOf, orUnknown, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /**
  * Rewrites the notes of the guest's newest backup unchanged, which requires the same privileges as a new backup.
- * Returns false (inconclusive) if the guest has no backup there. Throws BlockedError if the server refuses. Other
- * storage types are not checked.
+ * Returns false (inconclusive) if the guest has no backup there. Throws BlockedError if the server refuses, or the
+ * storage's type cannot be read. Other types are not checked.
  */
 export async function pbsAcceptsBackups(
   context: OperationContext,
@@ -21,8 +21,10 @@ export async function pbsAcceptsBackups(
 ): Promise<boolean> {
   const { op, operations, signal } = context;
   const api = await quorateApi(context, cluster);
-  if (!(await isPbsStorage(context, cluster, storage))) return true;
+  let objection = 'may reject its backup';
   try {
+    if (!(await isPbsStorage(context, cluster, storage))) return true;
+    objection = 'would reject its backup';
     const listed = await api.backups(node, storage, { vmid, signal });
     const [newest] = listed.filter((b) => b.unfinished === null).toSorted((a, b) => b.at - a.at);
     if (newest === undefined) return false;
@@ -33,7 +35,7 @@ export async function pbsAcceptsBackups(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(
-      `${guestLabel({ vmid, type })} on ${node} was not stopped because ${storage} would reject its backup: ${messageOf(error)}`,
+      `${guestLabel({ vmid, type })} on ${node} was not stopped because ${storage} ${objection}: ${messageOf(error)}`,
       { hint: error.hint, cause: error },
     );
   }
@@ -49,21 +51,19 @@ export async function mayUseMetadataMode(
   storage: string,
 ): Promise<boolean> {
   const { apis, signal } = context;
-  if (type === 'qemu' || !(await isPbsStorage(context, cluster, storage))) return false;
+  if (type === 'qemu') return false;
+  // Other storages ignore the mode, so an unknown type counts as a backup server.
+  if ((await orUnknown(isPbsStorage(context, cluster, storage), signal)) === false) return false;
   const version = await apis.get(cluster)?.inspect.nodeVersion(node, { signal });
   return isAtLeast(version, METADATA_MODE_SINCE);
 }
 
+/** Throws PveError. */
 async function isPbsStorage(
   { apis, signal }: OperationContext,
   cluster: string,
   id: string,
 ): Promise<boolean> {
-  try {
-    const all = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
-    return all.some(({ storage, type }) => storage === id && type === 'pbs');
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-    return false;
-  }
+  const all = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
+  return all.some(({ storage, type }) => storage === id && type === 'pbs');
 }

@@ -3,6 +3,7 @@
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { newestOnboot } from '../../decide/backups/onboot.ts';
 import { newerBackupDoubt, newerBackupWithOtherMac } from '../../decide/backups/storages.ts';
+import { UNREAD_BACKUP_WAIT_MS, unreadNewestBackup } from '../../decide/backups/unread.ts';
 import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { decide } from '../../decide/decide.ts';
@@ -26,6 +27,7 @@ import { warning, type StepNote } from '../../model/step-note.ts';
 import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
 import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
+import { pollUntil } from '../../util/poll.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { operationsRelyingOnFence } from '../fence/dependent-operations.ts';
@@ -97,6 +99,24 @@ async function waitForEndOfGrace(context: OperationContext, action: FailoverActi
   ]);
 }
 
+/** Repeats the reads while the newest backup cannot be read. A request that has passed over it has waited already. */
+function observeWithNewestBackup(
+  context: OperationContext,
+  { from, mode, volid }: FailoverAction,
+): Promise<Observation> {
+  return pollUntil(context.runtime.clock, context.signal, {
+    what: 'the newest backup to become readable',
+    everyMs: DISTURBANCE_RETRY_MS,
+    limitMs: UNREAD_BACKUP_WAIT_MS,
+    read: () => observeGuestFresh(context, context.guest, { requestedBackup: volid ?? undefined }),
+    isDone({ backups }) {
+      const unread = unreadNewestBackup(backups, from);
+      if (volid === null || unread === undefined) return true;
+      return mode !== 'automatic' && archiveOf(unread.volid) !== archiveOf(volid);
+    },
+  });
+}
+
 /** Sets `last.isDisturbed` if the source is still silent, and the refusal may be due to a failed read alone. */
 async function decideAgain(
   context: OperationContext,
@@ -106,7 +126,7 @@ async function decideAgain(
   const { op, guest, runtime, state } = context;
   last.isDisturbed = false;
   startChecksEarly(context, action);
-  const observation = await observeGuestFresh(context, guest, { requestedBackup: action.volid ?? undefined });
+  const observation = await observeWithNewestBackup(context, action);
   last.isQuorumUnknown =
     action.mode !== 'automatic' &&
     unknownQuorumAt(observation.clusters[action.from.cluster]?.endpoints ?? []) !== undefined;

@@ -4,6 +4,7 @@ import { chooseBackup, summarizeRejections } from '../../decide/backups/choose.t
 import { unlistedBackupsText } from '../../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { storageOfNode } from '../../decide/backups/keepers.ts';
+import { unreadBackupText, unreadNewestBackup } from '../../decide/backups/unread.ts';
 import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { whyOtherGuest, type Subject } from '../../decide/copies/identity.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
@@ -101,7 +102,7 @@ export function refuseOutdated(
  * The backup that the operator named, whatever its age, or else the one that a failover would use. Throws FailedError.
  */
 export function usableBackup(
-  { runtime, state }: Pick<ActContext, 'runtime' | 'state'>,
+  { runtime, state, reporter }: Pick<ActContext, 'runtime' | 'state' | 'reporter'>,
   {
     guest,
     current,
@@ -125,6 +126,9 @@ export function usableBackup(
     now: runtime.clock.now(),
     named: named === undefined ? undefined : { volid: named, acceptAgeMs: Number.POSITIVE_INFINITY },
   });
+  const unread = chosen === null || named !== undefined ? undefined : unreadNewestBackup(backups, current);
+  if (unread !== undefined)
+    reporter.report({ kind: 'note', level: 'warn', container: name, text: unreadBackupText(unread) });
   if (chosen !== null) return chosen;
   throw new FailedError(
     ...withSubject(

@@ -72,6 +72,11 @@ export class ReadWatch<Context extends ActContext> {
     return asked.length > 0 && asked.every(({ online }) => !online);
   }
 
+  /** The backups in the last observation. */
+  get backups(): Observation['backups'] {
+    return this.#observations.at(-1)?.backups ?? [];
+  }
+
   /** Whether the last observation has a confirmation that the node is off. */
   showsConfirmation({ cluster, node }: Target): boolean {
     const fences = this.#observations.at(-1)?.clusters[cluster]?.fences ?? [];

@@ -74,7 +74,12 @@ export function unstartedCopyFinding(
     return toFinding(`was started by ${op.id}, but its lineage says that it was never started`, manual);
   if (detail?.status === 'running')
     return toFinding(`is left over from ${op.id}, and was started outside ProxWarden`, manual);
-  if (detail?.lastTask != null && detail.lastTask.endedAt >= pending.since)
+  if (detail?.status == null || detail.unreadTasks !== undefined)
+    return {
+      ...toFinding(`is left over from ${op.id}, and ${node} does not report whether it has been used since`),
+      later: true,
+    };
+  if (detail.lastTask !== null && detail.lastTask.endedAt >= pending.since)
     return toFinding(
       `is left over from ${op.id}, and ${detail.lastTask.user} has used it since (${detail.lastTask.type})`,
       manual,

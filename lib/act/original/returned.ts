@@ -264,7 +264,7 @@ async function stopReturned(
     everyMs: POLL_INTERVAL_MS,
     limitMs: STARTING_MS,
     read: () => api.guestDetail(old.node, old.vmid, { signal }),
-    isDone: ({ starting }) => starting === undefined,
+    isDone: ({ starting, unreadTasks }) => (starting ?? unreadTasks) === undefined,
   });
   if (running !== null && record.task === null) await assertStillRunning(context, running);
   const stopped = await stopSource(context, record, { from: old, hard: true });

@@ -4,6 +4,7 @@ import { targetLabel } from '../../decide/copies/clusters-and-vmids.ts';
 import { anyServiceResponse } from '../../decide/health/responses.ts';
 import { fullStorageText } from '../../decide/health/stalled-vm.ts';
 import { seenStoppedBy } from '../../decide/proof/journaled.ts';
+import { checkApiAdvice } from '../../decide/proof/proof.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -132,7 +133,10 @@ export async function stopToMove(
     if (await waitForLateBackup(context, action)) await look();
     const copies = await stopGate(context, guest, from);
     if (copies.length > 0) context.op.data.seenStopped = { at: context.runtime.clock.now(), copies };
-    const responds = await apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 });
+    const [responds] = await Promise.all([
+      apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 }),
+      assertTasksReadable(context, from),
+    ]);
     if (responds !== true)
       throw new BlockedError(
         `${guestLabel(from)} on ${from.node} was not stopped, because the target node ${targetLabel(target, from.cluster)} no longer responds`,
@@ -142,6 +146,19 @@ export async function stopToMove(
     return await stopSource(context, record, { from, hangs: action.mode !== 'planned' });
   } catch (error) {
     throw await withLastBackupAdvice(context, action, error, 'stop');
+  }
+}
+
+/** The proof that the source has stopped needs its tasks, which no poll of a running guest reads. */
+async function assertTasksReadable({ apis, signal }: OperationContext, from: Copy): Promise<void> {
+  try {
+    await apis.get(from.cluster)?.tasks(from.node, { vmid: from.vmid, since: 0 }, { signal });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    throw new BlockedError(`${guestLabel(from)} on ${from.node} was not stopped: ${error.message}`, {
+      hint: checkApiAdvice(from.node),
+      cause: error,
+    });
   }
 }
 

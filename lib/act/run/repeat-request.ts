@@ -1,5 +1,6 @@
 /** Repeats the decision on an operator's request while stale or failed reads block the failover from a failed node. */
 
+import { UNREAD_BACKUP_WAIT_MS, unreadNewestBackup } from '../../decide/backups/unread.ts';
 import { nodesAwaitingConfirmation } from '../../decide/gate.ts';
 import { mayLackReads, type StandingRequest } from '../../decide/proof/failed-reads.ts';
 import { obstaclesOf } from '../../decide/refusal.ts';
@@ -26,6 +27,13 @@ export async function decideOnCompleteReads(
     const watch = new ReadWatch(context);
     const decisions = await decide(watch.context);
     for (const request of failedNodes) await watch.assertStands(request);
+    const unread =
+      Math.abs(runtime.clock.now() - since) < UNREAD_BACKUP_WAIT_MS && unreadBackup(watch, decisions);
+    if (unread) {
+      const first = { container: null, obstacle: unread, limitMs: UNREAD_BACKUP_WAIT_MS };
+      await waitToRepeat(context, tries === 1 ? first : null);
+      continue;
+    }
     // A cluster without quorum doesn't show its guests.
     const sourcesOf = ({ container, current }: Decision): StandingRequest[] => {
       const at = current ?? state.read().containers[container]?.current;
@@ -51,4 +59,12 @@ export async function decideOnCompleteReads(
     }
     await waitToRepeat(context, tries === 1 ? { container: null, obstacle, limitMs } : null);
   }
+}
+
+/** Names a newest backup that could not be read, unless its guest gets a fresh one; null: there is none. */
+function unreadBackup({ backups }: ReadWatch<ActContext>, decisions: readonly Decision[]): string | null {
+  const [unread] = decisions.flatMap(({ current, action }) =>
+    current === null || action?.volid === null ? [] : (unreadNewestBackup(backups, current) ?? []),
+  );
+  return unread === undefined ? null : `${unread.volid}: ${unread.problem}`;
 }

@@ -11,13 +11,13 @@ import {
 } from '../../act/original/cleanup.ts';
 import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
 import { isUnlisted } from '../../decide/backups/storages.ts';
-import { removableEntries, type CleanupEntry } from '../../decide/leftovers/cleanup.ts';
+import { removableEntries, whyCopiesAreUnknown, type CleanupEntry } from '../../decide/leftovers/cleanup.ts';
 import { lossNames } from '../../decide/leftovers/unique-data.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { nodesWithStorage } from '../../observe/backups/backups.ts';
 import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
-import { BlockedError, FailedError } from '../../util/errors.ts';
+import { BlockedError, FailedError, InconclusiveError } from '../../util/errors.ts';
 import type { CommonArgs } from '../directories.ts';
 import type { Session } from '../session.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
@@ -86,6 +86,11 @@ export async function prepareCleanup(
   await session.reporter.end();
   const hasWork = going.length + archives.length > 0;
   const isClean = !hasWork && rows.length === 0 && (kept.length === 0 || stuck === undefined);
+  const unknown = isClean ? whyCopiesAreUnknown(seen) : null;
+  if (unknown !== null)
+    throw new InconclusiveError(`cannot determine whether ${guest.name} has old copies: ${unknown}`, {
+      hint: 'repeat the command when the nodes respond',
+    });
   // The wait protects old copies and archives, so without any it is no precondition.
   const gates = plan.gates.filter(({ ok, gate }) => ok || gate !== 'age' || !isClean);
   // The refusal names the first failed precondition.

@@ -4,6 +4,7 @@ import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { assess } from '../../decide/decide.ts';
+import { whyCopiesAreUnknown } from '../../decide/leftovers/cleanup.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import { observe } from '../../observe/observe.ts';
@@ -98,6 +99,9 @@ async function selectByNode(session: Session, named: string): Promise<Selection[
   if (observation.clusters[on.cluster]?.quorate === false)
     throw new InconclusiveError(`no node with quorum responds in cluster ${on.cluster}`);
   return assess(inventory, observation, state).flatMap(({ guest, copies }): Selection[] => {
+    // Its cleanup reads again, and reports a read that still fails.
+    if (guest.cluster === on.cluster && whyCopiesAreUnknown({ guest, copies, observation }) !== null)
+      return [{ guest, on }];
     if (!isOn(homeOf(guest, copies, observation), on))
       return copies.superseded.some((old) => isOn(old, on)) ? [{ guest, on }] : [];
     return copies.superseded.length + recordedArchives(state, guest.name).length > 0 ? [{ guest }] : [];

@@ -15,6 +15,7 @@ import { listed } from '../../util/text.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { macMismatch } from './identity.ts';
 import { copyDestination, storageOfNode, keeperOf, type NodeStorage } from './keepers.ts';
+import { unreadBackupText, unreadNewestBackup } from './unread.ts';
 
 type Seen = Pick<Observation, 'clusters' | 'backups' | 'unlisted'>;
 type Location = Pick<Copy, 'cluster' | 'node' | 'vmid'>;
@@ -173,6 +174,8 @@ export function unreachableStorages(guest: ProtectedGuest, copy: Location, seen:
 
 /** States that a newer backup than the chosen one may exist; null: all storages were read, or there is only one. */
 export function newerBackupDoubt(guest: ProtectedGuest, copy: Location, seen: Seen): string | null {
+  const newest = unreadNewestBackup(seen.backups, copy);
+  if (newest !== undefined) return unreadBackupText(newest);
   const unread = hasSeveralStorages(guest) ? unreachableStorages(guest, copy, seen) : [];
   return unread.length === 0
     ? null

@@ -1,7 +1,8 @@
 /** Decides what it takes to make a guest that an operator names the current copy, or why that is refused. Pure. */
 
 import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { hasDrillLine } from '../../model/copies/drill.ts';
 import type { KnownGuest } from '../../model/copies/known-guest.ts';
@@ -88,7 +89,7 @@ export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
       why: `${what} is not the same kind of guest as ${guest.name}`,
       hint: 'add it to the inventory under another name',
     };
-  const [unread] = copies.unread;
+  const unread = copies.unread[0] ?? unreadGuest(input, [place, ...others]);
   if (unread !== undefined) return { why: unread, hint: 'repeat this command when that node responds' };
   const running = others.find(
     (copy) =>
@@ -100,6 +101,16 @@ export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
         why: `${copyName(running, guest.cluster)} is another copy of ${guest.name}, and is running`,
         hint: `run \`${guestCommand(running, 'shutdown')}\` on ${running.node} first, if ${guestLabel(place)} is to replace it`,
       };
+}
+
+/** Names a guest that its responding node has not reported on, and that may therefore be running. */
+function unreadGuest({ guest, observation }: AdoptionInput, places: readonly Place[]): string | undefined {
+  const unread = places.find((place) => {
+    const view = observation.clusters[place.cluster];
+    const isThere = apiResponds(view, place.node) && listedAt(view, place) !== undefined;
+    return isThere && detailOfCopy(observation, place)?.status == null;
+  });
+  return unread && `the state of ${copyName(unread, guest.cluster)} cannot be read`;
 }
 
 /** Altered copies and stray guests become separate guests, which nothing keeps stopped or reports any more. */

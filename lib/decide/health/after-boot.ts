@@ -23,6 +23,7 @@ export function unusedSinceBoot(
 ): number | null {
   const [bootedAt, detail] = [bootTimeOf(observation, current), detailOfCopy(observation, current)];
   if (bootedAt === null || detail?.status !== 'stopped' || detail.starting !== undefined) return null;
+  if (detail.unreadTasks !== undefined) return null;
   // The task log is the better evidence, since an older copy may have passed the checks.
   const usedAt = detail.lastTask?.endedAt ?? Math.max(lastHealthyAt ?? 0, current.since);
   return usedAt < bootedAt ? bootedAt : null;

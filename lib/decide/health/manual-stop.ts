@@ -50,7 +50,7 @@ export function manualStopReason(
   if (view === undefined) return null;
   const detail = detailOf(view, current);
   const listed = listedAt(view, current)?.status;
-  if (detail === undefined ? listed === 'running' : detail.status !== 'stopped') return null;
+  if (detail?.status == null ? listed === 'running' : detail.status !== 'stopped') return null;
   const task = detail?.lastTask ?? lastListedTask(view, node, vmid);
   if (detail?.lock === 'suspended')
     return isTask(task, 'suspend') ? `hibernated by ${task.user}` : 'hibernated';
@@ -74,7 +74,8 @@ export function manualStopReason(
   const wanted = entry === undefined || hasGuardComment(entry) ? undefined : entry.state;
   if (wanted === 'stopped' || wanted === 'disabled') return `its requested HA state is ${wanted}`;
   if (task === null) return stopBeforeMove(observation, current);
-  if (!task.ok) return null;
+  // Without the node's tasks, the stop may be part of a shutdown.
+  if (!task.ok || view.unreadTasks?.[node] !== undefined) return null;
   if (stoppedWithNode(task, { kept, view, node, now: observation.at })) return null;
   return `stopped by ${task.user} (${task.type})${detail === undefined ? ` before ${node} stopped responding` : ''}`;
 }

@@ -21,7 +21,7 @@ import type { BackupChoice } from '../backups/choose.ts';
 import { summarizeRejections } from '../backups/choose.ts';
 import { unlistedBackupsText } from '../backups/fresh-backup.ts';
 import { replicationObstacle } from '../backups/replicas.ts';
-import { isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { isSameLocation, mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
 import { allCopies } from '../copies/find-copies.ts';
 import { identifiersOf, whyLeftAlone } from '../copies/identity.ts';
@@ -89,6 +89,27 @@ export function cleanupPlan(input: CleanupInput): CleanupPlan {
       };
     }),
   };
+}
+
+/** Why the guest may have old copies that the observation does not show; null: it shows all. */
+export function whyCopiesAreUnknown({
+  guest,
+  copies,
+  observation,
+}: Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>): string | null {
+  const cluster = copies.current?.cluster ?? guest.cluster;
+  const view = observation.clusters[cluster];
+  if (view?.via == null)
+    return [`no node with quorum responds in cluster ${cluster}`, ...(view?.problems ?? [])].join('; ');
+  const unread = view.unread.find(
+    ({ node, vmid }) =>
+      mayHaveVmid(guest, cluster, vmid) &&
+      !allCopies(copies).some((copy) => isSameLocation(copy, { cluster, node, vmid })),
+  );
+  return (
+    copies.unread[0] ??
+    (unread === undefined ? null : `guest ${unread.vmid} on ${unread.node} cannot be read`)
+  );
 }
 
 /** The entries that may be deleted: none while a gate fails. */

@@ -30,7 +30,8 @@ export function mayRestartAlone(
   const knownAt = [state.lastSeenOnline[place], state.fenceConfirmed[place]?.at, state.fenced[place]?.at];
   if (!knownAt.some((at) => at !== undefined && at >= bootedAt)) return false;
   if (isOwnStop || detail.status === 'running') return true;
-  const { lastTask } = detail;
+  const { lastTask, status, unreadTasks } = detail;
+  if (status === null || unreadTasks !== undefined) return false;
   // Any other stop may be that of the other instance, in favor of its own copy.
   return lastTask === null
     ? (state.containers[guest.name]?.lastHealthyAt ?? -Infinity) >= bootedAt

@@ -94,11 +94,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.alive,
     rests: (e) => [`node ${e.node} is online`, ...e.missing],
-    raise: (e) => [
-      e.movedFor === null
-        ? `${e.hasStaleLock ? `run \`${guestCommand(e, 'unlock')}\` on ${e.node}, then ` : ''}stop ${guestLabel(e)} on ${e.node} and set onboot=0`
-        : `run \`${stopOrphanCommand(e)}\` on ${e.node} to stop the guest that runs without a config`,
-    ],
+    raise: (e) => [e.denied ? stopAdvice(e) : checkApiAdvice(e.node)],
   },
   {
     row: 'silent, but one of its addresses answers',
@@ -347,6 +343,18 @@ export function proofOf(input: ProofInput): Proof {
     input,
     raise === 'confirm',
   );
+}
+
+/** For a node that is online, but does not answer a read. That is no reason to stop anything. */
+export function checkApiAdvice(node: string): string {
+  return `run \`systemctl status pveproxy pvedaemon\` on ${node}, and fix the error that it or the API reports`;
+}
+
+function stopAdvice(e: Evidence): string {
+  if (e.movedFor !== null)
+    return `run \`${stopOrphanCommand(e)}\` on ${e.node} to stop the guest that runs without a config`;
+  const unlock = e.hasStaleLock ? `run \`${guestCommand(e, 'unlock')}\` on ${e.node}, then ` : '';
+  return `${unlock}stop ${guestLabel(e)} on ${e.node} and set onboot=0`;
 }
 
 function powerOffStep(input: ProofInput): Advice | null {

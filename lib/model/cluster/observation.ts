@@ -249,6 +249,8 @@ export const ClusterView = z.object({
   fences: z.array(FenceStatus),
   /** Tasks of the nodes that host failing guests; undefined: not read. */
   powerTasks: z.array(PowerTask).optional(),
+  /** By node: why its tasks could not be read, so that `powerTasks` proves nothing about it. Absent: all were read. */
+  unreadTasks: z.record(z.string(), z.string()).optional(),
   /**
    * Running backups on nodes that a guest may be moved away from. `guest`: its vmid; empty for a job of several guests.
    */

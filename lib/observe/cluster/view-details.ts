@@ -6,7 +6,7 @@ import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { isAtLeast } from '../../model/cluster/node-version.ts';
-import type { ClusterView, GuestDetail, NodeView } from '../../model/cluster/observation.ts';
+import type { ClusterView, GuestDetail, NodeView, PowerTask } from '../../model/cluster/observation.ts';
 import {
   withReadings,
   type NodeReading,
@@ -71,20 +71,22 @@ export async function readPowerTasks(
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   const responds = (name: string): boolean => apiResponds(view, name);
   const unresponsive = [...nodes].filter((name) => !responds(name));
-  const reads = [
-    ...[...nodes].filter(responds).map((name) => api.nodePowerTasks(name, options)),
-    // An unresponsive node can't be queried, but the cluster still lists its last tasks.
-    ...(unresponsive.length === 0 ? [] : [api.powerTasks(options)]),
-  ];
-  // Without the privilege to see other users' tasks, or without a response, the tasks stay unknown.
-  const lists = await Promise.all(reads.map((read) => orUnknown(read, signal)));
-  return {
-    powerTasks: lists.flatMap((list = [], index) =>
-      index < nodes.size - unresponsive.length
-        ? list
-        : list.filter((task) => unresponsive.includes(task.node)),
-    ),
+  const unreadTasks: Record<string, string> = {};
+  const tasksOf = async (names: readonly string[], read: Promise<PowerTask[]>): Promise<PowerTask[]> => {
+    try {
+      return (await read).filter(({ node }) => names.includes(node));
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, signal);
+      for (const name of names) unreadTasks[name] = error.message;
+      return [];
+    }
   };
+  const lists = await Promise.all([
+    ...[...nodes].filter(responds).map((name) => tasksOf([name], api.nodePowerTasks(name, options))),
+    // An unresponsive node can't be queried, but the cluster still lists its last tasks.
+    ...(unresponsive.length === 0 ? [] : [tasksOf(unresponsive, api.powerTasks(options))]),
+  ]);
+  return { powerTasks: lists.flat(), ...(Object.keys(unreadTasks).length === 0 ? {} : { unreadTasks }) };
 }
 
 /**

@@ -332,6 +332,7 @@ export const OBSTACLES: Readonly<Record<GateName, string | readonly [Obstacle, .
   retry: AUTOMATIC,
   battery: AUTOMATIC,
   boot: AUTOMATIC,
+  tasks: AUTOMATIC,
   nodes: AUTOMATIC,
   grace: AUTOMATIC,
   needs: AUTOMATIC,

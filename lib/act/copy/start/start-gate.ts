@@ -5,6 +5,7 @@
 
 import { copiesOf } from '../../../decide/copies/find-copies.ts';
 import { MAX_READ_AGE_MS } from '../../../decide/proof/evidence.ts';
+import { checkApiAdvice } from '../../../decide/proof/proof.ts';
 import {
   respondingProbes,
   asIfStopped,
@@ -17,6 +18,7 @@ import {
   type StartInput,
   hiddenClusterAdvice,
 } from '../../../decide/proof/start.ts';
+import { whyStopCannotBeProven } from '../../../decide/source-gate.ts';
 import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
@@ -175,6 +177,9 @@ export async function stopGate(
     state: context.state.read(),
   });
   if (problems.length > 0) throw new BlockedError(`${notStopped}: ${problems.join('; ')}`);
+  const unread = inPlace === undefined ? whyStopCannotBeProven(seen.clusters[at.cluster], at) : null;
+  if (unread !== null)
+    throw new BlockedError(`${guest.name} was not stopped: ${unread}`, { hint: checkApiAdvice(at.node) });
   const { superseded } = copiesOf(guest, seen, context.state.read().containers[guest.name]);
   return superseded.filter((old) => detailOfCopy(seen, old)?.status === 'stopped');
 }
