@@ -108,6 +108,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(restored.code, 0, told(restored));
     assert.deepEqual(json(restored), {
       container: 'db',
+      guest: 'db',
       volid,
       cluster: 'home',
       node: 'pve3',
@@ -258,7 +259,10 @@ describe("an operator's commands in sequence", () => {
 
   test('ack, fence status and validate print JSON', async () => {
     const ack = await stage.run('ack', 'dns', '--json');
-    assert.deepEqual([ack.code, json(ack)], [0, { container: 'dns', acknowledged: null, forgotten: null }]);
+    assert.deepEqual(
+      [ack.code, json(ack)],
+      [0, { container: 'dns', guest: 'dns', acknowledged: null, forgotten: null }],
+    );
     const fence = await stage.run('fence', 'status', '--json');
     assert.equal(fence.code, 0, told(fence));
     const rows = z.array(z.looseObject({ node: z.string(), power: z.string() })).parse(json(fence));

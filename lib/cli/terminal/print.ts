@@ -49,7 +49,7 @@ export function printDryRun(io: Io): void {
 export function printWarnings(io: Io, texts: readonly string[]): void {
   for (const text of texts.map(oneLine))
     if (io.json === true)
-      io.err(JSON.stringify({ kind: 'note', level: 'warn', container: null, text } satisfies Event));
+      io.err(toJson({ kind: 'note', level: 'warn', container: null, text } satisfies Event, 0));
     else printErr(io, `warning: ${text}`);
 }
 
