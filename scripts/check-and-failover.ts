@@ -58,12 +58,8 @@ export const checkAndFailover = defineCommand({
       })
       .example('$0 check-and-failover', 'run once, and wait for any failover that is due')
       .example(
-        '* * * * * proxwarden check-and-failover --quiet',
-        'in a crontab; cron sends no mail while all is well',
-      )
-      .example(
-        '* * * * * proxwarden check-and-failover --quiet --for 55s',
-        'poll six times a minute, with `interval: 10s` in the inventory',
+        '$0 check-and-failover --for 55s --quiet',
+        'for cron, with `interval: 10s` in the inventory; it prints only changes. See docs/cron.md for the crontab line',
       ),
   run: (args, invocation) => runOnSchedule(args, invocation, runOnce),
 });

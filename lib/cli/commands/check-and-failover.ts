@@ -221,7 +221,8 @@ async function runAndPrint(
     .flatMap((c) => rarePollingProblem(c, result.state.recentRuns) ?? []);
   const code = session.isolation === null ? exitCodeOf(result) : EXIT.inconclusive;
   const hasActed = result.outcomes.length > 0 || started.operations.setAside.length > 0;
-  const isSilent = args.quiet && code === EXIT.ok && !hasActed && session.broken === null;
+  const isWell = code === EXIT.ok && session.broken === null;
+  const isSilent = args.quiet && isWell && !hasActed;
   if (!isSilent)
     printWarnings(invocation.io, [
       ...(session.broken === null
@@ -247,25 +248,15 @@ async function runAndPrint(
         args.every === undefined ? 2 : 0,
       ),
     );
-  else if (!isSilent) {
-    if (args.explain) {
-      const { inventory } = session;
-      const { observation, state } = result;
-      const copies = copyProofs({ inventory, observation, state, now: observation.at });
-      for (const d of result.decisions.filter(({ kind }) => kind !== 'none')) {
-        // The run has changed the copies since, and its steps have already reported each proof.
-        const done = result.outcomes.some((o) => o.container === d.container);
-        const proofs = done ? [] : (copies.get(d.container) ?? []);
-        for (const line of [...explainDecision(d, args.dryRun), ...explainCopies(proofs, d)])
-          printOut(invocation.io, line);
-      }
-    }
+  else {
+    if (args.explain && !isSilent) printExplanations(session, result, args.dryRun);
     // A dry run stores nothing, so the rows have the health of the previous run.
     const polled = new Map(result.decisions.map(({ container, verdict }) => [container, verdict.kind]));
-    const shown = args.dryRun
-      ? rows.map((r) => ({ ...r, verdict: polled.get(r.container) ?? r.verdict }))
-      : rows;
-    printOut(invocation.io, healthText(shown));
+    const summary = healthText(
+      args.dryRun ? rows.map((r) => ({ ...r, verdict: polled.get(r.container) ?? r.verdict })) : rows,
+    );
+    const isDue = !args.quiet || (changes?.isSummaryDue(summary, isWell) ?? !isWell) || hasActed;
+    if (isDue) printOut(invocation.io, summary);
   }
   for (const name of guestsInErrorState(result.state, result.decisions)) {
     // The guest's decision has already given the reason.
@@ -284,4 +275,16 @@ async function runAndPrint(
   };
   if (!turn.isOvertaken()) quickPolls?.recordFullRun(begun, run, session, result);
   return result.decisions.some(({ kind }) => kind === 'blocked') ? { ...run, hasNews: isConfirmed } : run;
+}
+
+function printExplanations({ inventory, invocation }: Session, result: RunResult, dryRun: boolean): void {
+  const { observation, state } = result;
+  const copies = copyProofs({ inventory, observation, state, now: observation.at });
+  for (const d of result.decisions.filter(({ kind }) => kind !== 'none')) {
+    // The run has changed the copies since, and its steps have already reported each proof.
+    const done = result.outcomes.some((o) => o.container === d.container);
+    const proofs = done ? [] : (copies.get(d.container) ?? []);
+    for (const line of [...explainDecision(d, dryRun), ...explainCopies(proofs, d)])
+      printOut(invocation.io, line);
+  }
 }

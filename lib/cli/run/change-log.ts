@@ -7,6 +7,8 @@ import { HOUR_MS } from '../../util/units.ts';
 
 /** What changes while nothing happens: times, durations and failure counts. */
 const TICKING = /\d{4}-\d\d-\d\d[T ][\d:]+|(?: ?\b[\d.]+ (?:ms|s|min|h|d)\b)+|\b\d+ (?:of \d+ )?failures?\b/g;
+/** Stands among the digests of a poll that has found something to report. */
+const NOT_WELL = 'not well';
 
 export class ChangeLog {
   readonly #clock: Clock;
@@ -34,6 +36,18 @@ export class ChangeLog {
     const digest = createHash('sha256').update(`${hour} ${gist}`).digest('hex').slice(0, 16);
     this.#current.add(digest);
     return !this.#previous.has(digest);
+  }
+
+  /** For --quiet: whether to print this poll's summary, because it has changed or all is well again. */
+  isSummaryDue(summary: string, isWell: boolean): boolean {
+    if (!isWell) {
+      this.#current.add(NOT_WELL);
+      return this.isNew(summary);
+    }
+    const hasRecovered = this.#previous.has(NOT_WELL);
+    // The summary may read the same as during the problem.
+    if (hasRecovered) this.#previous = new Set();
+    return hasRecovered;
   }
 
   /** Makes the next poll print everything. */
