@@ -106,7 +106,7 @@ export function openStage(directory = FOLDER): OpenStage {
 }
 
 /** The lines that match and come before `until`, with `…` for each gap. Fails if none matches, or `until` never does. */
-function trimmed(lines: readonly string[], only: RegExp, until: RegExp | null): string[] {
+export function trimmed(lines: readonly string[], only: RegExp, until: RegExp | null): string[] {
   const end = until === null ? lines.length : lines.findIndex((line) => until.test(line));
   const kept = lines.map((line, index) => (index < end && only.test(line) ? line : '…'));
   if (kept.every((line) => line === '…')) throw new Error(`${only} selects nothing of:\n${lines.join('\n')}`);

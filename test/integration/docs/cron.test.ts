@@ -1,0 +1,203 @@
+/**
+ * Follows docs/cron.md in an empty home directory. Its shell commands really run, and ProxWarden's run against the lab
+ * on a virtual clock. The page's comments are what the reader does in between. For real cron, see programs/cron.
+ * `UPDATE_DOCS=1 npm test -- docs/cron` rewrites the output in the page: review the change.
+ */
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { rootCertificates } from 'node:tls';
+import { parse } from 'yaml';
+import * as z from 'zod';
+import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
+import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
+import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
+import { inProcess } from '../../e2e/in-process.ts';
+import { playOn } from '../../faults/staged.ts';
+import { plain, type Start } from '../../scenarios/harness/programs.ts';
+import { Stage } from '../../scenarios/harness/stage.ts';
+import { TOKEN, WorldFile } from '../../scenarios/harness/world.ts';
+import { assertCurrent, trimmed } from './transcripts.ts';
+
+const FILE = 'docs/cron.md';
+const PART = /^```(\w+)\n(.*?)^```$|^<!-- (\w+)\s(.*?)-->$/gms;
+/** A real ID depends on the temporary directory. */
+const SHOWN_PLAN = '3f9a1c0b7e52';
+const LOG_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d /gm;
+const COLUMNS = 80;
+
+const WORLD = WorldFile.parse({
+  storages: [
+    { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
+    { id: 'nas', content: ['backup'], shared: true },
+  ],
+  containers: [
+    { vmid: 101, name: 'dns', node: 'pve1', storage: 'local-lvm', serves: ['tcp 10.0.0.53:53'] },
+    { vmid: 102, name: 'web', node: 'pve1', storage: 'local-lvm', serves: ['tcp 10.0.0.80:80'] },
+  ],
+  backups: [101, 102].map((vmid) => ({ vmid, age: '4h' })),
+  jobs: [{ id: 'nightly', storage: 'nas' }],
+});
+
+/** Answers for the Shelly plug at 10.0.0.7N with the lab's plug of pveN. */
+async function shellyPlug({ serve }: Start, origin: string, request: LabRequest): Promise<LabResponse> {
+  const url = new URL(request.path, origin);
+  const on = url.searchParams.get('on');
+  const turn = on === null ? '' : `?turn=${on === 'true' ? 'on' : 'off'}`;
+  const path = `/plug/pve${url.hostname.slice(-1)}/relay${turn}`;
+  const response = await serve('http', origin, { ...request, path });
+  const { ison } = z.object({ ison: z.boolean() }).parse(JSON.parse(response.body));
+  return { ...response, body: JSON.stringify({ output: ison, initial_state: 'restore_last' }) };
+}
+
+class Reader {
+  readonly #stage: Stage;
+  readonly #step: (text: string) => Promise<void>;
+  readonly #home: string;
+  readonly #env: Readonly<Record<string, string>>;
+  #cwd: string;
+  #printed: { readonly isResult: boolean; readonly text: string }[] = [];
+  /** Selects the lines that the next output shows. */
+  #only: RegExp | null = null;
+  #cronLine = '';
+  #mails: string[] = [];
+
+  constructor(stage: Stage, step: (text: string) => Promise<void>) {
+    [this.#stage, this.#step] = [stage, step];
+    this.#cwd = this.#home = join(stage.folder, 'anna');
+    const bin = join(stage.folder, 'bin');
+    for (const directory of [this.#home, bin]) mkdirSync(directory);
+    this.#env = { HOME: this.#home, PATH: `${bin}:${process.env['PATH'] ?? ''}` };
+    // The tier `installed` builds a real clone, and the lab has no SSH server.
+    writeFileSync(join(bin, 'npm'), '#!/bin/sh\n', { mode: 0o755 });
+    const scp = `#!/bin/sh\necho '${rootCertificates[0] ?? ''}' > "$2$(basename "$1")"\n`;
+    writeFileSync(join(bin, 'scp'), scp, { mode: 0o755 });
+    this.#shell('git config --global user.name anna && git config --global user.email anna@example.org');
+    this.#shell('git init --bare ../REPOSITORY_URL && git init --bare ../INVENTORY_URL');
+    // The invariants are checked against the state in the default place.
+    symlinkSync(join(this.#home, 'homelab', 'state'), stage.stateOf(stage.who));
+    stage.verbose = false;
+    stage.program = (start) => this.#start(start);
+  }
+
+  /** Carries out a block or a comment. Returns the block's content as it should be. */
+  async follow(kind: string, body: string): Promise<string> {
+    const repository = join(this.#home, 'homelab');
+    const lines = body.trimEnd().split('\n');
+    if (kind === 'console') return this.#transcript(lines);
+    if (kind === 'text') return `${this.#display(this.#mails.join('\n'))}\n`;
+    if (kind === 'sh') for (const line of lines) await this.#enter(line, [0]);
+    else if (kind === 'yaml') writeFileSync(join(repository, 'inventory', 'home.yaml'), body);
+    else if (kind === 'token') writeFileSync(join(repository, 'inventory', 'home.token'), `${TOKEN}\n`);
+    else if (kind === 'merge') this.#shell(`git push origin ${body.trim()}:main`);
+    else if (kind === 'only') this.#only = new RegExp(body.trim());
+    else if (kind === 'cron') this.#cronLine = lines.at(-1) ?? '';
+    else for (const step of z.array(z.string()).parse(parse(body))) await this.#labStep(step);
+    return body;
+  }
+
+  async #labStep(step: string): Promise<void> {
+    const minutes = /^cron (\d+)$/.exec(step)?.[1];
+    if (minutes === undefined) return this.#step(step);
+    const [, directory, flags] = /cd (\S+) && \S+ check-and-failover (.*)/.exec(this.#cronLine) ?? [];
+    this.#shell(`cd ${directory ?? ''}`);
+    this.#mails = [];
+    for (let minute = 0; minute < Number(minutes); minute += 1) {
+      await this.#step(`cron 1 ${flags ?? ''}`);
+      this.#mails.push(...this.#printed.map(({ text }) => text));
+    }
+  }
+
+  async #transcript(lines: readonly string[]): Promise<string> {
+    const entries: string[] = [];
+    for (const line of lines.filter((one) => one.startsWith('$ ')))
+      entries.push(`${line}\n${this.#display(await this.#enter(line.slice(2), [0, 3]))}`.trimEnd());
+    return `${entries.join('\n\n')}\n`;
+  }
+
+  /** Returns what the line prints. `codes`: the exit codes that ProxWarden may have. */
+  async #enter(line: string, codes: readonly number[]): Promise<string> {
+    assert.ok(line.length <= COLUMNS, line);
+    const [, seconds, words, pipe] = /^(?:sleep (\d+); )?proxwarden (.*?)( [|>] .*)?$/.exec(line) ?? [];
+    if (words === undefined) return this.#shell(line);
+    // The virtual clock cannot wait for git.
+    if (words.startsWith('validate')) {
+      const ran = await inProcess(words.split(' '), { cwd: this.#cwd, env: this.#env });
+      assert.ok(codes.includes(ran.code ?? -1), ran.stderr);
+      return ran.stderr + ran.stdout;
+    }
+    if (seconds !== undefined) await this.#step(`wait ${seconds}s`);
+    await this.#step(`run ${words.replace(SHOWN_PLAN, 'PLAN')}`);
+    assert.ok(codes.includes(this.#stage.exit ?? -1), `${line} has exited with ${this.#stage.exit}`);
+    if (pipe === undefined) return this.#shown();
+    const stdout = this.#printed.flatMap(({ isResult, text }) => (isResult ? text : [])).join('\n');
+    this.#printed = this.#printed.filter(({ isResult }) => !isResult);
+    return `${this.#shown()}\n${this.#shell(`cat${pipe}`, stdout)}`.trimStart();
+  }
+
+  /** Keeps the working directory for the next line. */
+  #shell(line: string, input = ''): string {
+    const script = `${line.replace(/ ([A-Z]+_URL)/, ` ${this.#stage.folder}/$1`)} && pwd`;
+    const options = { cwd: this.#cwd, env: this.#env, input, stdio: 'pipe', encoding: 'utf8' } as const;
+    const output = execFileSync('bash', ['-c', script], options).trimEnd().split('\n');
+    this.#cwd = output.pop() ?? '';
+    return output.join('\n');
+  }
+
+  #shown(): string {
+    return this.#printed.map(({ text }) => text).join('\n');
+  }
+
+  #display(output: string): string {
+    const lines = output.replaceAll(LOG_TIME, '').split('\n');
+    const text = (this.#only === null ? lines : trimmed(lines, this.#only, null)).join('\n');
+    this.#only = null;
+    const plan = this.#stage.log.lastPlan() ?? SHOWN_PLAN;
+    return wrapLines(text.replaceAll(plan, SHOWN_PLAN), COLUMNS, true);
+  }
+
+  /** Starts a command without the stage's own --inventory and --state. */
+  #start(start: Start): Promise<number | null> {
+    const { argv, io, runtime, clock } = start;
+    this.#printed = [];
+    const printer = (isResult: boolean) => (text: string) => {
+      this.#printed.push({ isResult, text });
+      io[isResult ? 'out' : 'err'](text);
+    };
+    const plugs = { handle: (origin: string, request: LabRequest) => shellyPlug(start, origin, request) };
+    return plain({
+      ...start,
+      argv: argv.slice(0, argv.indexOf('--inventory')),
+      cwd: this.#cwd,
+      io: { ...io, out: printer(true), err: printer(false), columns: COLUMNS },
+      runtime: {
+        ...runtime,
+        env: { ...this.#env, USER: 'anna' },
+        httpDispatcher: () => Promise.resolve(labDispatcher(plugs, clock, (origin) => origin)),
+      },
+    });
+  }
+}
+
+test('the page leads from an empty repository to an automatic failover, and shows the real output', async () => {
+  const page = readFileSync(FILE, 'utf8');
+  const stage = new Stage(WORLD, { inventory: '' });
+  const wanted = await playOn(stage, async (step) => {
+    const reader = new Reader(stage, step);
+    let [text, last] = ['', 0];
+    for (const { 0: whole, 1: language, 2: code = '', 3: comment, 4: note = '', index } of page.matchAll(
+      PART,
+    )) {
+      const content = await reader.follow(language ?? comment ?? '', code + note);
+      text +=
+        page.slice(last, index) + (language === undefined ? whole : `\`\`\`${language}\n${content}\`\`\``);
+      last = index + whole.length;
+    }
+    return text + page.slice(last);
+  });
+  assert.deepEqual(wanted.match(/(?<=state\.json\n)\d+/g), ['1', '2', '3']);
+  assertCurrent(FILE, wanted);
+});
