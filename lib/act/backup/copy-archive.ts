@@ -9,7 +9,13 @@ import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.
 import type { FailoverAction } from '../../model/decision.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
 import { parseCopyingStatus, type CopyingStatus } from '../../shell/copy-archive.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import {
+  PveError,
+  BlockedError,
+  FailedError,
+  messageOf,
+  rethrowUnlessRequestFailed,
+} from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration, formatSize, HOUR_MS } from '../../util/units.ts';
@@ -129,7 +135,13 @@ export function moveTransferSteps({ from, target, takes }: FailoverAction): Step
     // The copy may take an hour, in which the owner or a reboot can start the source.
     const assertWanted = async (): Promise<void> => {
       const api = await quorateApi(context, from.cluster);
-      const { status, lastTask } = await api.guestDetail(from.node, from.vmid, { signal: context.signal });
+      const { status, lastTask, unreadTasks } = await api.guestDetail(from.node, from.vmid, {
+        signal: context.signal,
+      });
+      if (status === null || unreadTasks !== undefined)
+        throw new PveError(unreadTasks ?? `the state of ${guestLabel(from)} is unknown`, {
+          outcome: 'unknown',
+        });
       if (status === 'running' || (lastTask?.startedAt ?? 0) > (data.backupAt ?? Infinity))
         throw new BlockedError(`${guestLabel(from)} was started after its backup, which lacks its changes`);
     };

@@ -10,7 +10,13 @@ import { type StepRecord, dataOf } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { isWarning } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowUnlessStepFailed,
+} from '../../util/errors.ts';
 import { startupDelaySteps, waitForBootOrder } from '../copy/start/boot-order.ts';
 import { waitForDependencies } from '../copy/start/dependencies.ts';
 import { gatedStart, stopGate, type StartGateInput } from '../copy/start/start-gate.ts';
@@ -108,14 +114,14 @@ async function stopToRestart(context: OperationContext, record: StepRecord, at: 
 /**
  * Whether a VM is paused because its storage is full. It has lost no data yet, and a restart would not free any space.
  */
-async function isStalled(
-  context: OperationContext,
-  { task }: StepRecord,
-  { cluster, node, vmid }: Copy,
-): Promise<boolean> {
+async function isStalled(context: OperationContext, { task }: StepRecord, at: Copy): Promise<boolean> {
   if (task !== null) return isTask(task, 'resume');
-  const api = await quorateApi(context, cluster);
-  return (await api.guestDetail(node, vmid, { signal: context.signal })).standstill === 'no-room';
+  const api = await quorateApi(context, at.cluster);
+  const { status, standstill } = await api.guestDetail(at.node, at.vmid, { signal: context.signal });
+  // A restart would discard the pending writes of a paused VM.
+  if (status === null && at.type === 'qemu')
+    throw new BlockedError(`${guestLabel(at)} was not stopped because ${at.node} does not report its state`);
+  return standstill === 'no-room';
 }
 
 /** Resumes a VM, which then retries its failed writes. Throws FailedError if the storage is still full. */
