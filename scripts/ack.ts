@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runAck } from '../lib/cli/commands/ack.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const ack = defineCommand({
   flags: (y) =>
@@ -29,3 +30,5 @@ export const ack = defineCommand({
       ),
   run: (args, invocation) => runAck(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runAdopt } from '../lib/cli/commands/adopt.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const adopt = defineCommand({
   flags: (y) =>
@@ -28,3 +29,5 @@ export const adopt = defineCommand({
       .epilogue('Nothing is started, stopped or deleted. The other copies are kept stopped from then on.'),
   run: (args, invocation) => runAdopt(args, invocation),
 });
+
+runIfMain(import.meta.url);

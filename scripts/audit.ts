@@ -1,6 +1,7 @@
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runAudit } from '../lib/features/doctor/cli/audit.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const audit = defineCommand({
   flags: (y) =>
@@ -24,3 +25,5 @@ export const audit = defineCommand({
       ),
   run: (args, invocation) => runAudit(args, invocation),
 });
+
+runIfMain(import.meta.url);

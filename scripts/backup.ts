@@ -1,3 +1,4 @@
+#!/usr/bin/env -S node --import=tsx
 /** `proxwarden backup`: creates, lists, prunes and protects backups. */
 
 import { listGuestBackups } from '../lib/act/backup/list.ts';
@@ -24,6 +25,7 @@ import { chooseBackup } from '../lib/decide/backups/choose.ts';
 import type { ProtectedGuest } from '../lib/model/inventory/inventory.ts';
 import { backupRow, pruneRow, type BackupRow } from '../lib/tell/views/backup-table.ts';
 import { EXIT, type ExitCode } from '../lib/util/errors.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const backup = defineCommand({
   flags: (y) =>
@@ -117,3 +119,5 @@ async function protect(session: Session, guests: Guests, args: BackupArgs): Prom
   if (!args.dryRun) await setProtection(session, api, { node, storage, volid }, args.action === 'protect');
   return printProtection(session.invocation, found, args);
 }
+
+runIfMain(import.meta.url);

@@ -1,3 +1,4 @@
+#!/usr/bin/env -S node --import=tsx
 /** `proxwarden check-and-failover`: what the timer or cron runs. */
 
 import {
@@ -21,6 +22,7 @@ import {
   type Run,
 } from '../lib/cli/run/run-once.ts';
 import { HOUSEKEEPING } from '../lib/features/each-run.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const checkAndFailover = defineCommand({
   flags: (y) =>
@@ -85,3 +87,5 @@ async function poll(run: Run, { count }: { readonly count: boolean }): Promise<D
   if (!options.dryRun) await actOnDecisions(session, decided, operations.execute);
   return decided;
 }
+
+runIfMain(import.meta.url);

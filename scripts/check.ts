@@ -1,3 +1,4 @@
+#!/usr/bin/env -S node --import=tsx
 /** `proxwarden check`: polls once and prints each guest's health. */
 
 import { watchConfirmedNodes } from '../lib/act/operation/extend-confirmation.ts';
@@ -11,6 +12,7 @@ import { withSession, type Session } from '../lib/cli/session.ts';
 import { decide } from '../lib/decide/decide.ts';
 import { observe } from '../lib/observe/observe.ts';
 import type { ExitCode } from '../lib/util/errors.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const check = defineCommand({
   flags: (y) =>
@@ -44,3 +46,5 @@ async function poll(session: Session, { names, cluster, count }: CheckArgs): Pro
   };
   return printHealth(session, input, decide(input), only);
 }
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag, toList } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runCleanup } from '../lib/cli/commands/cleanup.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const cleanup = defineCommand({
   flags: (y) =>
@@ -54,3 +55,5 @@ export const cleanup = defineCommand({
       ),
   run: (args, invocation) => runCleanup(args, invocation),
 });
+
+runIfMain(import.meta.url);

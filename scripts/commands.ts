@@ -1,6 +1,7 @@
 /** All commands by name, in help order. `load` imports each one lazily, to keep startup fast. */
 
 import type { Commands } from '../lib/cli/main.ts';
+import { refuseIfMain } from './run-if-main.ts';
 
 export const COMMANDS: Commands = {
   'check-and-failover': {
@@ -228,3 +229,5 @@ export const COMMANDS: Commands = {
     load: async () => (await import('./demo.ts')).demo,
   },
 };
+
+refuseIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runCompletion } from '../lib/cli/commands/completion.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const completion = defineCommand({
   flags: (y) =>
@@ -14,3 +15,5 @@ export const completion = defineCommand({
       .example('$0 completion fish | source', 'in ~/.config/fish/config.fish'),
   run: (args, invocation) => runCompletion(args, invocation),
 });
+
+runIfMain(import.meta.url);

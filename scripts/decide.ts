@@ -1,3 +1,4 @@
+#!/usr/bin/env -S node --import=tsx
 /** `proxwarden decide`: decides on each guest's newest poll, and saves the plan. */
 
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
@@ -10,6 +11,7 @@ import { makePlan, planHasActions } from '../lib/decide/plan.ts';
 import { openLatestState } from '../lib/state/local-record.ts';
 import { savePlan } from '../lib/state/plans.ts';
 import type { ExitCode } from '../lib/util/errors.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const decideCommand = defineCommand({
   flags: (y) =>
@@ -39,3 +41,5 @@ async function decideAndSave(args: DecideArgs, invocation: Invocation): Promise<
   if (planHasActions(plan)) savePlan(state.local, plan, now);
   return printPlan(args, invocation, { inputs, decisions, plan, state: state.read(), now });
 }
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runDoctor } from '../lib/features/doctor/cli/doctor.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const doctor = defineCommand({
   flags: (y) =>
@@ -13,3 +14,5 @@ export const doctor = defineCommand({
       ),
   run: (args, invocation) => runDoctor(args, invocation),
 });
+
+runIfMain(import.meta.url);

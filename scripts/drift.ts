@@ -1,6 +1,7 @@
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runDrift } from '../lib/cli/commands/drift.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const drift = defineCommand({
   flags: (y) =>
@@ -26,3 +27,5 @@ export const drift = defineCommand({
       ),
   run: (args, invocation) => runDrift(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runDrill } from '../lib/features/drill/cli/drill.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const drill = defineCommand({
   flags: (y) =>
@@ -35,3 +36,5 @@ export const drill = defineCommand({
       .example('$0 drill --all --for 2h', 'test as many guests as fit into two hours'),
   run: (args, invocation) => runDrill(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag, requesterFlags, yesFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runFailback } from '../lib/cli/commands/failback.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const failback = defineCommand({
   flags: (y) =>
@@ -50,3 +51,5 @@ export const failback = defineCommand({
       ),
   run: (args, invocation) => runFailback(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,3 +1,4 @@
+#!/usr/bin/env -S node --import=tsx
 /** `proxwarden failover`: executes a plan, recovers a node, resumes an operation, or moves the named guests. */
 
 import { takeOverOperation } from '../lib/act/failover/execute.ts';
@@ -30,6 +31,7 @@ import { hasRebooted } from '../lib/decide/lone-node.ts';
 import { parseNodeKey } from '../lib/model/cluster/node-key.ts';
 import type { ProtectedGuest } from '../lib/model/inventory/inventory.ts';
 import type { ExitCode } from '../lib/util/errors.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const failover = defineCommand({
   flags: (y) =>
@@ -208,3 +210,5 @@ async function resume(
   await takeOverOperation(session, op);
   return finishAndPrint(session, op, args.json);
 }
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runFence } from '../lib/cli/commands/fence.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const fence = defineCommand({
   flags: (y) =>
@@ -54,3 +55,5 @@ export const fence = defineCommand({
       .example('$0 fence off pve1', 'list the guests that run on pve1, ask, and power it off'),
   run: (args, invocation) => runFence(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runForget } from '../lib/cli/commands/forget.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const forgetCommand = defineCommand({
   flags: (y) =>
@@ -12,3 +13,5 @@ export const forgetCommand = defineCommand({
       ),
   run: (args, invocation) => runForget(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { SHOWN, runHistory } from '../lib/cli/commands/history.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const history = defineCommand({
   flags: (y) =>
@@ -20,3 +21,5 @@ export const history = defineCommand({
       .example('$0 history --operation op-20261122T201647-a1b2c3', 'show each step with its time and result'),
   run: (args, invocation) => runHistory(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -7,6 +7,7 @@ import { runInit } from '../lib/features/setup/cli/init.ts';
 import { obstacleFlags } from '../lib/features/setup/cli/obstacle-flags.ts';
 import { peerFlags } from '../lib/features/setup/cli/peer-flags.ts';
 import { watchdogFlags } from '../lib/features/setup/cli/watchdog-flags.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const init = defineCommand({
   flags: (y) =>
@@ -114,3 +115,5 @@ export const init = defineCommand({
       (await import('./commands.ts')).COMMANDS,
     ),
 });
+
+runIfMain(import.meta.url);

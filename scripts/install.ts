@@ -4,6 +4,7 @@ import { withForeignProgramsUnprivileged } from '../lib/cli/foreign-programs.ts'
 import { runInstall } from '../lib/features/setup/cli/install.ts';
 import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
 import { SERVICE_USER } from '../lib/features/setup/install/users.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const install = defineCommand({
   flags: (y) =>
@@ -42,3 +43,5 @@ export const install = defineCommand({
       .example('$0 install --cron --print', 'show the file for /etc/cron.d'),
   run: (args, invocation) => runInstall(args, withForeignProgramsUnprivileged(args, invocation)),
 });
+
+runIfMain(import.meta.url);

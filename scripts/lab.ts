@@ -3,6 +3,7 @@ import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { ACTIONS, EXAMPLE, runLab } from '../lib/lab/cli/lab.ts';
 import { DEFAULT_PVE } from '../lib/lab/release.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const lab = defineCommand({
   flags: (y) =>
@@ -79,3 +80,5 @@ export const lab = defineCommand({
       .example('$0 lab unmount nas@pve2', 'make the storage unreachable from pve2; undo with mount'),
   run: (args, invocation) => runLab(args, invocation, join(import.meta.dirname, '..')),
 });
+
+runIfMain(import.meta.url);

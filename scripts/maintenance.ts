@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runMaintenance } from '../lib/cli/commands/maintenance.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const maintenance = defineCommand({
   flags: (y) =>
@@ -40,3 +41,5 @@ export const maintenance = defineCommand({
       ),
   run: (args, invocation) => runMaintenance(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runNotifyWithButtons } from '../lib/features/phone/cli/notify.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const notify = defineCommand({
   flags: (y) =>
@@ -21,3 +22,5 @@ export const notify = defineCommand({
       .example('$0 notify test phone', 'send it only to the target named phone'),
   run: (args, invocation) => runNotifyWithButtons(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runPause } from '../lib/cli/commands/pause.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const pause = defineCommand({
   flags: (y) =>
@@ -33,3 +34,5 @@ export const pause = defineCommand({
       ),
   run: (args, invocation) => runPause(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -2,6 +2,7 @@ import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runReconcile } from '../lib/cli/commands/reconcile.ts';
 import { cleanUpInterruptedDrills } from '../lib/features/drill/act/cleanup.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const reconcileCommand = defineCommand({
   flags: (y) =>
@@ -19,3 +20,5 @@ export const reconcileCommand = defineCommand({
       .example('$0 reconcile --dry-run', 'show what would be corrected'),
   run: (args, invocation) => runReconcile(args, invocation, cleanUpInterruptedDrills),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { FORMATS, runReport } from '../lib/features/report/cli/report.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const report = defineCommand({
   flags: (y) =>
@@ -42,3 +43,5 @@ export const report = defineCommand({
       ),
   run: (args, invocation) => runReport(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,3 +1,4 @@
+#!/usr/bin/env -S node --import=tsx
 /** `proxwarden restore`: restores a backup to a node on request. */
 
 import { restoreManually } from '../lib/act/copy/restore/manual-restore.ts';
@@ -8,6 +9,7 @@ import { printRestore, warnOfLosses, type RestoreArgs } from '../lib/cli/command
 import { requireGuest } from '../lib/cli/select-guests.ts';
 import { withSession, type Session } from '../lib/cli/session.ts';
 import { EXIT, type ExitCode } from '../lib/util/errors.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const restore = defineCommand({
   flags: (y) =>
@@ -53,3 +55,5 @@ async function restoreGuest(session: Session, args: RestoreArgs): Promise<ExitCo
   await printRestore(session, plan, args, result);
   return args.dryRun ? EXIT.unhealthy : EXIT.ok;
 }
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runScript } from '../lib/cli/commands/script.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const script = defineCommand({
   flags: (y) =>
@@ -19,3 +20,5 @@ export const script = defineCommand({
       ),
   run: (args, invocation) => runScript(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runStandby } from '../lib/features/standby/cli/standby.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const standby = defineCommand({
   flags: (y) =>
@@ -16,3 +17,5 @@ export const standby = defineCommand({
       .example('$0 standby drop dns', 'delete its standby'),
   run: (args, invocation) => runStandby(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 import { commonFlags, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runStatus } from '../lib/cli/commands/status.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const status = defineCommand({
   flags: (y) =>
@@ -14,3 +15,5 @@ export const status = defineCommand({
       .example('$0 status --watch', 'show all guests on one screen; press q to quit'),
   run: (args, invocation) => runStatus(args, invocation),
 });
+
+runIfMain(import.meta.url);

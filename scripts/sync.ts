@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runSync } from '../lib/features/sync/cli/sync.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const sync = defineCommand({
   flags: (y) =>
@@ -25,3 +26,5 @@ export const sync = defineCommand({
       .example('$0 sync --dry-run', 'fetch and validate only'),
   run: (args, invocation) => runSync(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -3,6 +3,7 @@ import { defineCommand } from '../lib/cli/command.ts';
 import { withForeignProgramsUnprivileged } from '../lib/cli/foreign-programs.ts';
 import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
 import { runUninstall } from '../lib/features/setup/cli/uninstall.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const uninstall = defineCommand({
   flags: (y) =>
@@ -36,3 +37,5 @@ export const uninstall = defineCommand({
       .example('$0 uninstall --cluster home', 'then remove the API user and token from the cluster'),
   run: (args, invocation) => runUninstall(args, withForeignProgramsUnprivileged(args, invocation)),
 });
+
+runIfMain(import.meta.url);

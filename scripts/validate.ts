@@ -1,6 +1,7 @@
 import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runValidate } from '../lib/cli/commands/validate.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const validate = defineCommand({
   flags: (y) =>
@@ -25,3 +26,5 @@ export const validate = defineCommand({
       .example('$0 validate --inventory inventory/example', 'list all problems with file, line and column'),
   run: (args, invocation) => runValidate(args, invocation),
 });
+
+runIfMain(import.meta.url);

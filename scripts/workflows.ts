@@ -1,6 +1,7 @@
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { runWorkflows, WORKFLOWS } from '../lib/features/setup/cli/workflows.ts';
+import { runIfMain } from './run-if-main.ts';
 
 export const workflows = defineCommand({
   flags: (y) =>
@@ -25,3 +26,5 @@ export const workflows = defineCommand({
       ),
   run: (args, invocation) => runWorkflows(args, invocation),
 });
+
+runIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 /** Runs one poll. Operations run in processes that outlive the job, so the next job can monitor the other guests. */
 
 import { EXIT, type ExitCode } from '../../lib/util/errors.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import { codeBlock, report, setOutput, type Job } from './job.ts';
 import { privilegedProgram } from './program.ts';
 
@@ -16,3 +17,5 @@ export async function checkAndFailover(job: Job): Promise<ExitCode> {
     );
   return code === EXIT.unhealthy || code === EXIT.locked ? EXIT.ok : code;
 }
+
+refuseIfMain(import.meta.url);

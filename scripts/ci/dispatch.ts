@@ -12,6 +12,7 @@ import { isolationOf } from '../../lib/state/local-record.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { loadPlan, readPlan } from '../../lib/state/plans.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import { dryRun, type DryRun } from './dry-run.ts';
 import { reportEarlierRuns } from './earlier-runs.ts';
 import { codeBlock, report, setOutput, summarize, type Job } from './job.ts';
@@ -225,3 +226,5 @@ function namesIn(text: string): string[] {
 function flag(name: string, value = ''): string[] {
   return value === '' ? [] : [`--${name}=${value}`];
 }
+
+refuseIfMain(import.meta.url);

@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { writeHomeNode } from '../../lib/cli/commands/drift.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { EXIT, type ExitCode } from '../../lib/util/errors.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import { findDeclined, postIssue, postPullRequest, settle } from './forge.ts';
 import { codeBlock, report, type Job } from './job.ts';
 import { privilegedProgram } from './program.ts';
@@ -62,3 +63,5 @@ async function pushChanges(job: Job, root: string): Promise<void> {
   if (!exists || (await git(job, root, 'diff', '--name-only', 'FETCH_HEAD', 'HEAD')) !== '')
     await git(job, root, 'push', '--quiet', '--force', 'origin', `HEAD:refs/heads/${BRANCH}`);
 }
+
+refuseIfMain(import.meta.url);

@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { StoredDecision } from '../../lib/model/decision.ts';
 import type { ExitCode } from '../../lib/util/errors.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import type { Program } from './program.ts';
 
 const WithPlan = z.object({ plan: z.string().optional() });
@@ -37,3 +38,5 @@ function describe({ container, why, gates }: StoredDecision): string[] {
     ...gates.flatMap(({ ok, flip }) => (ok || flip === null ? [] : [`  → ${flip}`])),
   ];
 }
+
+refuseIfMain(import.meta.url);

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { formatAgo, HOUR_MS } from '../../lib/util/units.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import { codeBlock, report, type Job } from './job.ts';
 import type { Program } from './program.ts';
 
@@ -34,3 +35,5 @@ export async function reportEarlierRuns(job: Job, proxwarden: Program): Promise<
   if (lines.length > 0)
     report(job, `### Moves of the last hour\n\n${codeBlock(lines.join('\n'))}\n\n${ADVICE}`);
 }
+
+refuseIfMain(import.meta.url);

@@ -6,6 +6,7 @@ import { withDeadline } from '../../lib/util/clock.ts';
 import { FailedError, messageOf } from '../../lib/util/errors.ts';
 import { MAX_RESPONSE_MIB, readBody } from '../../lib/util/read-body.ts';
 import { redact } from '../../lib/util/redact.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import { Branch, type Job } from './job.ts';
 import { repositoryUrl } from './repository.ts';
 
@@ -195,3 +196,5 @@ async function send(
     throw new FailedError(`${method} ${url} failed: ${messageOf(error)}`, { cause: error });
   }
 }
+
+refuseIfMain(import.meta.url);

@@ -14,6 +14,7 @@ import {
 } from '../../lib/util/errors.ts';
 import { readRegularText } from '../../lib/util/read-file.ts';
 import { redact, registerSecret } from '../../lib/util/redact.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 
 export const Branch = z.object({
   ref: z.string().optional(),
@@ -112,3 +113,5 @@ function append(file: string, text: string): void {
 export function codeBlock(text: string): string {
   return ['```text', text.trimEnd().replaceAll('```', "'''"), '```'].join('\n');
 }
+
+refuseIfMain(import.meta.url);

@@ -1,6 +1,7 @@
 /** `proxwarden ci JOB`: the only step of each workflow. The jobs run git and ProxWarden's own commands with zx. */
 
 import { defineCommand } from '../../lib/cli/command.ts';
+import { runIfMain } from '../run-if-main.ts';
 import { checkAndFailover } from './check-and-failover.ts';
 import { failback, failover } from './dispatch.ts';
 import { drift } from './drift.ts';
@@ -36,3 +37,5 @@ export const ci = defineCommand({
       .example('$0 ci failover', 'the step of failover.yml, which `proxwarden workflows` writes'),
   run: (args, invocation) => runJob(JOBS[args.job], args, invocation),
 });
+
+runIfMain(import.meta.url, 'ci');

@@ -4,6 +4,7 @@ import { isPlannedMove, requestsOf } from '../../lib/decide/plan.ts';
 import { nodeKey } from '../../lib/model/cluster/node-key.ts';
 import type { Plan } from '../../lib/model/decision.ts';
 import { parseDuration } from '../../lib/util/units.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import type { Job } from './job.ts';
 
 /** What the plan does against the inputs. An empty input agrees with every plan. */
@@ -47,3 +48,5 @@ function modeOf(plan: Plan): string {
   if (plan.failback === undefined) return isPlannedMove(plan) ? 'planned' : 'emergency';
   return Object.values(plan.failback).some((consent) => consent !== null) ? 'original-vmid' : 'keep-original';
 }
+
+refuseIfMain(import.meta.url);

@@ -8,6 +8,7 @@ import { jobVariable } from '../../lib/state/lock/job.ts';
 import { installedDirs } from '../../lib/system/service-paths.ts';
 import { sh } from '../../lib/system/sh.ts';
 import { errnoOf, EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import type { Job } from './job.ts';
 import { checkOut } from './repository.ts';
 
@@ -95,3 +96,5 @@ function assertWritable(state: string): void {
       });
   }
 }
+
+refuseIfMain(import.meta.url);

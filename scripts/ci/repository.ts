@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { whyCommitIsTooLarge } from '../../lib/system/commit-limits.ts';
 import { sh, type CommandResult, type Sh } from '../../lib/system/sh.ts';
 import { FailedError, InputError } from '../../lib/util/errors.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import type { Job, PullRequest } from './job.ts';
 
 const GIT_TIMEOUT_MS = 120_000;
@@ -76,3 +77,5 @@ export async function mergedInventory(job: Job, { number, base }: PullRequest): 
     });
   return dir;
 }
+
+refuseIfMain(import.meta.url);

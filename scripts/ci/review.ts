@@ -2,6 +2,7 @@
 
 import { join, resolve } from 'node:path';
 import { EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 import { isOwnBranch, postComment } from './forge.ts';
 import { codeBlock, report, type Job, type PullRequest } from './job.ts';
 import { privilegedProgram, programFor, type Result } from './program.ts';
@@ -65,3 +66,5 @@ function pullRequestOf({ event }: Job): PullRequest {
   if (event.pull_request == null) throw new InputError('this job must be triggered by a pull request');
   return event.pull_request;
 }
+
+refuseIfMain(import.meta.url);

@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { $ } from '../dev/sh.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 
 const sha256 = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 
@@ -59,3 +60,5 @@ async function sign(text: string, secretKey: string): Promise<{ signed: string; 
     rmSync(home, { recursive: true, force: true });
   }
 }
+
+refuseIfMain(import.meta.url);

@@ -40,7 +40,7 @@ const EACH_RUN = 'lib/features/each-run.ts';
 const LAB_SHARES = ['lib/model/runtime.ts', 'lib/model/cluster/local-node.ts', 'lib/model/cluster/roles.ts'];
 
 /** The entry point and the table of commands. Every other file directly in scripts/ is one command. */
-const ENTRY = ['scripts/proxwarden.ts', 'scripts/commands.ts'];
+const ENTRY = ['scripts/proxwarden.ts', 'scripts/commands.ts', 'scripts/run-if-main.ts'];
 /** Enough for the flags of `init`, which has the most. */
 const SCRIPT_LINES = 125;
 /** The scripts that show their steps, in functions of at most STEP_LINES lines. */
@@ -104,8 +104,8 @@ test('every file of lib/ is in a known layer of the core or of a known feature',
   );
 });
 
-test('lib/ imports nothing from outside lib/', () => {
-  assertNoImport(({ to }) => !to.startsWith('lib/'));
+test('lib/ imports nothing from outside lib/, except the version in the manifest', () => {
+  assertNoImport(({ to }) => !to.startsWith('lib/') && to !== 'package.json');
 });
 
 test('the core imports no feature and nothing of the lab', () => {
@@ -159,9 +159,9 @@ test('the simulator imports only the utilities and the files that it shares', ()
   });
 });
 
-test('the script of a command imports only lib/ and the table of commands', () => {
+test('the script of a command imports only lib/, the table of commands and its launcher', () => {
   assertNoImport(
-    ({ to }) => !to.startsWith('lib/') && to !== 'scripts/commands.ts',
+    ({ to }) => !to.startsWith('lib/') && !['scripts/commands.ts', 'scripts/run-if-main.ts'].includes(to),
     COMMAND_SCRIPTS.flatMap(importsOf),
   );
 });
