@@ -8,7 +8,7 @@ import { InputError, EXIT, type ExitCode } from '../util/errors.ts';
 import { redact } from '../util/redact.ts';
 import { printable } from '../util/text.ts';
 import { VERSION } from '../util/version.ts';
-import { keepLastValues, readCommandLine, type FlagTable } from './arguments/command-line.ts';
+import { keepLastValues, readCommandLine, type Args, type FlagTable } from './arguments/command-line.ts';
 import { completions } from './arguments/completion.ts';
 import { resolveGuestArgs } from './arguments/guest-names.ts';
 import { formatHelp } from './arguments/help.ts';
@@ -136,6 +136,8 @@ async function parseAndRun(
   const { usage = '<command>', takesPassword = false } = commands[commandName ?? ''] ?? {};
   const line = () => readCommandLine(commandName ?? '', words, cli.getOptions());
   const { io, runtime } = invocation;
+  let parsed: Args = {};
+  const review = () => reviewInput({ ...line(), args: parsed, env: runtime.env, takesPassword });
   let cli: Argv = yargs([...words])
     .scriptName('proxwarden')
     .version('version', 'print the version', VERSION)
@@ -148,16 +150,20 @@ async function parseAndRun(
       'boolean-negation': false,
       'dot-notation': false,
     })
-    .middleware((args) => keepLastValues(line(), args), true)
+    .middleware((args) => {
+      parsed = args;
+      keepLastValues(line(), args);
+    }, true)
     .middleware((args) => {
       // A help text is also read for completion and for suggestions.
-      if (args['help'] !== true && args['version'] !== true)
-        printWarnings(io, reviewInput({ ...line(), args, env: runtime.env, takesPassword }));
+      if (args['help'] !== true && args['version'] !== true) printWarnings(io, review());
     })
     .demandCommand(1, 'missing command')
     .fail((message, error) => {
       // A YError is yargs' own, about a flag; any other error comes from the command.
       if (error instanceof Error && error.name !== 'YError') throw error;
+      // It may be the value of a flag that npm has kept.
+      if (message.startsWith('Unknown argument')) review();
       throw toUsageError(message, words, { usage, takesPassword });
     });
   for (const [name, entry] of Object.entries(commands)) {

@@ -229,11 +229,13 @@ function keptByNpm(input: Input): Slip[] {
   });
 }
 
-function flagOfSetting(setting: string, { table }: Input): string | undefined {
+function flagOfSetting(setting: string, { table, env }: Input): string | undefined {
   // npm accepts any flag, so a misspelled dry run is not refused as unknown.
   if (closestMatch(setting, ['dry-run']) !== undefined) return 'dry-run';
-  // npm expands `--to`. The others are common settings of npm itself.
-  const name = setting === 'token_description' ? 'to' : setting.replaceAll('_', '-');
+  // npm expands `--to`, and reads `--plan` as its own `-p -l -a -n`.
+  const isPlan = setting === 'parseable' && env['npm_config_long'] === 'true';
+  const name = isPlan ? 'plan' : setting === 'token_description' ? 'to' : setting.replaceAll('_', '-');
+  // These are common settings of npm itself.
   return Object.hasOwn(table.key, name) && !['git', 'offline', 'version'].includes(name) ? name : undefined;
 }
 

@@ -142,6 +142,8 @@ const REFUSED: readonly (readonly [string, Record<string, string>, string])[] = 
   ['failover db', { ...NPM, npm_config_dry_rnu: 'true' }, 'run `npm run failover -- db --dry-run`'],
   ['failover db', { ...NPM, npm_config_token_description: 'pve2' }, '`npm run failover -- db --to pve2`'],
   ['failover pve1', { ...NPM, npm_config_node: 'true' }, 'put `--` after the name of the script'],
+  ['failover db 0a1b', { ...NPM, npm_config_parseable: 'true', npm_config_long: 'true' }, 'has kept --plan'],
+  ['restore db 901', { npm_config_vmid: 'true' }, 'has kept --vmid'],
   ['unpause', { npm_config_dry_run: 'true' }, 'has no --dry-run'],
   ['check-and-failover', { PROXWARDEN_STATE: '' }, 'unset PROXWARDEN_STATE'],
   ['check', { PROXWARDEN_INVENTORY: '' }, 'unset PROXWARDEN_INVENTORY'],
