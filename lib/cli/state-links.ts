@@ -95,7 +95,7 @@ function stateOfJob(
 ): { readonly state?: string } {
   const { runtime, io } = invocation;
   const folder = linkFolder(args, invocation);
-  if (folder === null || !existsSync(inventoryPath(args, invocation))) return {};
+  if (folder === null) return {};
   const own = realPath(stateDir(args, invocation));
   const isNamed = isStateNamed(args, invocation);
   const path = join(folder, `${isNamed ? 'named' : 'default'}-${digest(own)}`);
@@ -104,6 +104,8 @@ function stateOfJob(
   const known = links.find((link) => link.path === path)?.state;
   const hasOwn = isNamed || existsSync(join(own, 'state.json')) || readLink(path) === own;
   const state = known ?? (hasOwn ? own : (inUse[0] ?? own));
+  // A mistyped inventory gets no link.
+  if (known === undefined && !existsSync(inventoryPath(args, invocation))) return {};
   // A CI job may have new directories in each run.
   if (isDryRun || runtime.env['GITHUB_ACTIONS'] !== undefined) return { state };
   // If this fails, the other commands warn that they know no scheduled run.

@@ -122,6 +122,14 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     typed('~/repo', 'unpause'),
     paused('~/state', false),
   ],
+  'a job keeps its state while the inventory is missing': [
+    cron('~/repo'),
+    cron('~'),
+    (stage) => rmSync(pathOf(stage, '~/repo/inventory'), { recursive: true }),
+    cron('~'),
+    'expect mail /the inventory is missing/',
+    absent('~/state'),
+  ],
   'a dry run links nothing': [cron('~', { line: `${CRON} --dry-run` }), absent('~/.local')],
   'a new job joins the state in use, and a run with another state does not take it along': [
     cron('~/repo'),
