@@ -16,7 +16,7 @@ if (!isValid || Object.keys(unknown).length > 0) {
   console.error('usage: proxwarden script steps.mjs GUEST [VMID], or steps.mjs --all');
   process.exit(2);
 }
-const [guests, vmid] = [given.slice(0, 1), given[1]];
+const [names, vmid] = [given.slice(0, 1), given[1]];
 
 // A clone has the program in dist/, and not on the PATH.
 const built = fileURLToPath(new URL('../dist/proxwarden.js', import.meta.url));
@@ -36,19 +36,19 @@ async function step(words, codes = [0]) {
 // 3: unhealthy, or an action is planned. 4: blocked.
 // 5: inconclusive, which must not keep the other guests down.
 const codes = all ? [0, 3, 4, 5] : [0, 3, 4];
-await step(['check', ...guests, '--count'], codes);
-const { plan, decisions } = await step(['decide', ...guests], codes);
+await step(['check', ...names, '--count'], codes);
+const { plan, decisions } = await step(['decide', ...names], codes);
 
 const due = [];
-for (const { container, kind, why, verdict, gates } of decisions) {
-  console.log(`${container}: ${why}`);
-  if (['failover', 'start', 'restart'].includes(kind)) due.push(container);
+for (const { guest, kind, why, verdict, gates } of decisions) {
+  console.log(`${guest}: ${why}`);
+  if (['failover', 'start', 'restart'].includes(kind)) due.push(guest);
   else if (verdict.kind !== 'healthy') {
-    for (const { ok, flip } of gates) if (!ok && flip) console.log(`  ${flip}`);
+    for (const { ok, remedy } of gates) if (!ok && remedy) console.log(`  ${remedy}`);
     process.exitCode = Math.max(process.exitCode ?? 0, kind === 'blocked' ? 4 : 3);
   } else if (vmid !== undefined) {
-    const [{ volid }] = await step(['backup', 'create', container]);
-    const { node } = await step(['restore', container, '--backup', volid, '--vmid', vmid]);
+    const [{ volid }] = await step(['backup', 'create', guest]);
+    const { node } = await step(['restore', guest, '--backup', volid, '--vmid', vmid]);
     console.log(`restored ${volid} on ${node} as ${vmid}`);
   }
 }
