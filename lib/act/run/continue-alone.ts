@@ -36,7 +36,7 @@ export async function assertMayContinueAlone(
     what: `the API of ${nodes.node} to start`,
     everyMs: 5_000,
     limitMs: API_WITHIN_MS,
-    read: () => recordNewerCopies(context, nodes),
+    read: () => recordNewerCopies(context, nodes, { isStrict: true }),
     isDone: (storages) => storages !== null,
   });
   if (unlisted === null)

@@ -18,10 +18,11 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import { NODE_DEADLINE_MS } from '../../observe/cluster/view.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { isNoResponse } from '../../pve/http/failure.ts';
 import { readMembership } from '../../state/directory/members.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { isClusterFsRunning } from '../../system/shared-files.ts';
-import { orUnknown } from '../../util/errors.ts';
+import { BlockedError, orUnknown, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { DAY_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -35,9 +36,14 @@ export function loneNodeOf({ state }: Pick<ActContext, 'state'>): TwoNodes | nul
 
 /**
  * Records such copies as the current ones, which makes this node's view an outdated one. Returns the storages that could
- * not be listed, or null if this node's API does not respond.
+ * not be listed, or null if this node's API does not respond. `isStrict`: throws BlockedError if a backup that may be of
+ * such a copy cannot be read.
  */
-export async function recordNewerCopies(context: ActContext, nodes: TwoNodes): Promise<string[] | null> {
+export async function recordNewerCopies(
+  context: ActContext,
+  nodes: TwoNodes,
+  { isStrict = false } = {},
+): Promise<string[] | null> {
   const { inventory, apis, state, signal } = context;
   const { cluster, node } = nodes;
   const api = apis.get(cluster);
@@ -51,11 +57,19 @@ export async function recordNewerCopies(context: ActContext, nodes: TwoNodes): P
     (storage) => !ofOther.includes(storage),
   );
   const lists = await Promise.all(
-    storages.map((storage) => orUnknown(api.backups(node, storage, { signal }), signal)),
+    storages.map((storage) =>
+      orUnknown(
+        twice(() => api.backups(node, storage, { signal })),
+        signal,
+      ),
+    ),
   );
   const backups = lists.flatMap((list) => list ?? []).toSorted((a, b) => b.at - a.at);
+  const unread: string[] = [];
+  let isOutdated = false;
   for (const guest of guests) {
-    const copy = await findNewerCopy(context, api, nodes, guest, backups);
+    const copy = await findNewerCopy(context, api, nodes, guest, { backups, unread });
+    isOutdated ||= copy !== null;
     if (copy !== null)
       await state.update(({ containers: { [guest.name]: record } }) => {
         if (record === undefined) return;
@@ -63,7 +77,21 @@ export async function recordNewerCopies(context: ActContext, nodes: TwoNodes): P
         record.missedBy = { epoch: copy.epoch, nodes: [node] };
       });
   }
+  if (isStrict && !isOutdated && unread.length > 0)
+    throw new BlockedError(`${node} may have missed a failover: ${unread.join('; ')}`, {
+      hint: `power on ${nodes.other}, or repeat the command when that backup can be read`,
+    });
   return storages.filter((_, index) => lists[index] === undefined);
+}
+
+/** Repeats a failed read, unless it has used up its time. */
+async function twice<T>(read: () => Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!(error instanceof PveError) || isNoResponse(error)) throw error;
+    return read();
+  }
 }
 
 /** Does not wait for the endpoint of the failed node. */
@@ -77,13 +105,13 @@ async function useOwnEndpoint({ signal }: ActContext, api: PveApi, node: string)
   return own !== undefined;
 }
 
-/** `backups`: newest first. */
+/** `backups`: newest first. Adds to `unread` why one of them could not be read. */
 async function findNewerCopy(
   { state, signal }: ActContext,
   api: PveApi,
   { cluster, node, other }: TwoNodes,
   guest: ProtectedGuest,
-  backups: readonly BackupView[],
+  { backups, unread }: { readonly backups: readonly BackupView[]; readonly unread: string[] },
 ): Promise<Copy | null> {
   const { containers, lastSeenOnline } = state.read();
   const record = containers[guest.name];
@@ -98,7 +126,13 @@ async function findNewerCopy(
   });
   const { macs } = recordedIdentifiers({ guest, record });
   for (const [vmid, [newest]] of groupBy(suspects, (backup) => backup.vmid)) {
-    const archived = newest && (await orUnknown(api.archivedConfig(node, newest.volid, { signal }), signal));
+    const archived =
+      newest &&
+      (await twice(() => api.archivedConfig(node, newest.volid, { signal })).catch((error: unknown) => {
+        rethrowUnlessRequestFailed(error, signal);
+        unread.push(error.message);
+        return undefined;
+      }));
     const line = archived?.lineage;
     if (archived === undefined || line?.container !== guest.name || line.cluster !== cluster) continue;
     const hasTakenOver = line.phase === 'live' && line.node === other && line.vmid === vmid;

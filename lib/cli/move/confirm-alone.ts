@@ -29,7 +29,7 @@ import { confirmationPrompt, type ConfirmArgs } from './confirm-off.ts';
 export async function refuseOnOutdatedNode(session: Session): Promise<void> {
   const nodes = loneNodeOf(session);
   if (nodes === null) return;
-  await recordNewerCopies(session, nodes);
+  await recordNewerCopies(session, nodes, { isStrict: true });
   const refusal = outdatedRefusal(session.state.read(), nodes);
   if (refusal !== null)
     throw new BlockedError(refusal.why, {
