@@ -18,6 +18,7 @@ function addressesFile(local: string): DurableJson<z.infer<typeof AddressesFile>
   return new DurableJson(join(local, 'addresses.json'), {
     schema: AddressesFile,
     version: 1,
+    ifDamaged: 'absent',
     what: 'file of addresses',
     advice: 'move the file away; nothing is lost',
   });

@@ -74,6 +74,7 @@ function fileOf<T>(dir: string, date: string, schema: z.ZodType<T>): DurableJson
   return new DurableJson(join(dir, 'days', `${date}.json`), {
     schema,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'daily statistics file',
     advice: 'move the file away; only the statistics of that day are lost',
     indent: 0,

@@ -24,6 +24,7 @@ function drillsFile(dir: string): DurableJson<DrillsFile> {
   return new DurableJson(join(dir, 'drilled.json'), {
     schema: DrillsFile,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'test restore results file',
     advice: 'move the file away; only the results of earlier test restores are lost',
     indent: 0,

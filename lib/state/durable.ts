@@ -171,8 +171,13 @@ export interface JsonFile<T> {
   readonly what: string;
   /** The advice for the operator when the file is corrupt. */
   readonly advice: string;
-  /** It is not safe to move the corrupt file away without the checks that `advice` names. */
-  readonly needsReview?: true;
+  /**
+   * What a corrupt file means.
+   * - `absent`: its loss changes no decision, so it counts as missing, and the next write replaces it.
+   * - `refuse`: reading it fails until an operator restores it or moves it away.
+   * - `review`: the same, but it may be moved away only after the checks that `advice` names.
+   */
+  readonly ifDamaged: 'absent' | 'refuse' | 'review';
   /** Spaces of indentation, unless the file is long; 0 for files that nobody reads. Default 2. */
   readonly indent?: number;
   /** Compress the file. For files that grow with the fleet and are stored where size is limited. */
@@ -187,7 +192,8 @@ interface Validated<T> {
 }
 
 /**
- * A lowdb adapter for a JSON file that is validated on read and write. A file that can't be trusted is never replaced.
+ * A lowdb adapter for a JSON file that is validated on read and write. A file that can't be trusted is replaced only if
+ * it is declared so.
  */
 export class DurableJson<T> implements SyncAdapter<T> {
   readonly path: string;
@@ -220,7 +226,8 @@ export class DurableJson<T> implements SyncAdapter<T> {
     this.#wasMissing = bytes === null;
     if (bytes === null) return null;
     if (this.#seen?.bytes.equals(bytes) !== true) {
-      const data = this.#parse(this.#file.packed === true ? this.#unpacked(bytes) : bytes);
+      const data = this.#parseOrSkip(bytes);
+      if (data === null) return null;
       this.#seen = { bytes, data, json: JSON.stringify(data) };
     }
     return this.#seen;
@@ -258,6 +265,17 @@ export class DurableJson<T> implements SyncAdapter<T> {
     }
   }
 
+  /** Null: the file is corrupt, and counts as absent. */
+  #parseOrSkip(bytes: Buffer): T | null {
+    try {
+      return this.#parse(this.#file.packed === true ? this.#unpacked(bytes) : bytes);
+    } catch (error) {
+      const isCorrupt = error instanceof StateError && error.dispensable !== undefined;
+      if (isCorrupt && this.#file.ifDamaged === 'absent') return null;
+      throw error;
+    }
+  }
+
   #parse(bytes: Buffer): T {
     const { version, oldest = version, what } = this.#file;
     const json = bytes.toString('utf8');
@@ -292,7 +310,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
   #corrupt(where: string, cause: unknown): StateError {
     return new StateError(
       `${this.#file.what} ${this.path} is corrupt (${where}) and was left unchanged; ${this.#file.advice}`,
-      { cause, dispensable: this.#file.needsReview === true ? undefined : this.path },
+      { cause, dispensable: this.#file.ifDamaged === 'review' ? undefined : this.path },
     );
   }
 }

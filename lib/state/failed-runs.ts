@@ -17,6 +17,7 @@ function fileIn(dir: string): DurableJson<z.infer<typeof File>> {
   return new DurableJson(join(dir, 'failed-runs.json'), {
     schema: File,
     version: 1,
+    ifDamaged: 'absent',
     what: 'record of failed runs',
     advice: 'move the file away; nothing is lost',
   });

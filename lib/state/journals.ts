@@ -80,8 +80,8 @@ function journalFile(path: string): JournalFile {
     schema: Operation,
     version: 2,
     oldest: 1,
+    ifDamaged: 'review',
     what: 'operation journal',
-    needsReview: true,
     advice:
       'ProxWarden takes no action on its guest until you restore the file from a backup, or verify in the cluster that the operation has no running task and move the file away',
   });

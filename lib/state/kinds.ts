@@ -21,6 +21,7 @@ export function kindsFile(folder: string): DurableJson<z.infer<typeof KindsFile>
   return new DurableJson(join(folder, 'kinds.json'), {
     schema: KindsFile,
     version: 1,
+    ifDamaged: 'absent',
     what: 'guest type file',
     advice: 'move the file away; the next run recreates it from the clusters',
   });

@@ -29,6 +29,7 @@ function lastValidFile(local: string): DurableJson<z.infer<typeof LastValidFile>
   return new DurableJson(join(local, 'last-valid.json'), {
     schema: LastValidFile,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'last valid inventory',
     advice: 'move the file away; the next run with a valid inventory recreates it',
     indent: 0,

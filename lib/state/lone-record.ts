@@ -33,6 +33,7 @@ function recordFile(): DurableJson<LoneRecord> {
   return new DurableJson(LONE_RECORD, {
     schema: LoneRecord,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'record of configs',
     advice: 'move the file away',
     indent: 0,

@@ -22,6 +22,7 @@ function observationFile(dir: string): DurableJson<Observation> {
   return new DurableJson(join(dir, 'observation.json'), {
     schema: Observation,
     version: 2,
+    ifDamaged: 'absent',
     what: 'observation',
     advice: RUN_CHECK_HINT,
     indent: 0,
@@ -105,6 +106,7 @@ function partialPollsFile(dir: string): DurableJson<Immutable<z.infer<typeof Par
   return new DurableJson(join(dir, 'partial-polls.json'), {
     schema: PartialPolls,
     version: 1,
+    ifDamaged: 'absent',
     what: 'list of polls',
     advice: 'run `proxwarden check NAME` to replace it',
     indent: 0,

@@ -24,6 +24,7 @@ function planFile(dir: string, id: string): DurableJson<Plan> {
   return new DurableJson(join(dir, 'plans', `${id}.json`), {
     schema: Plan,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'plan',
     advice: 'delete it and run `proxwarden decide` again',
   });

@@ -42,6 +42,7 @@ function failedRunFile(dir: string): DurableJson<z.infer<typeof FailedRun>> {
   return new DurableJson(join(dir, 'failed-run.json'), {
     schema: FailedRun,
     version: 1,
+    ifDamaged: 'absent',
     what: 'record of a failed run',
     advice: 'delete the file; nothing is lost',
   });

@@ -56,6 +56,7 @@ function standbysFile(dir: string): DurableJson<StandbysFile> {
   return new DurableJson(join(dir, 'standbys.json'), {
     schema: StandbysFile,
     version: 1,
+    ifDamaged: 'absent',
     what: 'standby file',
     advice: 'move the file away; the next `proxwarden standby refresh` recreates it',
     indent: 0,

@@ -141,6 +141,7 @@ function stateFile(folder: string): DurableJson<StoredState> {
     schema: StateFile,
     version: 1,
     packed,
+    ifDamaged: 'refuse',
     what: 'state file',
     advice:
       'move it away, and the next run rebuilds it, but may start paused; or restore it from a backup, to keep pauses, failure counts and acknowledgments',

@@ -35,6 +35,7 @@ export function updateWitnessQuery(
   const file = new DurableJson(join(dir, 'witness.json'), {
     schema: QueriesFile,
     version: 1,
+    ifDamaged: 'absent',
     what: 'witness query file',
     advice: 'move the file away; the next query recreates it',
   });

@@ -84,6 +84,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
     schema: Outbox,
     packed,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'outbox',
     advice: 'move the file away; only the queued notifications are lost',
   });

@@ -31,6 +31,7 @@ function fileWith(text: string): DurableJson<z.infer<typeof Counter>> {
   return new DurableJson(path, {
     schema: Counter,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'counter file',
     advice: 'move it away',
   });
@@ -82,6 +83,7 @@ describe('DurableJson', () => {
     const file = new DurableJson(join(newDir(), 'c.json'), {
       schema: Counter,
       version: 1,
+      ifDamaged: 'refuse',
       what: 'file',
       advice: '',
     });
@@ -93,7 +95,7 @@ describe('DurableJson', () => {
   test('writes the format version first, so that a newer format can be recognized', () => {
     const path = join(newDir(), 'c.json');
     const file = (version: number) =>
-      new DurableJson(path, { schema: Counter, version, what: 'file', advice: '' });
+      new DurableJson(path, { schema: Counter, version, ifDamaged: 'refuse', what: 'file', advice: '' });
     file(1).write({ count: { now: 3 }, version: 1 });
     assert.throws(
       () => file(0).write({ version: 1, count: { now: 4 } }),
@@ -138,7 +140,13 @@ describe('DurableJson', () => {
     assert.ok(process.resourceUsage().maxRSS - before < 300 * 1024);
     const large = join(newDir(), 'large.json');
     const schema = z.object({ version: z.literal(1), text: z.string() });
-    const other = new DurableJson(large, { schema, version: 1, what: 'file', advice: '' });
+    const other = new DurableJson(large, {
+      schema,
+      version: 1,
+      ifDamaged: 'refuse',
+      what: 'file',
+      advice: '',
+    });
     assert.throws(() => other.write({ version: 1, text: 'x'.repeat(64 * 1024 ** 2) }), {
       name: 'StateError',
       message: /the file would exceed 64 MiB \(nothing was changed\)/,

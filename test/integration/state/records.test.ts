@@ -48,8 +48,8 @@ describe('the observation', () => {
     });
     writeFileSync(join(dir, 'observation.json'), '{');
     assert.throws(() => read(12 * MINUTE), {
-      name: 'StateError',
-      message: /observation .* is corrupt .*`proxwarden check`/,
+      name: 'InconclusiveError',
+      message: /no poll has been recorded/,
     });
     writeObservation(dir, observation);
     assert.deepEqual(read(12 * MINUTE), observation);

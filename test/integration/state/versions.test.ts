@@ -183,6 +183,8 @@ interface Kind {
   readonly write: (dir: string, good: string) => unknown;
   /** The file is recreated, whatever its content was. */
   readonly replaced?: boolean;
+  /** A corrupt file counts as absent. */
+  readonly isCache?: boolean;
 }
 
 const kinds: readonly Kind[] = [
@@ -213,6 +215,7 @@ const kinds: readonly Kind[] = [
     write: (dir, good) =>
       writeObservation(dir, readObservation(good, { now: clock.now(), maxAgeMs: MINUTES })),
     replaced: true,
+    isCache: true,
   },
 ];
 
@@ -230,7 +233,7 @@ async function refusal(work: () => unknown, path: string): Promise<StateError> {
 
 describe('refuses and leaves unchanged', () => {
   let refused = 0;
-  for (const { what, file, read, write, replaced = false } of kinds)
+  for (const { what, file, read, write, replaced = false, isCache = false } of kinds)
     test(`a corrupt or unrelated ${what}`, async () => {
       const dir = copyOf(newest);
       const path = file(dir);
@@ -256,7 +259,8 @@ describe('refuses and leaves unchanged', () => {
       ];
       for (const [content, words] of wrong) {
         writeFileSync(path, content);
-        assert.match((await refusal(() => read(dir), path)).message, words);
+        if (isCache && words.source.startsWith('is corrupt')) assert.throws(() => read(dir), /no poll/);
+        else assert.match((await refusal(() => read(dir), path)).message, words);
         assert.deepEqual(readFileSync(path), Buffer.from(content), 'the file must be unchanged');
         refused += 1;
       }

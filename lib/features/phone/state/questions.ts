@@ -16,6 +16,7 @@ function questionsFile(dir: string): DurableJson<Questions> {
   return new DurableJson(join(dir, 'phone.json'), {
     schema: Questions,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'file of phone requests',
     advice:
       'move the file away, which voids all buttons, and check with `proxwarden fence status` that the nodes have power',

@@ -64,6 +64,7 @@ function delayFile(stateDir: string): DurableJson<DelayFile> {
   return new DurableJson(join(stateLocation(stateDir).dir, 'onboot-delays.json'), {
     schema: DelayFile,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'record of the start delays that init has set',
     advice: 'move the file away; `uninstall --cluster` then leaves the delays unchanged',
     indent: 2,

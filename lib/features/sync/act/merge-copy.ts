@@ -118,6 +118,7 @@ function commonFile(dir: string): DurableJson<z.infer<typeof Common>> {
   return new DurableJson(join(dir, COMMON), {
     schema: Common,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'list of copied files',
     advice: 'delete the file on both nodes',
   });

@@ -33,6 +33,7 @@ function createdFile(dir: string): DurableJson<CreatedFile> {
   return new DurableJson(join(dir, 'made.json'), {
     schema: CreatedFile,
     version: 1,
+    ifDamaged: 'refuse',
     what: 'record of what init created in clusters',
     advice:
       'move the file away; `uninstall --cluster` then removes nothing, and other commands are not affected',
