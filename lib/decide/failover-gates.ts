@@ -208,8 +208,12 @@ export function backupGate(
   const home = homeOf(guest, input.copies, observation);
   const targets =
     request?.to === undefined ? [...guest.nodes, ...(home === null ? [] : [home])] : [request.to];
+  const goesHome = home !== null && request?.to?.cluster === home.cluster && request.to.node === home.node;
   if (alive && request?.backup === undefined)
-    return { choice: null, ...planFreshBackup(input, view, current, targets) };
+    return {
+      choice: null,
+      ...planFreshBackup(input, view, current, targets, goesHome ? 'failback' : 'backup'),
+    };
   const macs = knownMacs(guest, current, observation, record);
   const wroteUntil = alive ? now : mayHaveWrittenUntil(input.state, input.inventory, current, now);
   const rules = { guest, current, macs, now, wroteUntil, named: request?.backup };

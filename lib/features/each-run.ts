@@ -6,6 +6,7 @@ import { runDailyCheck } from './doctor/cli/daily-check.ts';
 import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
 import { startDueDrill } from './drill/cli/due-drill.ts';
 import { keepBackups } from './keeper/cli/each-run.ts';
+import { startNightlyBackups } from './keeper/cli/nightly.ts';
 import { servePhone } from './phone/cli/each-run.ts';
 import { endInterruptedRehearsals } from './rehearsal/act/teardown.ts';
 import { updateNotes } from './report/cli/update-notes.ts';
@@ -28,6 +29,7 @@ export const HOUSEKEEPING: readonly HousekeepingTask[] = [
   },
   ...CORE_TASKS,
   { name: 'copy the backups', needs: ['all guests'], run: keepBackups },
+  { name: 'start the nightly backups', needs: ['all guests'], run: startNightlyBackups },
   { name: 'run the daily check', needs: ['all guests', 'valid inventory'], run: runDailyCheck },
   {
     name: 'report the inventory sync',

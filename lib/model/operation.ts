@@ -43,6 +43,8 @@ export const TaskRecord = z.object({
   endedAt: z.number().optional(),
   storage: z.string().optional(),
   bytes: z.number().optional(),
+  /** What was `free` on `storage` before a backup. Whichever process waits for it stops it at `floor`. */
+  space: z.object({ free: z.number(), floor: z.number() }).optional(),
 });
 export type TaskRecord = z.infer<typeof TaskRecord>;
 

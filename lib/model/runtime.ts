@@ -239,6 +239,8 @@ export type ShellCommand =
   | { readonly kind: 'find-replaceable'; readonly directories: readonly string[] }
   /** Shuts the node down cleanly, right after it has responded. */
   | { readonly kind: 'power-off' }
+  /** Prints the thin pools, and how much data each thin volume contains. */
+  | { readonly kind: 'read-volume-use' }
   /** Installs or removes the boot hold (cluster/boot-hold.ts). */
   | { readonly kind: 'install-hold' }
   | { readonly kind: 'remove-hold' }

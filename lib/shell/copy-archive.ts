@@ -144,10 +144,12 @@ export function copyArguments({ source, ...copy }: ArchiveCopy): string[] {
   ];
 }
 
-/** Argument: the directory. */
+/** Argument: the directory. It also deletes what vzdump has left there before the last boot, as after a power cut. */
 export const READ_COPYING_SCRIPT = `
 dir=$1
 ${WORK_DIRECTORY}
+find .. -maxdepth 1 \\( -name 'vzdump-*.dat' -o -name 'vzdump-*.tmp' \\) \\
+  ! -newermt "@$(sed -n 's/^btime //p' /proc/stat)" -exec rm -rf --one-file-system {} + >/dev/null 2>&1
 if flock -n 9; then
   rm -rf data
   [ ! -s error ] || { echo failed; cat error; }

@@ -25,6 +25,7 @@ import {
 } from './copy-archive.ts';
 import { FIND_REPLACEABLE_SCRIPT } from './directories.ts';
 import { LOOKUP_FUNCTIONS, READ_PATHS_SCRIPT } from './host-paths.ts';
+import { READ_VOLUME_USE_SCRIPT } from './volume-use.ts';
 
 /** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
 const WATCH_SECONDS = 2;
@@ -399,6 +400,8 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       );
     case 'find-replaceable':
       return call(FIND_REPLACEABLE_SCRIPT, ...order.directories);
+    case 'read-volume-use':
+      return call(READ_VOLUME_USE_SCRIPT);
     case 'power-off':
       return call(POWER_OFF);
     case 'install-hold':

@@ -11,6 +11,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -51,6 +52,17 @@ async function until(isDone: () => boolean): Promise<void> {
 }
 
 describe('copying an archive', { skip, concurrency: true }, () => {
+  test('what vzdump has left before the last boot is deleted, and nothing else', async (t) => {
+    const nodes = directories(t);
+    const kept = ['other.dat', 'vzdump-lxc-101-a.tar.zst', 'vzdump-lxc-102-b.tar.dat'];
+    mkdirSync(join(nodes.to, 'vzdump-lxc-101-c.tmp', 'etc'), { recursive: true });
+    for (const name of [...kept, 'vzdump-lxc-101-c.tar.dat']) writeFileSync(join(nodes.to, name), '');
+    for (const name of readdirSync(nodes.to))
+      if (!name.includes('-102-')) utimesSync(join(nodes.to, name), 1, 1);
+    assert.deepEqual(await nodes.status(), { kind: 'idle' });
+    assert.deepEqual(filesOf(nodes).toSorted(), kept);
+  });
+
   test('it arrives with its log and notes, without its protection, and only once', async (t) => {
     const nodes = directories(t);
     const copy = nodes.archive(101, 3);

@@ -3,6 +3,7 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
+import { dataOf } from '../../model/operation.ts';
 import {
   rethrowUnlessStepFailed,
   BlockedError,
@@ -12,7 +13,7 @@ import {
 import { runStep, type OperationContext, quorateApi } from '../operation/steps.ts';
 import { assertMayPull, copyingAdvice } from './copy-archive.ts';
 import { storageOfMove } from './destination.ts';
-import { assertArchiveFits, expectedBytes } from './keeper-space.ts';
+import { assertArchiveFits } from './keeper-space.ts';
 import { withLastBackupAdvice } from './last-backup-advice.ts';
 import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
@@ -63,7 +64,7 @@ async function assertStillActive(
   }
 }
 
-/** For a backup that is copied to the target: both nodes have the space, and the target can reach the source. */
+/** For a backup that is copied to the target: both nodes still have space, and the target can reach the source. */
 async function assertCopyPossible(
   context: OperationContext,
   { from, target, takes }: FailoverAction,
@@ -72,9 +73,13 @@ async function assertCopyPossible(
   if (takes?.copy === undefined) return;
   const own = { node: from.node, storage };
   try {
-    const bytes = await expectedBytes(context, own, from.vmid);
-    await assertArchiveFits(context, own, bytes);
-    await assertArchiveFits(context, { node: target.node, storage: takes.copy.storage }, bytes);
+    await assertArchiveFits(
+      context,
+      own,
+      0,
+      dataOf(context.op, 'failover')?.failback === true ? 'failback' : 'backup',
+    );
+    await assertArchiveFits(context, { node: target.node, storage: takes.copy.storage }, 0);
     await assertMayPull(context, from.node, { node: target.node, storage: takes.copy.storage });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);

@@ -1,7 +1,7 @@
 /** Copies an archive to another node's own storage. That node pulls it in the background (shell/copy-archive.ts). */
 
 import { posix } from 'node:path';
-import { reserveOf, type NodeStorage } from '../../decide/backups/keepers.ts';
+import type { NodeStorage } from '../../decide/backups/keepers.ts';
 import { notesOfCopiedArchive } from '../../decide/backups/notes.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -55,7 +55,7 @@ export async function startTransfer(
 ): Promise<void> {
   const { guest } = context;
   if (guest.backup.copy === undefined) throw new FailedError(`${guest.name} has no backup.copy`);
-  const { total } = await assertArchiveFits(context, to, archive.size);
+  const reserveBytes = await assertArchiveFits(context, to, archive.size);
   const host = await resolveNodeAddress(await quorateApi(context, guest.cluster), from, context);
   await runOn(context, to.node, {
     kind: 'copy-archive',
@@ -65,7 +65,7 @@ export async function startTransfer(
     bytes: archive.size,
     notes: notesOfCopiedArchive(archive.notes, from),
     bytesPerSecond: guest.backup.copy.bytesPerSecond,
-    reserveBytes: reserveOf(total),
+    reserveBytes,
     stallSeconds: STALL_SECONDS,
     isUrgent,
   });

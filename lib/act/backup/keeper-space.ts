@@ -1,111 +1,117 @@
 /** Checks that an archive leaves enough free space on a node's own storage, which is usually its system disk. */
 
-import { bytesPerRun } from '../../decide/backups/backup-size.ts';
 import {
-  GROWTH_FACTOR,
-  sharesSpace,
-  spaceProblem,
-  type NodeStorage,
-  type SpaceBudget,
-  storageOfNode,
-} from '../../decide/backups/keepers.ts';
-import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
-import type { StorageView } from '../../model/cluster/storage.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+  ARCHIVE_SHARE,
+  floorOf,
+  hasReserve,
+  lastArchiveBytes,
+  spaceRefusal,
+  SYSTEM_STORAGE,
+  type SpaceRefusal,
+  type Writer,
+} from '../../decide/backups/archive-space.ts';
+import { GROWTH_FACTOR, type NodeStorage } from '../../decide/backups/keepers.ts';
+import type { StorageStatus } from '../../model/cluster/storage.ts';
+import type { TaskRecord } from '../../model/operation.ts';
+import type { UnsavedRecord } from '../../model/state/nightly.ts';
+import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
-import { sum } from '../../util/lists.ts';
 import type { GuestContext } from '../operation/current-copy.ts';
-import { quorateApi } from '../operation/steps.ts';
-
-/** A VM does not report how much of its disks it uses. Its archive is assumed to be compressed by this factor. */
-const COMPRESSION_FACTOR = 2;
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 export class NoSpaceError extends BlockedError {}
 
-/** Returns the budget. Throws NoSpaceError, FailedError if the storage is not active, and PveError. */
+interface BackupPlace extends NodeStorage {
+  readonly cluster: string;
+  readonly vmid: number;
+}
+
+/** Returns the bytes that must stay free. Throws NoSpaceError, FailedError if the storage is not active, and PveError. */
 export async function assertArchiveFits(
   context: GuestContext,
   place: NodeStorage,
   bytes: number,
-): Promise<SpaceBudget> {
-  const budget = await readBudget(context, place, bytes);
-  const problem = spaceProblem(place, budget, bytes);
-  if (problem === null) return budget;
-  throw new NoSpaceError(problem, {
-    hint: `free space on ${place.node}, for example by lowering the retention of its backup job (Datacenter → Backup)`,
+  writer: Writer = 'copy',
+): Promise<number> {
+  const { cluster } = context.guest;
+  const status = await statusOf(context, cluster, place);
+  const [free, floor] = [status.total - status.used, floorOf(status, writer)];
+  if (free - bytes >= floor) return floor;
+  const { spare } = await archivesAt(context, cluster, place);
+  const { text, next } = spaceRefusal(place, { free, floor, bytes }, spare);
+  throw new NoSpaceError(text, { hint: next });
+}
+
+/**
+ * The free space, and the level at which a backup is stopped; undefined: the storage has no reserve. Only the backup itself shows its
+ * size, so it starts if any space is left. Throws like `assertArchiveFits`.
+ */
+export async function readBackupSpace(
+  context: OperationContext,
+  place: BackupPlace,
+  writer: Writer,
+): Promise<TaskRecord['space']> {
+  const { guest, signal } = context;
+  const { cluster, storage } = place;
+  if (guest.backup.copy === undefined && storage !== SYSTEM_STORAGE) return undefined;
+  const { storages } = await (await quorateApi(context, cluster)).resources({ signal });
+  if (!hasReserve(guest, { cluster, storages }, place)) return undefined;
+  const status = await statusOf(context, cluster, place);
+  const [free, floor] = [status.total - status.used, floorOf(status, writer)];
+  if (free > floor) return { free, floor };
+  const { text, next } = await refuseBackup(context, place, { free, floor });
+  throw new NoSpaceError(text, { hint: next });
+}
+
+/** Explains why a backup did not fit into the space that was `free` before it, and records that for the alert. */
+export async function refuseBackup(
+  context: OperationContext,
+  place: BackupPlace,
+  { free, floor }: { readonly free: number; readonly floor: number },
+): Promise<SpaceRefusal> {
+  const { op, runtime } = context;
+  const { all, spare, guests } = await archivesAt(context, place.cluster, place);
+  const dataBytes = guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0;
+  const [last, tried] = [lastArchiveBytes(all, place.vmid) ?? 0, Math.max(free - floor, 0)];
+  // If the last archive would have fitted, the guest has grown.
+  const bytes = Math.ceil(last > tried ? last : Math.max(dataBytes * ARCHIVE_SHARE, tried * GROWTH_FACTOR));
+  const refusal = spaceRefusal(place, { free, floor, bytes }, spare);
+  // The backups of a move or a cleanup are no part of the guest's protection, and their operation reports the failure.
+  const isOfCurrentCopy = op.kind === 'backup' || (op.kind === 'failover' && op.data.verifiedAt !== null);
+  if (isOfCurrentCopy) await recordUnsaved(context, { ...refusal, bytes, at: runtime.clock.now() });
+  return refusal;
+}
+
+/** Null: a backup has succeeded. */
+export async function recordUnsaved(
+  { state, guest: { name } }: GuestContext,
+  unsaved: UnsavedRecord | null,
+): Promise<void> {
+  if (unsaved === null && state.read().containers[name]?.unsaved === undefined) return;
+  await state.update(({ containers }) => {
+    const record = containers[name];
+    if (unsaved === null) delete record?.unsaved;
+    else if (record !== undefined) record.unsaved = unsaved;
   });
 }
 
-/** Before a backup to a storage that takes part in the copying. Throws like `assertArchiveFits`. */
-export async function assertLeavesReserve(
+async function statusOf(
   context: GuestContext,
-  place: NodeStorage,
-  vmid: number,
-): Promise<void> {
-  const { guest, signal } = context;
-  if (guest.backup.copy === undefined) return;
-  const { storages } = await (await quorateApi(context, guest.cluster)).resources({ signal });
-  if (storageOfNode(guest, { cluster: guest.cluster, storages }, place.node) === place.storage)
-    await assertArchiveFits(context, place, await expectedBytes(context, place, vmid));
-}
-
-/** The expected size of a new backup of the copy on `place.node`. Throws PveError. */
-export async function expectedBytes(
-  context: GuestContext,
-  place: NodeStorage,
-  vmid: number,
-): Promise<number> {
-  const { api, guests, storages, backups } = await readNode(context, place);
-  const { mounts } = (await api.guestDetail(place.node, vmid, { signal: context.signal })).config;
-  // A new copy has only the archive that it was restored from.
-  const similar = [vmid, context.guest.vmid].flatMap((id) => backups.filter((each) => each.vmid === id));
-  const sized = guests
-    .filter((each) => each.vmid === vmid)
-    .map((each) => ({ ...each, mounts, backups: similar }));
-  return Math.ceil(bytesPerRun(sized, storages) * (similar.length > 0 ? GROWTH_FACTOR : 1));
-}
-
-/** `backups`: those in the node's own storage and in `backup.copy.from`, newest first. */
-async function readNode(context: GuestContext, { node, storage }: NodeStorage) {
-  const { guest, signal } = context;
-  const api = await quorateApi(context, guest.cluster);
-  const all = await api.resources({ signal });
-  const guests = all.guests.filter((each) => each.node === node);
-  const storages = all.storages.filter((each) => each.node === node);
-  const sources = storages.filter(
-    (each) => each.active && [storage, guest.backup.copy?.from].includes(each.storage),
-  );
-  const lists = await Promise.all(sources.map((each) => api.backups(node, each.storage, { signal })));
-  return { api, guests, storages, backups: lists.flat().toSorted((a, b) => b.at - a.at) };
-}
-
-async function readBudget(context: GuestContext, place: NodeStorage, bytes: number): Promise<SpaceBudget> {
-  const { guest, inventory, state, signal } = context;
-  const { cluster, backup } = guest;
-  const { node, storage } = place;
-  const { api, guests, storages, backups } = await readNode(context, place);
-  const viewOf = (id?: string): StorageView | undefined => storages.find((each) => each.storage === id);
-  const [own, status] = [viewOf(storage), await api.storageStatus(node, storage, { signal })];
-  if (status === null || own === undefined)
+  cluster: string,
+  { node, storage }: NodeStorage,
+): Promise<StorageStatus> {
+  const api = await quorateApi(context, cluster);
+  const status = await api.storageStatus(node, storage, { signal: context.signal });
+  if (status === null)
     throw new FailedError(`${storage} is not active on ${node}`, { hint: `run \`pvesm status\` on ${node}` });
-  const lastSize = (vmid: number): number | undefined => backups.find((each) => each.vmid === vmid)?.size;
-  const { containers } = state.read();
-  const restoreBytes = (other: ProtectedGuest): number => {
-    const { current, identity } = containers[other.name] ?? {};
-    if (other.cluster !== cluster || current == null || current.node === node) return 0;
-    const archive = other.name === guest.name ? bytes : lastSize(current.vmid);
-    const { restoreStorage } = guestForTarget(other, { cluster, node }).failover;
-    if (archive === undefined || !sharesSpace(own, viewOf(restoreStorage))) return 0;
-    return Math.max(archive, identity?.diskUsed ?? archive * COMPRESSION_FACTOR);
-  };
-  const isProtected = (vmid: number): boolean =>
-    Object.values(containers).some(({ current }) => current?.cluster === cluster && current.vmid === vmid);
-  const nextArchives = guests.map(
-    ({ vmid, diskUsed }) => lastSize(vmid) ?? (isProtected(vmid) ? diskUsed : 0) ?? 0,
-  );
-  return {
-    ...status,
-    job: sharesSpace(own, viewOf(backup.copy?.from)) ? sum(nextArchives) * GROWTH_FACTOR : 0,
-    restores: sum(Object.values(inventory.guests).map(restoreBytes)),
-  };
+  return status;
+}
+
+/** Needs no quorum, since it only serves a message. */
+function archivesAt(
+  { apis, guest, signal }: GuestContext,
+  cluster: string,
+  place: NodeStorage,
+): Promise<DiskArchives> {
+  return readDiskArchives(apis.get(cluster), [guest], place, signal);
 }

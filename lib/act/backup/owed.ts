@@ -1,5 +1,6 @@
 /** Finds guests whose backup is to be repeated, because it failed or could only be written to the guest's own node. */
 
+import { isKnownNotToFit } from '../../decide/backups/nightly.ts';
 import { backupDestinations, type BackupDestination } from '../../decide/backups/storages.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -36,14 +37,16 @@ async function claim(
   context: ActContext,
   observation: Observation,
   guest: ProtectedGuest,
-  { current, owedBackup: owed }: GuestState,
+  { current, unsaved, owedBackup: owed }: GuestState,
 ): Promise<boolean> {
   const { state, apis, runtime, reporter, signal } = context;
   const now = runtime.clock.now();
   if (owed === undefined || current?.cluster !== owed.cluster || current.vmid !== owed.vmid) return false;
   if (owed.triedAt !== undefined && Math.abs(now - owed.triedAt) < RETRY_MS) return false;
-  if (!apiResponds(observation.clusters[current.cluster], current.node)) return false;
-  const helps = ({ isLocal }: BackupDestination): boolean => !isLocal || owed.has === 'none';
+  const view = observation.clusters[current.cluster];
+  if (!apiResponds(view, current.node)) return false;
+  const isTooLarge = isKnownNotToFit(guest, { current, unsaved }, view, now);
+  const helps = ({ isLocal }: BackupDestination): boolean => !isLocal || (owed.has === 'none' && !isTooLarge);
   try {
     const seen = await withStorageHosts({ ...context, state: state.read() }, observation, [
       { guest, current },

@@ -7,7 +7,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { StepRecord } from '../../model/operation.ts';
+import { dataOf, type StepRecord } from '../../model/operation.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { createdArchive } from '../../pve/task.ts';
@@ -16,7 +16,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { isBackupBusyError } from './backup-queue.ts';
 import { findDestinations, localBackupText, recordOwedBackup, storageOfMove } from './destination.ts';
-import { assertLeavesReserve } from './keeper-space.ts';
+import { readBackupSpace, recordUnsaved } from './keeper-space.ts';
 import { mayUseMetadataMode, pbsAcceptsBackups } from './pbs-write-check.ts';
 
 export interface BackupRequest {
@@ -63,6 +63,7 @@ export async function createBackup(
     try {
       const made = await dumpTo(context, record, what, to.storage);
       const { keeper } = to;
+      await recordUnsaved(context, null);
       await recordOwedBackup(context, guest, what, to.isLocal && keeper === undefined ? 'local' : null);
       return { ...made, ...(keeper && { keeper }), risk: localBackupText(guest, what, to, made.volid) };
     } catch (error) {
@@ -103,7 +104,7 @@ async function dumpTo(
 ): Promise<Omit<CreatedBackup, 'risk'>> {
   const { guest, op, signal } = context;
   const { cluster, node, vmid } = what;
-  if (record.task === null) await assertLeavesReserve(context, { node, storage }, vmid);
+  const isFailback = what.purpose === 'before a failover' && dataOf(op, 'failover')?.failback === true;
   const mode = what.mode ?? (await chooseAndReportMode(context, what, storage));
   // In this case vzdump itself stops the guest.
   if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what, storage);
@@ -126,6 +127,8 @@ async function dumpTo(
       type: what.type,
       verb: 'dump',
       work: { storage, bytes: null },
+      readSpace: () =>
+        readBackupSpace(context, { cluster, node, storage, vmid }, isFailback ? 'failback' : 'backup'),
       endsWithNode: true,
       issue: (to) =>
         to.vzdump(

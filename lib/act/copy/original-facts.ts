@@ -1,5 +1,6 @@
 /** The fresh reads that decide whether an original may be overwritten although it may contain unique data. */
 
+import { hasReserve, nextArchiveRefusal } from '../../decide/backups/archive-space.ts';
 import { backupSpaceProblem } from '../../decide/backups/fresh-backup.ts';
 import {
   lossesOf,
@@ -89,6 +90,12 @@ async function planOn(
       obstacle: `its archive could not be protected, because ${limit}`,
       fix: `remove the protection from a backup of ${guestLabel(original)} in Proxmox VE`,
     };
+  const place = { node: original.node, storage };
+  const refusal =
+    exists || !hasReserve(guest, view, place)
+      ? null
+      : nextArchiveRefusal({ view, backups: listed }, original, place, 'backup');
+  if (refusal !== null) return { obstacle: refusal.text, fix: refusal.next };
   const full = exists ? null : backupSpaceProblem(view, storage, original, listed);
   if (full !== null)
     return {

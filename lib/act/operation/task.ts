@@ -26,6 +26,7 @@ import { recordRunning } from './heartbeat.ts';
 import { estimatorFromJournals } from './journals.ts';
 import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
+import { withReserveWatch } from './reserve-watch.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 
 export interface TaskRequest {
@@ -44,6 +45,8 @@ export interface TaskRequest {
   readonly owner?: string | undefined;
   /** The storages that a restore writes to; undefined: those of the inventory. */
   readonly writesTo?: readonly string[] | undefined;
+  /** For a backup: reads the space that it may take of `work.storage`. If it throws, nothing is sent. */
+  readonly readSpace?: () => Promise<TaskRecord['space']>;
   /** Stops waiting for the task as soon as the cluster reports its node offline, because only the result is needed. */
   readonly endsWithNode?: boolean;
   /** The storage and size, to estimate the task's duration: PVE's task logs for containers show no percentage. */
@@ -164,11 +167,8 @@ export async function awaitTask(
       });
     },
   });
-  const result = await withFreeSpaceWatch(
-    context,
-    { api, cluster: request.cluster, task, upid: task.upid, writesTo: request.writesTo },
-    ended,
-  );
+  const running = { api, cluster: request.cluster, task, upid: task.upid, writesTo: request.writesTo };
+  const result = await withFreeSpaceWatch(context, running, withReserveWatch(context, running, ended));
   task.endedAt = clock.now();
   if (request.work !== undefined) task.storage = request.work.storage;
   if (request.work?.bytes != null) task.bytes = request.work.bytes;
@@ -236,6 +236,7 @@ async function requestTask(
   for (let attempt = 1; ; attempt += 1) {
     const api = await quorateApi(context, request.cluster);
     const before = await api.tasks(request.node, { vmid: request.vmid, since: 0, type }, { signal });
+    const space = await request.readSpace?.();
     await request.prepare?.(api);
     const task: TaskRecord = {
       node: request.node,
@@ -247,6 +248,7 @@ async function requestTask(
       upid: null,
       exitstatus: null,
       ...(request.work === undefined ? {} : { storage: request.work.storage }),
+      ...(space === undefined ? {} : { space }),
       ...(request.owner === undefined ? {} : { owner: request.owner }),
     };
     record.task = task;

@@ -14,6 +14,7 @@ import type { GuestState } from '../../model/state/state.ts';
 import { formatSize } from '../../util/units.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
+import { hasReserve, nextArchiveRefusal, type Writer } from './archive-space.ts';
 import { knownMacs } from './identity.ts';
 import { GROWTH_FACTOR } from './keepers.ts';
 import { backupAtRiskOfPruning } from './pre-outage.ts';
@@ -28,10 +29,11 @@ export function planFreshBackup(
   view: ClusterView,
   current: Copy,
   targets: readonly Target[],
+  writer: Writer,
 ): { gate: Gate; storage: string } {
   const planFor = (storage: string): { gate: Gate; storage: string } => ({
     storage,
-    gate: freshBackupGate(view, guest, storage, current, observation.backups, record),
+    gate: freshBackupGate(view, guest, storage, current, observation.backups, { record, writer }),
   });
   const [first = ''] = backupStoragesIn(guest, current.cluster);
   if (!hasSeveralStorages(guest)) {
@@ -67,12 +69,16 @@ function unsharedStorageGate(
 /** Prevents stopping the source for a backup to the storage `id` that must fail. */
 export function freshBackupGate(
   view: ClusterView,
-  { name, backup: { keep } }: ProtectedGuest,
+  guest: ProtectedGuest,
   id: string,
   current: Copy,
   backups: readonly BackupView[],
-  record: Pick<GuestState, 'kept'>,
+  { record, writer }: { readonly record: Pick<GuestState, 'kept'>; readonly writer: Writer },
 ): Gate {
+  const {
+    name,
+    backup: { keep },
+  } = guest;
   const { node } = current;
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
   const fix = `compare backup.storage with \`pvesm status\` on ${node}; if it is active there, run \`proxwarden doctor\``;
@@ -98,6 +104,10 @@ export function freshBackupGate(
       `protect that backup in Proxmox VE, or raise the retention of ${id} by one`,
     );
   const made = pass('backup', `a fresh backup will be created on ${id} once the guest is stopped`);
+  if (hasReserve(guest, view, storage)) {
+    const refusal = nextArchiveRefusal({ view, backups }, current, storage, writer);
+    return refusal === null ? made : fail('backup', refusal.text, refusal.next);
+  }
   const full = backupSpaceProblem(view, id, current, backups);
   return full === null
     ? made

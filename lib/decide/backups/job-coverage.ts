@@ -148,6 +148,11 @@ function regularGapsOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJ
   return gaps;
 }
 
+/** Decides by the job's id. */
+export function isCreatedByInit({ id }: Pick<BackupJob, 'id'>): boolean {
+  return /^proxwarden(?:-\d+)?$/.test(id);
+}
+
 /** The enabled jobs that back up a copy. */
 export function jobsCovering(copy: Pick<Copy, 'vmid' | 'node'>, jobs: readonly BackupJob[]): BackupJob[] {
   return jobs.filter(

@@ -11,7 +11,6 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { CopyProblem } from '../../model/state/copying.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
-import { formatSize } from '../../util/units.ts';
 
 /** A storage that only this node has. */
 export interface NodeStorage {
@@ -46,12 +45,13 @@ export function storageOfNode(
   return nodeStoragesOf(guest, view).find((each) => each.node === node)?.storage;
 }
 
-/** The keeper while the guest is on `node`: its first target with such a storage, preferably one that responds. */
+/** The keeper while the guest is on `node`: its first target with such a storage, preferably one that responds. Null also with `keep: 0`. */
 export function keeperOf(
   guest: ProtectedGuest,
   view: ClusterView | undefined,
   node: string,
 ): NodeStorage | null {
+  if (guest.backup.copy?.keep === 0) return null;
   const others = nodeStoragesOf(guest, view).filter((each) => each.node !== node);
   const targets = guest.nodes.flatMap((target) =>
     others.filter((each) => target.cluster === guest.cluster && each.node === target.node),
@@ -74,12 +74,15 @@ export function copyDestination(
   return isOfAnother ? storageOfNode(guest, view, target) : undefined;
 }
 
-/** Why the guest's newest backup has not reached its keeper; undefined: no attempt has failed. */
+/** Why no new backup of the guest reaches its keeper; undefined: no attempt has failed. */
 export function copyProblemOf(
-  { keepers }: Pick<State, 'keepers'>,
+  { keepers, containers }: Pick<State, 'keepers' | 'containers'>,
   guest: ProtectedGuest,
 ): CopyProblem | undefined {
-  if (guest.mode !== 'protect' || guest.backup.copy === undefined) return undefined;
+  const { copy } = guest.backup;
+  if (guest.mode !== 'protect' || copy === undefined || copy.keep === 0) return undefined;
+  const { unsaved } = getOwn(containers, guest.name) ?? {};
+  if (copy.nightly && unsaved !== undefined) return { ...unsaved, failures: 1, isAlerted: true };
   const records = backupStoragesIn(guest, guest.cluster).flatMap(
     (storage) => keepers?.[`${guest.cluster}/${storage}`] ?? [],
   );
@@ -106,29 +109,4 @@ export function sharesSpace(a: StorageView, b: StorageView | undefined): boolean
 
 export function freeBytes({ total, used }: StorageView): number {
   return (total ?? 0) - (used ?? 0);
-}
-
-/** A file system, and what else will be written to it. All in bytes. */
-export interface SpaceBudget {
-  readonly total: number;
-  readonly used: number;
-  /** The next archives of the node's backup job, which ignores the reserve, and writes before it prunes. */
-  readonly job: number;
-  /** The disks that a failover would restore there. */
-  readonly restores: number;
-}
-
-/** Why an archive of that size must not be written; null: it fits. */
-export function spaceProblem(
-  { node, storage }: NodeStorage,
-  { total, used, job, restores }: SpaceBudget,
-  bytes: number,
-): string | null {
-  if (total - used - bytes >= reserveOf(total) + job + restores) return null;
-  const kept = [
-    `${formatSize(reserveOf(total))} as a reserve`,
-    ...(job > 0 ? [`${formatSize(job)} for the next backup job`] : []),
-    ...(restores > 0 ? [`${formatSize(restores)} for restores`] : []),
-  ];
-  return `an archive of ${formatSize(bytes)} does not fit on ${storage}, because ${node} has ${formatSize(total - used)} free there and keeps ${kept.join(', ')}`;
 }

@@ -6,6 +6,7 @@ import { archiveOf } from '../../model/cluster/volid.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { nextArchiveRefusal } from '../backups/archive-space.ts';
 import { copyDestination } from '../backups/keepers.ts';
 import { clustersOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { nodeInMaintenance } from '../suspensions.ts';
@@ -264,6 +265,11 @@ function backupOrVmidBlocker(
   const storage = (backup === null ? copyDestination(guest, view, written, node) : undefined) ?? written;
   if (view?.storages.some((s) => s.node === node && s.storage === storage && s.active) !== true)
     return blocker(`the backup storage ${storage} is not available on this node`, 'backup-storage');
+  const full =
+    storage === written
+      ? null
+      : nextArchiveRefusal({ view, backups: observation.backups }, current, { node, storage }, 'copy');
+  if (full !== null) return { what: full.text, fix: full.next };
   const archive = backup === null ? null : archiveOf(backup.volid);
   const listed = observation.backups.some(
     (b) => b.cluster === cluster && b.storage === storage && archiveOf(b.volid) === archive,

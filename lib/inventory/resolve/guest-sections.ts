@@ -62,6 +62,7 @@ function resolveCopy(
     copy: {
       from,
       keep,
+      nightly: get((s) => s.backup?.copy?.nightly) ?? DEFAULT_COPY.nightly,
       bytesPerSecond: get((s) => s.backup?.copy?.bandwidth) ?? DEFAULT_COPY.bytesPerSecond,
     },
   };

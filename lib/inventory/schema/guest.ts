@@ -110,7 +110,16 @@ const backup = f.strict({
         .optional()
         .describe('The storage to which your backup jobs write on each node. Default local.')
         .meta({ written: ['local'] }),
-      keep: f.count(1, 100).optional().describe('Number of archives that the other node keeps. Default 2.'),
+      keep: f
+        .count(0, 100)
+        .optional()
+        .describe(
+          'Number of archives that the other node keeps. `init` sets 0 for a guest that does not fit. Default 2.',
+        ),
+      nightly: z
+        .boolean()
+        .optional()
+        .describe('ProxWarden backs up the guest at 00:30, unless a job does. Default false.'),
       bandwidth: f.size
         .optional()
         .describe('Limit per second. At most half of the link’s speed is used. Default 50MiB.')

@@ -132,6 +132,7 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
       };
     case 'find-replaceable':
       return { kind, directories: args };
+    case 'read-volume-use':
     case 'ask-boot':
     case 'disarm':
     case 'list-onboot':

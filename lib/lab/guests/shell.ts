@@ -78,6 +78,8 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return world.copying.compare(node, order.directory, order.other);
     case 'find-replaceable':
       return world.copying.findReplaceable(node, order.directories);
+    case 'read-volume-use':
+      return ended(0, volumeUse(world, node));
     case 'power-off':
       shutdownNode(world, node, { reboot: false, by: 'hand' });
       return ended(0);
@@ -317,4 +319,20 @@ function answerOf(ask: InGuestProbe, services: readonly ServiceSpec[]): string {
 
 function sha1(text: string): string {
   return createHash('sha1').update(text).digest('hex');
+}
+
+/** The installer's thin pool is `pve/data`. A directory's images are not listed. */
+function volumeUse({ storages }: World, node: string): string {
+  const pools = storages.on(node).filter(({ type }) => type === 'lvmthin' || type === 'zfspool');
+  const disks = storages.disks.filter(
+    (disk) => disk.node === node && pools.some(({ id }) => id === disk.storage),
+  );
+  return [
+    ...pools
+      .filter(({ type }) => type === 'lvmthin')
+      .map(({ id }) => `pool pve/${id === 'local-lvm' ? 'data' : id}`),
+    ...disks.map(
+      ({ volid, content }) => `volume ${volid.replace(/^.*:/, '')} ${Math.round(content.usedMiB * 2 ** 20)}`,
+    ),
+  ].join('\n');
 }

@@ -66,6 +66,10 @@ export class Copying {
   read(node: string, directory: string): Result {
     const storage = this.#storageAt(node, directory);
     if (storage === undefined) return refuse(`cannot create ${directory}/.proxwarden on ${node}`);
+    const { storages, nodes } = this.#world;
+    for (const file of storages.partialArchives)
+      if (file.node === node && file.storage === storage && file.since < nodes.get(node).bootedAt)
+        storages.partialArchives.delete(file);
     const work = this.#work.get(`${node}/${storage}`);
     if (work === undefined) return ended('');
     if (work.cancel !== null) return ended(`running\n${work.order.name}`);

@@ -124,6 +124,8 @@ export class Storages {
   copyLink: 'well' | 'broken' | 'stuck' = 'well';
   /** The size of the files that a storage does not list. */
   partialBytes: (storage: string, node: string) => number = () => 0;
+  /** The files of backups to a node's own disk that are running, or whose worker was killed. `since`: their start. */
+  readonly partialArchives = new Set<{ storage: string; node: string; since: number; bytes: () => number }>();
   #archives: Archive[] = [];
 
   constructor(core: Core, spec: WorldSpec, shelves: SharedArchives) {
@@ -309,7 +311,8 @@ export class Storages {
     const disks = this.disks.filter(here).reduce((sum, disk) => sum + taken(disk) * MIB, 0);
     const archives = this.archives.filter(here);
     const backups = isPbs(storage) ? sharedSize(archives) : archives.reduce((sum, { size }) => sum + size, 0);
-    return Math.round(disks + backups + this.partialBytes(storage.id, node));
+    const partial = [...this.partialArchives].filter(here).reduce((sum, { bytes }) => sum + bytes(), 0);
+    return Math.round(disks + backups + partial + this.partialBytes(storage.id, node));
   }
 
   /** The node that a volume on this storage belongs to, seen from `node`; null if the storage is shared. */

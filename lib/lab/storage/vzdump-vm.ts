@@ -12,7 +12,16 @@ import { isSaved } from './archived.ts';
 import { groupProblem, readingSeconds } from './chunks.ts';
 import { archiveVolid } from './names.ts';
 import { isPbs } from './types.ts';
-import { archiveOf, BackupFailure, EXTENSIONS, finish, throughput, unlock, upload } from './vzdump-write.ts';
+import {
+  archiveOf,
+  BackupFailure,
+  EXTENSIONS,
+  finish,
+  throughput,
+  unlock,
+  upload,
+  whileGrowing,
+} from './vzdump-write.ts';
 import type { WriteJob } from './vzdump-write.ts';
 import type { BackupOf } from './vzdump.ts';
 
@@ -160,7 +169,9 @@ async function copy(
     await copyHalf(worker, { ...job, seconds }, 1);
   };
   // The server lists a snapshot as soon as it starts, whereas a file gets its name only when it is complete.
-  await (isPbs(storage) ? upload(world, worker, job, archive, write) : write());
+  await (isPbs(storage)
+    ? upload(world, worker, job, archive, write)
+    : whileGrowing(world, worker, job, seconds * 1000, write));
   const total = `${disk.content.usedMiB.toFixed(1)} MiB`;
   const speed = `${(disk.content.usedMiB / seconds).toFixed(1)} MiB/s`;
   worker.log(`INFO: 100% (${total} of ${total}) in ${Math.ceil(seconds)}s, read: ${speed}, write: ${speed}`);

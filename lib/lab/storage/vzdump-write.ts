@@ -81,6 +81,30 @@ function unprotected({ archives }: Storages, storage: StorageSpec, vmid: number)
   );
 }
 
+/**
+ * On a node's own disk, lets the file grow at an even rate while `work` runs for `ms`. A container in suspend mode has
+ * its temporary copy there too. A worker that is killed leaves both behind.
+ */
+export async function whileGrowing(
+  { storages, core, guests, tasks }: World,
+  { task }: Worker,
+  { storage, node, vmid, disk, mode }: WriteJob,
+  ms: number,
+  work: () => Promise<void>,
+): Promise<void> {
+  if (storages.placeOf(storage, node) === null) return work();
+  const share = mode === 'suspend' && guests.kindOf(vmid) === 'lxc' ? 1.6 : 0.6;
+  const [since, size] = [core.now(), disk.content.usedMiB * 1_048_576 * share];
+  let written = 0;
+  const bytes = (): number => {
+    if (tasks.isRunning(task)) written = size * Math.min(core.since(since) / Math.max(ms, 1), 1);
+    return written;
+  };
+  const file = { storage: storage.id, node, since, bytes };
+  storages.partialArchives.add(file);
+  await work().finally(() => storages.partialArchives.delete(file));
+}
+
 /** Writes the backup to a file, which gets its name only when it is complete. */
 export async function writeFile(world: World, worker: Worker, job: WriteJob): Promise<void> {
   const { storages } = world;
@@ -88,14 +112,17 @@ export async function writeFile(world: World, worker: Worker, job: WriteJob): Pr
   const volid = archiveVolid(storage, { kind: 'lxc', vmid }, at, `tar${EXTENSIONS[request.compress] ?? ''}`);
   const path = storages.pathOf(volid);
   worker.log(`INFO: creating vzdump archive '${path}'`);
-  await worker.sleep(seconds * (mode === 'suspend' ? 250 : 500));
-  if (storages.isFull(storage.id, node)) {
-    worker.log('INFO: zstd: error 70 : Write error : cannot write block : No space left on device');
-    throw new BackupFailure(
-      `command 'set -o pipefail && lxc-usernsexec -m u:0:100000:65536 -m g:0:100000:65536 -- tar cpf - --totals --one-file-system -p --sparse --numeric-owner --acls --xattrs ./ | zstd --rsyncable '--threads=1' >${path.replace(/\.tar.*$/, '')}.tar.dat' failed: exit code 1`,
-    );
-  }
-  await worker.sleep(seconds * (mode === 'suspend' ? 250 : 500));
+  const halfMs = seconds * (mode === 'suspend' ? 250 : 500);
+  await whileGrowing(world, worker, job, 2 * halfMs, async () => {
+    await worker.sleep(halfMs);
+    if (storages.isFull(storage.id, node)) {
+      worker.log('INFO: zstd: error 70 : Write error : cannot write block : No space left on device');
+      throw new BackupFailure(
+        `command 'set -o pipefail && lxc-usernsexec -m u:0:100000:65536 -m g:0:100000:65536 -- tar cpf - --totals --one-file-system -p --sparse --numeric-owner --acls --xattrs ./ | zstd --rsyncable '--threads=1' >${path.replace(/\.tar.*$/, '')}.tar.dat' failed: exit code 1`,
+      );
+    }
+    await worker.sleep(halfMs);
+  });
   const bytes = Math.round(disk.content.usedMiB * 1_048_576);
   const size = request.compress === '0' ? bytes : Math.round(bytes * 0.6);
   worker.log(

@@ -9,7 +9,12 @@ import type { MonitorEndpoint, SecretRef, Hook, Tls } from './references.ts';
 export const DEFAULT_MAX_AGE_MS = DAY_MS;
 
 /** The defaults of `backup.copy`. The rate is about half of a gigabit link. */
-export const DEFAULT_COPY = { from: 'local', keep: 2, bytesPerSecond: 50 * 1024 ** 2 } as const;
+export const DEFAULT_COPY = {
+  from: 'local',
+  keep: 2,
+  nightly: false,
+  bytesPerSecond: 50 * 1024 ** 2,
+} as const;
 
 export type { Tls };
 
@@ -188,9 +193,14 @@ export interface ProtectedGuest {
     readonly mode: 'auto' | 'snapshot' | 'suspend' | 'stop';
     /** The backups that `backup prune` keeps; null: it removes nothing. */
     readonly keep: RetentionPolicy | null;
-    /** The nodes keep each other's backups. `from`: the storage to which jobs write on each node. */
+    /** The nodes keep each other's backups. `from`: the storage to which jobs write on each node. `keep` 0: the guest has no keeper. */
     readonly copy?:
-      | { readonly from: string; readonly keep: number; readonly bytesPerSecond: number }
+      | {
+          readonly from: string;
+          readonly keep: number;
+          readonly nightly: boolean;
+          readonly bytesPerSecond: number;
+        }
       | undefined;
   };
   readonly failover: {

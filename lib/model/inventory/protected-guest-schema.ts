@@ -109,7 +109,14 @@ const Guest = z.object({
     mode: z.enum(['auto', 'snapshot', 'suspend', 'stop']),
     // Journals of an earlier version lack it.
     keep: z.record(z.enum(RETENTION_KEYS), z.int()).nullable().default(null),
-    copy: z.object({ from: z.string(), keep: z.int(), bytesPerSecond: z.number() }).optional(),
+    copy: z
+      .object({
+        from: z.string(),
+        keep: z.int(),
+        nightly: z.boolean().default(false),
+        bytesPerSecond: z.number(),
+      })
+      .optional(),
   }),
   failover: z
     .object({

@@ -10,6 +10,7 @@ import { KnownGuest } from '../copies/known-guest.ts';
 import { Lineage } from '../copies/lineage.ts';
 import { Copy, Verdict } from '../decision.ts';
 import { Activity } from './activity.ts';
+import { NightlyRecord, UnsavedRecord } from './nightly.ts';
 import { Outage } from './outage.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
@@ -139,6 +140,8 @@ export const StoredGuestState = z.object({
       triedAt: z.number().optional(),
     })
     .optional(),
+  nightly: NightlyRecord.optional(),
+  unsaved: UnsavedRecord.optional(),
   /** The guest had onboot=1 before a failover, and has not been seen with it since. */
   onbootOwed: z.boolean().default(false),
   /** The onboot before `autostart: proxwarden` turned it off, until it is on again. `unknown`: it was never seen on. */

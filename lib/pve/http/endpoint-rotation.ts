@@ -109,7 +109,7 @@ export function createRotation(options: {
         throw error;
       }
     };
-    const left = candidates();
+    const left = callOptions?.via === undefined ? candidates() : [callOptions.via];
     while (left.length > 0) {
       const mayHang = failures.some((error) => nodeMayHang(call, error));
       if (mayHang && callOptions?.isCostly === true) break;
@@ -126,7 +126,7 @@ export function createRotation(options: {
   }
 
   function write<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
-    return sendTo(used, call, schema, callOptions);
+    return sendTo(callOptions?.via ?? used, call, schema, callOptions);
   }
 
   return {

@@ -28,6 +28,8 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
   /** A read that has timed out is not repeated through other endpoints, since it may still occupy an API worker. */
   readonly isCostly?: boolean | undefined;
+  /** The only endpoint to use, instead of the current one. */
+  readonly via?: string | undefined;
 }
 
 /** The description of a call, from which a request is built. */

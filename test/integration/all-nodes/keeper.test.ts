@@ -128,11 +128,13 @@ test('nodes that prune the same guest at once do not fail their runs', async (t)
   );
 });
 
-// The archive of web has 6 GB. Its restore would take 10 GB of the same disk, and the reserve is 5 GiB.
-test('a copy leaves the space of a restore, and so does a backup by ProxWarden its reserve', async (t) => {
-  const play = await keepers(t, { sizeMiB: 20_500 });
-  await play(1, 'expect 0 archives on proxwarden-pve2', 'expect mail /web.*does not fit.*for restores/');
-  await play('as pve1', 'run backup web', 'expect said /does not fit on proxwarden-pve1.*next backup job/');
+// web has 10 GB of the same disk, its archive 6 GB, and the reserve is 5 GiB.
+test('a backup is refused if only the reserve is left, and the refusal names what can go', async (t) => {
+  const play = await keepers(t, { sizeMiB: 28_000 });
+  await play(2, 'back up 101 on local', 'as pve1', 'run backup web');
+  await play(
+    String.raw`expect said /does not fit on proxwarden-pve1[^]*free [\d.]+ GiB on pve1.*pvesm free local:\S+101/`,
+  );
   await play('expect 0 calls of /vzdump/');
 });
 

@@ -1,4 +1,4 @@
-/** `init` on nodes without a NAS: the storages, the job, and the guests that do not fit. */
+/** `init` on nodes without a NAS: the storages, the nightly backups, and the guests that do not fit. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,8 +24,8 @@ test('one more question leaves every guest ready, and uninstall names what is le
   assert.match(text, /no off-site backup.*2 of 2 guests are ready/);
   assert.doesNotMatch(text, /Add a NAS|cannot be tested/);
   const { storages, copy } = inventory().guests['web']?.backup ?? {};
-  assert.deepEqual([storages, copy?.from, copy?.keep], [OWN, 'local', 2]);
-  assert.ok(stage.labs.calls.some((call) => /^POST \S*\/cluster\/backup/.test(call)));
+  assert.deepEqual([storages, copy?.from, copy?.keep, copy?.nightly], [OWN, 'local', 2, true]);
+  assert.ok(!stage.labs.calls.some((call) => /^POST \S*\/cluster\/backup/.test(call)));
   await steps('expect 1 archives of 101 on proxwarden-pve2', 'expect 1 archives of 102 on proxwarden-pve1');
   assert.doesNotMatch((await run('doctor')).text, /(fail|warn)\w* (backup|storage)-/);
   // Only this part of the command, since the rest would change the service of this machine.
@@ -38,22 +38,20 @@ test('one more question leaves every guest ready, and uninstall names what is le
   stage.program = (start) =>
     runners.run(start.runner, () => withSession(args, start, {}, nameLeftovers).then(() => 0));
   await steps('run uninstall', 'expect said /storage proxwarden-pve2 is kept with 2 archives/');
+  await steps(String.raw`expect said /no longer backs up .*pvesh create .cluster.backup .*--vmid 101,102/`);
 });
 
 test('it keeps one archive if two do not fit, and names a guest that does not fit at all', async (t) => {
   const { run, inventory, steps } = await nodeHome(t, {
     ...ONLY_LOCAL,
     storages: [
-      { ...LOCAL, sizeMiB: 20_000 },
+      { ...LOCAL, sizeMiB: 22_000 },
       { ...LVM, sizeMiB: 500_000 },
     ],
     containers: [sized(5_500, 101, 'web', 'pve1'), sized(40_000, 102, 'media', 'pve2')],
   });
   const { text } = await run('init', PHONE);
-  assert.match(
-    text,
-    /no space for the archives of media .*apt install -y proxmox-backup-server.*1 of 2 guests is ready/,
-  );
+  assert.match(text, /no space for media: .*lvcreate.*1 of 2 guests is ready/);
   assert.equal(inventory().guests['web']?.backup.copy?.keep, 1);
   await steps('expect 0 archives of 102 on proxwarden-pve2', 'expect 1 archives of 101 on proxwarden-pve2');
   assert.doesNotMatch((await run('doctor')).text, /backup-job-prunes/);
@@ -63,13 +61,13 @@ test('it prints the commands of a backup server for a large guest that fits', as
   const { run } = await nodeHome(t, {
     ...ONLY_LOCAL,
     storages: [LOCAL, LVM].map((storage) => ({ ...storage, sizeMiB: 900_000 })),
-    containers: [sized(40_000, 102, 'media', 'pve2')],
+    containers: [sized(70_000, 102, 'media', 'pve2')],
   });
   const { text } = await run('init', [[/keep each other/, 'no'], ...PHONE]);
-  assert.match(text, /would copy all of media.*apt install -y proxmox-backup-server.*can copy each other/);
+  assert.match(text, /would copy all of media.*apt install -y proxmox-backup-server.*can back up its guests/);
 });
 
-test('with a backup server on one node, only that node gets a job', async (t) => {
+test('with a backup server on one node, only that node’s guests are copied', async (t) => {
   const { run, inventory, steps } = await nodeHome(t, {
     ...ONLY_LOCAL,
     storages: [LOCAL, LVM, { id: 'pbs', type: 'pbs', content: ['backup'], server: '10.0.0.11' }],

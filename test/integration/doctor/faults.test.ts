@@ -90,6 +90,11 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
       'inventory-differs',
       // This needs ProxWarden on the nodes: see the scenario keeper-no-space.
       'backup-not-copied',
+      // So do these: see cli/archive-budget.test.ts and cli/archive-guard.test.ts.
+      'archives-no-space',
+      'archives-tight',
+      'archives-of-old-job',
+      'backup-job-unguarded',
       ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),
     ]);
     assert.deepEqual(

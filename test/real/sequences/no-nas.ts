@@ -18,7 +18,7 @@ export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['tw
   const quietly = (node: string, command: string): Promise<string> =>
     cluster.root(node, command, () => undefined);
 
-  /** Runs the job that `init` has created, as "Run now" does. */
+  /** Runs an owner's job on `local`, as "Run now" does. */
   const runJob = (node: string): Promise<string> =>
     paste(
       t,
@@ -56,7 +56,7 @@ export const noNas = new Sequence('no-nas', { ...DEFAULT_SETUP, topologies: ['tw
     t.defer(async () => void (await paste(t, second, PURGE)));
     const { output } = await run(t, first, 'init', { answers: initAnswers(t, await exposeDevices(t)) });
     assert.match(output, /2 of 2 guests (are ready|may recover)/);
-    assert.match(await paste(t, first, 'cat /etc/pve/jobs.cfg'), /all 1[^]*keep-last=2[^]*storage local/);
+    assert.match(await paste(t, first, `cat ${FILES}`), /nightly: true/);
   });
 
   await step('one run of the job is copied, and doctor has no backup finding', async () => {

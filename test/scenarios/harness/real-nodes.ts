@@ -92,10 +92,22 @@ export async function asRealNodes(t: Mocks, stage: Stage): Promise<RealNodes> {
       return { exitCode: 0, stdout: ticket, stderr: '' };
     },
   });
+  // Without quorum, /etc/pve/local is read-only.
+  const readOnly = join(folder, 'local without quorum');
+  mkdirSync(readOnly, { mode: 0o555 });
+  const files = stage.machines.clusterFs;
+  if (files !== null) {
+    const real = files.real.bind(files);
+    files.real = (node, path) =>
+      path === '/etc/pve/local' && !lab.clusterView(node).quorate ? readOnly : real(node, path);
+  }
   stage.program = async (start) => {
-    const { data } = Nodes.parse(JSON.parse(await lab.admin('GET', '/nodes', [])));
-    pins.clear();
-    for (const { node, ssl_fingerprint: pin } of data) pins.set(node, pin);
+    // Without quorum, the certificates stay as they were.
+    if (lab.quorateNode !== undefined) {
+      const { data } = Nodes.parse(JSON.parse(await lab.admin('GET', '/nodes', [])));
+      pins.clear();
+      for (const { node, ssl_fingerprint: pin } of data) pins.set(node, pin);
+    }
     const argv = existsSync(join(folder, 'pve', 'priv', 'proxwarden', 'inventory'))
       ? start.argv.with(start.argv.lastIndexOf('--inventory') + 1, ALL_NODES_DIRS.inventory)
       : start.argv;

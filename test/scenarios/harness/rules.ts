@@ -109,8 +109,11 @@ export class Rules {
     const [, volid] = /^DELETE .*\/content\/([^?]+)/.exec(call) ?? [];
     if (volid !== undefined && this.#mayDelete(runner, decodeURIComponent(volid)))
       this.pruned(decodeURIComponent(volid));
+    // Stopping a backup changes nothing in the cluster, and must work without quorum, or the backup fills its disk.
+    const stopsBackup = /^DELETE \S*\/tasks\/\S*%3Avzdump%3A/.test(call);
     // A node that fails at this very moment is no violation.
     if (
+      !stopsBackup &&
       at?.power === 'on' &&
       at.network === 'up' &&
       !at.quorate &&

@@ -13,7 +13,8 @@ function descendsFrom(write: Write | undefined, earlier: Write | undefined): boo
 }
 
 /**
- * ProxWarden has copied or made it, and an intact archive has all of its writes and would survive the guest's node.
+ * ProxWarden has copied or made it, and an intact archive has all of its writes and would survive the guest's node, or
+ * is on the same storage.
  * `running`: the guests that run now.
  */
 export function isSurplusArchive(
@@ -30,7 +31,8 @@ export function isSurplusArchive(
       other.truncated === false &&
       other.content.identity === own.content.identity &&
       other.at >= own.at &&
-      !running.some(({ vmid, node }) => vmid === other.vmid && node === other.node) &&
+      (other.storage === own.storage ||
+        !running.some(({ vmid, node }) => vmid === other.vmid && node === other.node)) &&
       [...(own.written ?? [])].every(([key, write]) => descendsFrom(other.written?.get(key), write)),
   );
 }

@@ -147,7 +147,10 @@ function room(patch: Readonly<Record<string, unknown>>, backups = [backupOf({ si
     s.storage === 'nas' && s.node === 'pve1' ? { ...s, ...patch } : s,
   );
   const guests = [guestOf('pve1', 101, { diskUsed: 30 * GIB })];
-  return freshBackupGate({ ...view, storages, guests }, containerOf(), 'nas', copyOf(), backups, {});
+  return freshBackupGate({ ...view, storages, guests }, containerOf(), 'nas', copyOf(), backups, {
+    record: {},
+    writer: 'backup',
+  });
 }
 const free = (gib: number) => ({ total: 100 * GIB, used: (100 - gib) * GIB });
 

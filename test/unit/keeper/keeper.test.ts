@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sharesSpace, spaceProblem } from '../../../lib/decide/backups/keepers.ts';
+import { sharesSpace } from '../../../lib/decide/backups/keepers.ts';
 import { notesOfCopiedArchive } from '../../../lib/decide/backups/notes.ts';
 import { afterFailure, dueCopy, msUntilRetry } from '../../../lib/features/keeper/decide/due.ts';
 import { placeOn } from '../../../lib/features/keeper/decide/layout.ts';
@@ -52,7 +52,7 @@ test('the keeper pulls the newest archive of the current copy that would fail wi
   assert.equal(due([archive('local', 1), archive('pbs', 99)], 'home/pve2'), 'local:backup/1h');
 });
 
-test('only our own surplus archives are deleted, and only once the keeper has a good one', () => {
+test('only our own surplus archives are deleted, and only once a good one replaces them', () => {
   const surplus = (own: string, keep: number, ...backups: BackupView[]): string[] =>
     surplusArchives(
       backups,
@@ -78,6 +78,9 @@ test('only our own surplus archives are deleted, and only once the keeper has a 
     surplus('own', 2, { ...newest, damaged: 'truncated' }, archive('own', 2), archive('own', 3)),
     [],
   );
+  // While the copying fails, the guest's own node retains as many as the keeper would.
+  const uncopied = [1, 2, 3].map((hours) => archive('own', hours));
+  assert.deepEqual(surplus('own', 2, archive('keeper', 9), ...uncopied), ['own:backup/3h']);
 });
 
 test('a failed copy is repeated at once, and reported at its fourth failure, or if waiting would not help', () => {
@@ -100,14 +103,7 @@ test('a failure is urgent once the last good copy could expire during the next a
   assert.deepEqual([GIB / 10, 100 * GIB].map(leadMinutes), [15, 83]);
 });
 
-test('an archive leaves the reserve, and the space of the job and of restores', () => {
-  const fits = (total: number, used: number, job: number, restores: number): boolean => {
-    const budget = { total: total * GIB, used: used * GIB, job: job * GIB, restores: restores * GIB };
-    return spaceProblem({ node: 'pve2', storage: 'keeper' }, budget, GIB) === null;
-  };
-  assert.deepEqual([fits(100, 89, 0, 0), fits(100, 90, 0, 0)], [true, false]);
-  assert.deepEqual([fits(20, 14, 0, 0), fits(20, 15, 0, 0)], [true, false]);
-  assert.deepEqual([fits(100, 85, 2, 2), fits(100, 85, 3, 2), fits(100, 85, 2, 3)], [true, false, false]);
+test('storages share their space if they have the same size, or the same free space', () => {
   const own = storageOf('own');
   const others = [
     {},

@@ -74,6 +74,7 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
     ask: { how: 'ping', host: '10.0.0.201' },
   },
   'forget-vm': { kind: 'forget-vm', vmid: 999_000_201 },
+  'read-volume-use': { kind: 'read-volume-use' },
   'power-off': { kind: 'power-off' },
   'install-hold': { kind: 'install-hold' },
   'remove-hold': { kind: 'remove-hold' },

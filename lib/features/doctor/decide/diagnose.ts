@@ -10,6 +10,7 @@ import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { formatDuration, formatSize, formatSpan } from '../../../util/units.ts';
+import { checkArchiveSpace } from './backups/archive-space.ts';
 import { checkBackupFrequency } from './backups/backup-frequency.ts';
 import { checkBackupGaps } from './backups/backup-gaps.ts';
 import { checkBackups } from './backups/backups.ts';
@@ -95,6 +96,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkMistakenGuests(context),
     ...checkSharedDirectories(context),
     ...checkBackups(context),
+    ...checkArchiveSpace(context),
     ...checkBackupFrequency(context),
     ...checkFrequentJobs(context),
     ...checkBackupGaps(context),

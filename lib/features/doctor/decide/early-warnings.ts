@@ -94,9 +94,14 @@ export function earlyWarnings(
     const backup = findings.find(({ id, name }) => name === container && BACKUP_FINDINGS.includes(id));
     if (backup !== undefined && !obstacles.has('backup'))
       obstacles.set('backup', fail('backup', backup.text, null));
-    // A conflict and the copying have their own alerts, which name the cause.
+    // A conflict, the space and the copying have their own alerts, which name the cause.
     const guest = guests[container];
-    if (hasConflict(container) || (guest !== undefined && copyProblemOf(state, guest)?.isAlerted === true))
+    const lacksSpace = findings.some(({ id, name }) => id === 'archives-no-space' && name === container);
+    if (
+      hasConflict(container) ||
+      lacksSpace ||
+      (guest !== undefined && copyProblemOf(state, guest)?.isAlerted === true)
+    )
       obstacles.delete('backup');
     for (const [key, gate] of obstacles) blocked.push({ ...consequence, key, gate });
   }

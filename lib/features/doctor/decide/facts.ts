@@ -7,13 +7,19 @@ import type { NodeNetwork } from '../../../model/cluster/node-hardware.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { TokenPolicy } from '../../../model/cluster/policies.ts';
 import type { Replica } from '../../../model/cluster/replication.ts';
-import type { BackupJob, LastBackupResult, StorageDefinition } from '../../../model/cluster/storage.ts';
+import type {
+  BackupJob,
+  BackupView,
+  LastBackupResult,
+  StorageDefinition,
+} from '../../../model/cluster/storage.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
 import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { HostRoute } from '../../../model/runtime.ts';
 import type { State } from '../../../model/state/state.ts';
+import type { VolumeUse } from '../../../shell/volume-use.ts';
 import type { FileSystemSupport } from '../../../state/directory/file-system.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
 import type { BackupDirectory } from './backups/shared-backup-directory.ts';
@@ -56,6 +62,9 @@ export interface ReadGap {
   readonly text: string;
 }
 
+/** By node: the data in its volumes, and the archives on its own disks. */
+export type ArchiveFacts = ReadonlyMap<string, VolumeUse & { readonly archives: readonly BackupView[] }>;
+
 export interface ClusterFacts extends VoteFacts {
   readonly gaps?: readonly ReadGap[] | undefined;
   /** The vmids that a running task has locked. */
@@ -78,6 +87,8 @@ export interface ClusterFacts extends VoteFacts {
   readonly storages: readonly StorageDefinition[] | null;
   /** The newest backup of each guest on each node; undefined: not read. */
   readonly saved?: readonly LastBackupResult[] | undefined;
+  /** Undefined: no guest has `backup.copy`. Null: not read, as during an outage. */
+  readonly archives?: ArchiveFacts | null | undefined;
   /** The backup directories; null or undefined: not read. Needed only if there is more than one cluster. */
   readonly directories?: readonly BackupDirectory[] | null | undefined;
   /** Whether a root shell works, for each responding node; null: nothing needs one. */
@@ -299,6 +310,10 @@ export const FINDINGS = {
   'backup-missing': ['fail', 'there is no backup'],
   'backup-old': ['fail', 'the newest backup is older than backup.maxAge'],
   'backup-unusable': ['fail', 'no backup is usable'],
+  'archives-no-space': ['fail', 'no other node has the space for the archives'],
+  'archives-tight': ['warn', 'the space for archives would not last through an outage'],
+  'archives-of-old-job': ['warn', 'a disabled backup job has left archives'],
+  'backup-job-unguarded': ['warn', 'the backup job of an earlier setup can fill a system disk'],
   'backup-not-copied': ['warn', 'a backup has not been copied to another node'],
   'backup-damaged': ['warn', 'restores from a backup failed partway'],
   'backup-leaves-out': ['fail', 'the node or a backup job excludes paths from backups'],

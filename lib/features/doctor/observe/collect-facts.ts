@@ -19,6 +19,7 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { hostIn } from '../../../util/url.ts';
 import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
 import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
+import { readUsualArchiveFacts } from './archive-facts.ts';
 import { backupDirectories } from './backup-directories.ts';
 import { tryReadCertificate } from './certificate.ts';
 import { readGaps, sparingStorages } from './failed-reads.ts';
@@ -102,7 +103,11 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
       const running = await readRunningGuests(api, tested, options);
       const heldLocks = await readHeldLocks(api, tested, options);
-      return [[name, { view: tested, ...running, heldLocks, gaps: readGaps(api, tested) }] as const];
+      const nodes = clusters.flat().find(([each]) => each === name)?.[1].nodes ?? [];
+      const archives = await readUsualArchiveFacts(input, tested, { api, nodes, runtime, signal });
+      return [
+        [name, { view: tested, ...running, heldLocks, archives, gaps: readGaps(api, tested) }] as const,
+      ];
     }),
   ).then((all) => new Map(all.flat()));
   const observation = withViews(polled, ...[...examined.values()].map(({ view }) => view));
@@ -134,6 +139,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
           ...facts,
           gaps: examined.get(name)?.gaps,
           heldLocks: examined.get(name)?.heldLocks,
+          archives: examined.get(name)?.archives,
           unread: [
             ...facts.unread,
             ...(examined.get(name)?.unread ?? []),

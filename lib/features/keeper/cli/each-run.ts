@@ -98,7 +98,13 @@ async function serve(
   const reachable = guests.filter(({ current, keeper }) =>
     [current, keeper].every(({ node }) => apiResponds(view, node)),
   );
-  const { digest: seen, lacking, crowded } = await listArchives(session, view, place, reachable);
+  // While a guest's keeper is down, its own node prunes its archives as a keeper would.
+  const alone = guests
+    .filter((kept) => kept.current.node === place.node && !reachable.includes(kept))
+    .map((kept) => ({ ...kept, keeper: place }));
+  const listings = await listArchives(session, view, place, [...reachable, ...alone]);
+  const { digest: seen, crowded } = listings;
+  const lacking = listings.lacking.filter((kept) => reachable.includes(kept));
   const isUnchanged = !isDue && seen === record.seen;
   const status = isUnchanged ? undefined : (early ?? (await statusOf(session, place, guests)));
   if (status === undefined || status.kind === 'running') {

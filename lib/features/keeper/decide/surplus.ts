@@ -6,14 +6,34 @@ import { prunePlan, type PruneEntry, type PruneRules } from '../../../decide/bac
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import { newestOwn } from './due.ts';
 
+interface Storages {
+  readonly own: string;
+  readonly keeper: string;
+  readonly keep: number;
+}
+
+type Rules = Omit<PruneRules, 'keep' | 'all'>;
+
 /**
- * Only what ProxWarden has copied or made is deleted, and only once the keeper has a backup of the current copy. The
- * keeper retains `keep` archives. Another node retains those that are newer than the keeper's.
+ * Only what ProxWarden has copied or made is deleted. Each node retains at most `keep` archives, and a node other than
+ * the keeper only those that are newer than the keeper's.
  */
 export function surplusArchives(
   backups: readonly BackupView[],
-  { own, keeper, keep }: { readonly own: string; readonly keeper: string; readonly keep: number },
-  rules: Omit<PruneRules, 'keep' | 'all'>,
+  storages: Storages,
+  rules: Rules,
+): PruneEntry[] {
+  const entries = [storages.keeper, storages.own].flatMap((keeper) =>
+    replacedBy(backups, { ...storages, keeper }, rules),
+  );
+  return [...new Map(entries.map((entry) => [entry.backup, entry])).values()];
+}
+
+/** Nothing is replaced until `keeper` has a backup of the current copy. */
+function replacedBy(
+  backups: readonly BackupView[],
+  { own, keeper, keep }: Storages,
+  rules: Rules,
 ): PruneEntry[] {
   const ofKeeper = backups.filter(({ storage }) => storage === keeper);
   const newest = newestOwn(ofKeeper, rules);

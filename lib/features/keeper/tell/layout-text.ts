@@ -1,30 +1,61 @@
 /** Describes the plan of `init` for `backup.copy`, in lines for a terminal. Pure. */
 
-import { freeBytes } from '../../../decide/backups/keepers.ts';
+import { STOP_MARGIN } from '../../../decide/backups/archive-space.ts';
+import { VOLUME_FACTOR, type Budget, type BudgetGuest } from '../../../decide/backups/budget.ts';
+import { reserveOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
-import { listed } from '../../../util/text.ts';
+import { listed, shellWord } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
-import type { NodePlace, Sizing } from '../decide/layout.ts';
+import type { NodePlace } from '../decide/layout.ts';
 
+const GIB = 1024 ** 3;
 /** At the default rate, a move keeps a guest with a larger archive stopped for about ten more minutes. */
 const LARGE_BYTES = 10 * 60 * DEFAULT_COPY.bytesPerSecond;
 
-export function sizingLines({ keep, needs }: Sizing, places: readonly NodePlace[]): string[] {
-  return [
-    ...places.map(({ node, storage, disk, params }) => {
-      const where = params === null ? storage : `${storage} (new, in ${params['path'] ?? ''})`;
-      return `  ${where} needs about ${formatSize(needs.get(node) ?? 0)} on ${node}, which has ${formatSize(freeBytes(disk))} free`;
-    }),
-    ...(keep < DEFAULT_COPY.keep ? ['  two archives of each guest do not fit, so one is kept'] : []),
-  ];
+export function sizingLines({ loads }: Budget, places: readonly NodePlace[]): string[] {
+  return places.map(({ node, storage, params }) => {
+    const { need = 0, available = 0 } = loads.get(node) ?? {};
+    const where = params === null ? storage : `${storage} (new, in ${params['path'] ?? ''})`;
+    return `  ${where} needs up to ${formatSize(need)} of the ${formatSize(Math.max(available, 0))} that ${node} can spare`;
+  });
 }
 
-/** Why a backup server on each node would be better; null: every guest fits, and none is large. */
-export function largeGuestsText({ fitting, tooLarge }: Sizing): string | null {
-  const large = fitting.filter(({ archiveBytes }) => archiveBytes > LARGE_BYTES).map(({ name }) => name);
-  const names = tooLarge.map(({ name, archiveBytes }) => `${name} (up to ${formatSize(archiveBytes)})`);
-  if (names.length > 0) return `The nodes have no space for the archives of ${listed(names, Infinity)}.`;
+/** Why a backup server on each node would be better for guests that fit; null: none is large. */
+export function largeGuestsText({ keepers }: Budget, guests: readonly BudgetGuest[]): string | null {
+  const large = guests.filter(({ name, archive }) => keepers.has(name) && archive > LARGE_BYTES);
   return large.length > 0
-    ? `Each backup and each move would copy all of ${listed(large)}. That works, but there is a faster alternative.`
+    ? `Each backup and each move would copy all of ${listed(large.map(({ name }) => name))}. That works, but there is a faster alternative.`
     : null;
+}
+
+/** The GiB of a file system for archives that need that many bytes. */
+export function volumeGiB(need: number): number {
+  return Math.ceil(Math.max(need * VOLUME_FACTOR, need + reserveOf(0) + 2 * STOP_MARGIN) / GIB);
+}
+
+/**
+ * The commands that move a node's storage to a new volume in its thin pool, as one chain that ends at the first error.
+ * The old files are deleted only once the volume is mounted and has them.
+ */
+export function volumeCommands(
+  { storage, path }: NodeStorage & { readonly path: string },
+  pool: string,
+  gib: number,
+): string[] {
+  const device = `/dev/${pool.replace(/\/.*/, '')}/proxwarden`;
+  const [dir, old] = [shellWord(path), shellWord(`${path}.old`)];
+  const entry = `${device} ${path.replaceAll(' ', '\\040')} ext4 defaults,discard,nofail 0 2`;
+  return [
+    `lvcreate -n proxwarden -V ${gib}G -T ${pool}`,
+    `mkfs.ext4 -q -m 0 ${device}`,
+    `pvesm set ${storage} --disable 1`,
+    `mv -T ${dir} ${old}`,
+    `mkdir -p ${dir}`,
+    `printf '%s\\n' ${shellWord(entry)} >>/etc/fstab`,
+    'systemctl daemon-reload',
+    `mount ${dir}`,
+    `cp -a ${old}/. ${dir}`,
+    `pvesm set ${storage} --is_mountpoint yes --disable 0`,
+    `rm -r ${old}`,
+  ].map((command, index, all) => (index < all.length - 1 ? `${command} &&` : command));
 }

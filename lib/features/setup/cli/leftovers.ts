@@ -6,13 +6,17 @@ import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import type { Session } from '../../../cli/session.ts';
 import { printErr, printWarnings } from '../../../cli/terminal/print.ts';
+import { jobCommand } from '../../../decide/backups/job-coverage.ts';
+import { isNightly } from '../../../decide/backups/nightly.ts';
 import { copyName } from '../../../decide/copies/names.ts';
 import { assess } from '../../../decide/decide.ts';
+import type { JobChange } from '../../../model/cluster/storage.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { DEFAULT_COPY, type ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { InconclusiveError, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
+import { JOB_SCHEDULE } from '../install/backup-job.ts';
 import { deployKeyOf } from '../install/git.ts';
 import { keptBackupsText } from '../install/kept-backups.ts';
 
@@ -23,12 +27,36 @@ export async function nameLeftovers(session: Session): Promise<void> {
   if (existsSync(key))
     printErr(io, `The deploy key ${key} remains. Delete it, and revoke it in the repository's settings.`);
   const guests = Object.values(inventory.guests).filter(({ mode }) => mode === 'protect');
+  const nightly = guests.filter(isNightly).map(({ name }) => name);
+  if (nightly.length > 0)
+    printErr(
+      io,
+      `ProxWarden no longer backs up ${listed(nightly)} at night. Unless a job does, create one, and watch its disk: \`${jobCommand(replacementJob(session, guests))}\``,
+    );
   await orWarn('list the old copies, backups and backup jobs that remain', invocation, async () => {
     await nameOldCopies(session, guests);
     await nameBackups(session, guests);
     for (const api of apis.values())
       for (const line of await keptBackupsText(api, signal)) printErr(io, line);
   });
+}
+
+/** It writes to the storage of the owner's jobs, and keeps a single archive, so that it needs little space. */
+function replacementJob({ state }: Session, guests: readonly ProtectedGuest[]): JobChange {
+  const nightly = guests.filter(isNightly);
+  const { containers } = state.read();
+  return {
+    id: 'nightly-local',
+    isNew: true,
+    params: {
+      vmid: nightly.map(({ name, vmid }) => containers[name]?.current?.vmid ?? vmid).join(','),
+      storage: nightly[0]?.backup.copy?.from ?? DEFAULT_COPY.from,
+      schedule: JOB_SCHEDULE,
+      mode: 'snapshot',
+      compress: 'zstd',
+      'prune-backups': 'keep-last=1',
+    },
+  };
 }
 
 async function nameOldCopies(session: Session, guests: readonly ProtectedGuest[]): Promise<void> {

@@ -95,11 +95,6 @@ export function hasNoEnabledJob(jobs: readonly BackupJob[]): boolean {
   return !jobs.some(({ enabled }) => enabled);
 }
 
-/** Decides by the job's id. */
-export function isCreatedByInit({ id }: Pick<BackupJob, 'id'>): boolean {
-  return /^proxwarden(?:-\d+)?$/.test(id);
-}
-
 export function planBackupJob(facts: BackupJobFacts): BackupJobPlan {
   const { storage, storages } = facts;
   const spaces = storages.flatMap(({ storage: id, total, used }) =>
@@ -230,7 +225,7 @@ function newJob(
   };
 }
 
-export function freeJobName(jobs: readonly BackupJob[]): string {
+function freeJobName(jobs: readonly BackupJob[]): string {
   for (let n = 1; ; n += 1) {
     const name = n === 1 ? JOB_NAME : `${JOB_NAME}-${n}`;
     if (!jobs.some(({ id }) => id === name)) return name;

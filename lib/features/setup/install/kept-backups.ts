@@ -1,5 +1,6 @@
 /** Names the backup jobs and storages of `init` that `uninstall --cluster` keeps, because backups depend on them. */
 
+import { isCreatedByInit } from '../../../decide/backups/job-coverage.ts';
 import { FREQUENT_NAMESPACE, isFrequentStorage } from '../../../model/cluster/frequent-storage.ts';
 import type { StorageDefinition } from '../../../model/cluster/storage.ts';
 import type { PveReads } from '../../../pve/api.ts';
@@ -8,7 +9,6 @@ import { counted } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
 import { isFrequentJobId } from '../../doctor/decide/backups/frequent-plan.ts';
 import { isKeeperStorage } from '../../keeper/decide/layout.ts';
-import { isCreatedByInit } from './backup-job.ts';
 
 /** Throws PveError. */
 export async function keptBackupsText(api: PveReads, signal: AbortSignal): Promise<string[]> {

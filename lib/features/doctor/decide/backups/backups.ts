@@ -8,6 +8,7 @@ import {
 } from '../../../../decide/backups/job-coverage.ts';
 import { jobIntervalMs } from '../../../../decide/backups/job-interval.ts';
 import { keeperOf } from '../../../../decide/backups/keepers.ts';
+import { isNightly, protectingJobs } from '../../../../decide/backups/nightly.ts';
 import { longestScheduleGap } from '../../../../decide/backups/schedule.ts';
 import { isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
@@ -19,13 +20,14 @@ import {
   storageInCluster,
 } from '../../../../model/inventory/backup-storages.ts';
 import { listed, shellWord } from '../../../../util/text.ts';
-import { formatDuration } from '../../../../util/units.ts';
+import { DAY_MS, formatDuration } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import { checkCopiedBackup } from './copied.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
 import { passthroughDisks } from './passthrough-disks.ts';
 import { checkBackupPlacement } from './placement.ts';
+import { isExposedOn } from './space-budget.ts';
 
 export function checkBackups(context: DoctorContext): DoctorFinding[] {
   const guests = context.clusters.flatMap(({ containers }) =>
@@ -41,6 +43,9 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
       const { guest, at } = guestContext;
       const { name } = guest;
       const about: Subject = { cluster: guest.cluster, kind: 'container', name };
+      // A guest without space has its own finding, and another backup or job would only take the space of the others.
+      if (guest.backup.copy?.keep === 0 && at !== null && isExposedOn(context, guestContext, at.node))
+        return [];
       // A local storage is listed on one node only, and its problems are reported for the storage.
       const local = backupStoragesIn(guest, cluster.name).every((id) =>
         cluster.view?.storages.some((s) => s.storage === id && s.node === at?.node && !s.shared),
@@ -62,7 +67,8 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         ...(local || isKeeperDown ? [] : checkNewestBackup(guestContext, context.facts, about)),
         ...checkCopiedBackup(context, guestContext, about),
         ...checkDamagedBackups(guestContext, about),
-        ...checkBackupJobs(cluster, guestContext, about, gaps.get(name)),
+        ...(checkNightly(cluster, guestContext, about) ??
+          checkBackupJobs(cluster, guestContext, about, gaps.get(name))),
         ...checkBackupPlacement(context, guestContext, about),
       ];
     });
@@ -167,6 +173,20 @@ function checkDamagedBackups(
           ),
         ]),
   ];
+}
+
+/** Null: the guest depends on jobs. With nightly backups it needs none, and neither do its copies. */
+function checkNightly(
+  { facts, view }: ClusterContext,
+  { guest, at }: GuestContext,
+  about: Subject,
+): DoctorFinding[] | null {
+  if (!isNightly(guest) || at?.cluster !== guest.cluster || view === null) return null;
+  const { maxAgeMs } = guest.backup;
+  if (maxAgeMs >= DAY_MS || facts.jobs === null || protectingJobs(guest, at, facts.jobs, view).length > 0)
+    return [];
+  const text = `the guest is backed up once a night; a failover would be blocked whenever that backup is older than backup.maxAge (${formatDuration(maxAgeMs)})`;
+  return [finding('backup-job-rare', about, text, 'set backup.maxAge to 26h in the inventory')];
 }
 
 function checkBackupJobs(

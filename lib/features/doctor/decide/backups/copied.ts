@@ -21,7 +21,12 @@ export function checkCopiedBackup(
   const problem = copyProblemOf(state, guest);
   if (problem !== undefined)
     return [
-      finding('backup-not-copied', about, `the newest backup is not copied: ${problem.text}`, problem.next),
+      finding(
+        'backup-not-copied',
+        about,
+        `no new backup reaches ${keeper.node}: ${problem.text}`,
+        problem.next,
+      ),
     ];
   // So has a guest without any usable backup.
   if (choice?.chosen == null) return [];

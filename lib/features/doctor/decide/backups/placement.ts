@@ -2,6 +2,7 @@
 
 import { jobsCovering, writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 import { keeperOf, nodeStoragesOf, storageOfNode } from '../../../../decide/backups/keepers.ts';
+import { isNightly } from '../../../../decide/backups/nightly.ts';
 import { clustersOf } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
@@ -58,7 +59,7 @@ function checkSurvivingJob(
   { guest, at }: GuestContext,
   about: Subject,
 ): DoctorFinding[] {
-  if (at === null || !hasSeveralStorages(guest)) return [];
+  if (at === null || !hasSeveralStorages(guest) || isNightly(guest)) return [];
   const jobs = jobsCovering(at, facts.clusters[at.cluster]?.jobs ?? []).filter((job) =>
     writesToBackupStorage(job, guest, at.cluster),
   );

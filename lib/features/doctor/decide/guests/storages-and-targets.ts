@@ -206,6 +206,9 @@ function checkFreeSpace(
 ): DoctorFinding[] {
   const short = here.flatMap(({ node, container: { guest, at, backups } }) => {
     if (view === null || at === null || at.cluster !== name || at.node !== node) return [];
+    // The budget covers the disks that take part in the copying.
+    const budgeted = [guest.backup.copy?.from, ...nodeStoragesOf(guest, view).map(({ storage }) => storage)];
+    if (budgeted.includes(about.name)) return [];
     const why = backupSpaceProblem(view, about.name, at, backups);
     return why === null ? [] : [{ name: guest.name, keep: guest.backup.keep, why }];
   });

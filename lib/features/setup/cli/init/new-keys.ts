@@ -11,7 +11,12 @@ import { localHostName } from './connect/local-node.ts';
 import type { InitContext } from './types.ts';
 
 /** The release that introduced each key. */
-const SINCE = { proxmox: '0.2.0', 'notify.showInProxmox': '0.2.0', 'backup.copy': '0.3.0' } as const;
+const SINCE = {
+  proxmox: '0.2.0',
+  'notify.showInProxmox': '0.2.0',
+  'backup.copy': '0.3.0',
+  'backup.copy.nightly': '0.4.0',
+} as const;
 type NewKey = keyof typeof SINCE;
 
 /** Whether every host that shares the inventory is known to accept such a key. Prints what has to be upgraded. */
@@ -44,6 +49,26 @@ export function mayWriteNewKey(
     );
   else if (remoteOf(dir) !== null) log(ciNote(key));
   return unknown.length === 0;
+}
+
+/** Whether each node runs a service that accepts `backup.copy.nightly`, or is about to get it. Prints what is missing. */
+export function mayBackUpNightly(
+  nodes: readonly string[],
+  inventory: Pick<Inventory, 'mutual'>,
+  context: InitContext,
+): boolean {
+  const { dir, stateDir, invocation, log } = context;
+  const installed = existsSync(stateDir)
+    ? installedNodes(openState(stateDir, invocation.runtime).read())
+    : [];
+  // A first setup ends with the installation on all nodes.
+  const lacking =
+    isSharedInventory(dir) && installed.length === 0 ? [] : nodes.filter((node) => !installed.includes(node));
+  if (lacking.length === 0) return mayWriteNewKey('backup.copy.nightly', inventory, context);
+  log(
+    `ProxWarden makes no nightly backups, because its service does not run on ${listed(lacking)}. To change that, run \`proxwarden init --all-nodes\`.`,
+  );
+  return false;
 }
 
 /** For an inventory that got such keys before it had a repository. */

@@ -1,84 +1,84 @@
 /** Finds the guests whose backups would fail with their node, and plans how the nodes keep each other's backups. */
 
-import { bytesPerRun } from '../../../../../decide/backups/backup-size.ts';
-import { jobsCovering } from '../../../../../decide/backups/job-coverage.ts';
-import { keeperOf, storageOfNode } from '../../../../../decide/backups/keepers.ts';
-import { guestForTarget } from '../../../../../decide/copies/clusters-and-vmids.ts';
-import type { BackupView, JobChange } from '../../../../../model/cluster/storage.ts';
+import { bestBudget, type Budget, type BudgetGuest } from '../../../../../decide/backups/budget.ts';
+import { isCreatedByInit } from '../../../../../decide/backups/job-coverage.ts';
+import { storageOfNode } from '../../../../../decide/backups/keepers.ts';
+import { isNightly, protectingJobs } from '../../../../../decide/backups/nightly.ts';
+import { mayHaveVmid } from '../../../../../decide/copies/clusters-and-vmids.ts';
+import { valueIn } from '../../../../../inventory/edit.ts';
+import type { BackupJob, StorageDefinition } from '../../../../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import { DEFAULT_COPY, type ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import type { ShellReadDeps } from '../../../../../observe/nodes/shell-reads.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { BlockedError } from '../../../../../util/errors.ts';
+import { sum } from '../../../../../util/lists.ts';
+import { readRegularText } from '../../../../../util/read-file.ts';
 import { listed } from '../../../../../util/text.ts';
-import { storageFailsWithNode } from '../../../../doctor/decide/backups/placement.ts';
-import type { ClusterContext, DoctorContext, GuestContext } from '../../../../doctor/decide/context.ts';
 import {
-  placeOn,
-  sizeCopies,
-  type ExposedGuest,
-  type NodePlace,
-  type Sizing,
-} from '../../../../keeper/decide/layout.ts';
-import { freeJobName, JOB_SCHEDULE } from '../../../install/backup-job.ts';
+  budgetInput,
+  isExposedOn,
+  placedGuests,
+  type PlacedGuest,
+  type SpaceFacts,
+} from '../../../../doctor/decide/backups/space-budget.ts';
+import type { ClusterContext, DoctorContext } from '../../../../doctor/decide/context.ts';
+import { readArchiveFacts } from '../../../../doctor/observe/archive-facts.ts';
+import { placeOn, type NodePlace } from '../../../../keeper/decide/layout.ts';
 import { readReplaceable } from '../../../observe/replaceable.ts';
 
-export interface CopiesPlan {
-  readonly from: string;
-  readonly places: readonly NodePlace[];
-  readonly sizing: Sizing;
+/** What `init` has read as root. */
+export interface CopiesSurvey extends SpaceFacts {
+  readonly context: DoctorContext;
+  readonly cluster: ClusterContext;
+  readonly sites: readonly NodePlace[];
+  readonly definitions: readonly StorageDefinition[];
   /** The guests that get `backup.copy`, each with its new `backup.storage`. */
   readonly lists: ReadonlyMap<ProtectedGuest, readonly string[]>;
-  /** Null: every guest that fits has a job. */
-  readonly job: JobChange | null;
-  /** Existing archives that the job would prune. */
-  readonly protect: readonly { readonly node: string; readonly volid: string }[];
+  /** Those whose backups would fail with their present node. */
+  readonly exposed: readonly PlacedGuest[];
 }
 
-/** Whether all storages of the guest fail with that node, apart from those that receive copies. */
-function isExposedOn({ inventory, facts }: DoctorContext, { guest }: GuestContext, node: string): boolean {
-  const { cluster } = guest;
-  const isLost = storageFailsWithNode(inventory, facts, { cluster, node });
-  const isShared = (id: string): boolean =>
-    facts.observation.clusters[cluster]?.storages.every(({ storage, shared }) => storage !== id || shared) ===
-    true;
-  return backupStoragesIn(guest, cluster).every((id) => isLost(id) || !isShared(id));
+export interface CopiesPlan extends ReturnType<typeof bestBudget> {
+  readonly survey: CopiesSurvey;
+  readonly guests: readonly BudgetGuest[];
+  /** The jobs that nightly backups replace. */
+  readonly disabled: readonly BackupJob[];
+  /** What would fit if the nodes that lack space got a volume in their thin pool. */
+  readonly withVolumes: Budget;
+  /** What would fit if they got a disk of any size. */
+  readonly withDisks: Budget;
 }
 
-function candidatesOf({ containers, name }: ClusterContext): GuestContext[] {
-  return containers.filter(({ isProtected, at }) => isProtected && at?.cluster === name);
-}
-
-/** The names of the guests for which the copying, a node's storage or a job is missing. Needs no further reads. */
-export function guestsNeedingCopies(context: DoctorContext, cluster: ClusterContext): string[] {
-  const { view, facts, config } = cluster;
+/** The guests whose backups would fail with their node. Empty if the nodes cannot keep each other's backups. */
+export function exposedGuests(context: DoctorContext, cluster: ClusterContext): PlacedGuest[] {
+  const { view, config } = cluster;
   if (view === null || view.nodes.length < 2 || config.shell?.kind !== 'local') return [];
-  return candidatesOf(cluster).flatMap((each) => {
-    const { guest, at } = each;
-    if (at === null || !isExposedOn(context, each, at.node)) return [];
-    const sources = [guest.backup.copy?.from, storageOfNode(guest, view, at.node)];
-    const isReady =
-      view.nodes.every(({ name }) => storageOfNode(guest, view, name) !== undefined) &&
-      jobsCovering(at, facts.jobs ?? []).some(({ storage }) => sources.includes(storage ?? ''));
-    return isReady ? [] : [guest.name];
-  });
+  return placedGuests(cluster).filter((each) => isExposedOn(context, each, each.at.node));
+}
+
+/** Whether the copying, a node's storage, or a source of new backups is missing. */
+export function lacksCopies({ view, facts }: ClusterContext, { guest, at }: PlacedGuest): boolean {
+  if (view === null || view.nodes.some(({ name }) => storageOfNode(guest, view, name) === undefined))
+    return true;
+  return !isNightly(guest) && protectingJobs(guest, at, facts.jobs ?? [], view).length === 0;
 }
 
 /** Throws BlockedError if the nodes cannot keep backups as they are, and PveError. */
-export async function planCopies(
+export async function surveyCopies(
   root: PveApi,
   context: DoctorContext,
   cluster: ClusterContext,
   { runtime, signal }: Pick<ShellReadDeps, 'runtime'> & { readonly signal: AbortSignal },
-): Promise<CopiesPlan> {
-  const [{ guests: all, storages: views }, definitions, jobs] = await Promise.all([
+): Promise<CopiesSurvey> {
+  const [{ guests, storages: views }, definitions, jobs] = await Promise.all([
     root.resources({ signal }),
     root.inspect.storages({ signal }),
     root.inspect.backupJobs({ signal }),
   ]);
   const nodes = (cluster.view?.nodes ?? []).map(({ name }) => name).toSorted();
   // A guest may later run on the node that serves its storage.
-  const members = candidatesOf(cluster).filter((each) =>
+  const members = placedGuests(cluster).filter((each) =>
     nodes.some((node) => isExposedOn(context, each, node)),
   );
   const ids = [...new Set(members.flatMap(({ guest }) => backupStoragesIn(guest, cluster.name)))];
@@ -111,105 +111,100 @@ export async function planCopies(
         hint: `bring all nodes online, and allow backups on ${from} (Datacenter → Storage); if it is a disk of one node, restrict it to that node there`,
       },
     );
+  const exposed = exposedGuests(context, cluster);
+  const unread = exposed.find(({ detail }) => detail === null);
+  if (unread !== undefined)
+    throw new BlockedError(`the config of ${unread.guest.name} cannot be read`, {
+      hint: 'run `proxwarden doctor`',
+    });
+  const measured = await readArchiveFacts({
+    api: root,
+    shell: { kind: 'local' },
+    nodes: cluster.facts.nodes,
+    places: [
+      ...nodes.map((node) => ({ node, storage: from })),
+      ...places.filter(({ params }) => params === null),
+    ],
+    runtime,
+    signal,
+  });
   const own = places.map(({ storage }) => storage);
   const listOf = (guest: ProtectedGuest): string[] => [
     ...new Set([...own, ...backupStoragesIn(guest, cluster.name).filter((id) => !isOnEachNode(id))]),
   ];
-  const archives = new Map<string, BackupView[]>();
-  for (const node of nodes)
-    archives.set(
-      node,
-      (await root.backups(node, from, { signal })).toSorted((a, b) => b.at - a.at),
-    );
-  // The guests and the cluster as they will be, so that the keeper is the one that the runs choose.
-  const planned = places.map(({ storage, disk }) => ({ ...disk, storage }));
-  const view = cluster.view === null ? undefined : { ...cluster.view, storages: planned };
-  const exposed = members.flatMap((each): ExposedGuest[] => {
-    const { guest, at, detail, backups } = each;
-    const copying = { ...guest, backup: { ...guest.backup, storages: own, copy: DEFAULT_COPY } };
-    const keeper = at === null ? undefined : keeperOf(copying, view, at.node)?.node;
-    const listedGuest = all.find(({ vmid }) => vmid === at?.vmid);
-    if (
-      at === null ||
-      keeper === undefined ||
-      listedGuest === undefined ||
-      !isExposedOn(context, each, at.node)
-    )
-      return [];
-    if (detail === null)
-      throw new BlockedError(`the config of ${guest.name} cannot be read`, {
-        hint: 'run `proxwarden doctor`',
-      });
-    const sized = { ...listedGuest, mounts: detail.config.mounts };
-    const known = [...(archives.get(at.node) ?? []), ...backups].filter(({ vmid }) => vmid === at.vmid);
-    const sources = [from, places.find(({ node }) => node === at.node)?.storage];
-    return [
-      {
-        name: guest.name,
-        vmid: at.vmid,
-        node: at.node,
-        keeper,
-        archiveBytes: bytesPerRun([{ ...sized, backups: known }], views),
-        restoreBytes: bytesPerRun([{ ...sized, backups: [] }], views),
-        restoreStorage: guestForTarget(guest, { cluster: cluster.name, node: keeper }).failover
-          .restoreStorage,
-        hasJob: jobsCovering(at, jobs).some(({ storage }) => sources.includes(storage ?? '')),
-      },
-    ];
-  });
-  const sizing = sizeCopies(exposed, places, { views }, from);
-  const uncovered = sizing.fitting.filter(({ hasJob }) => !hasJob);
-  const isFirstJob = !jobs.some(({ enabled, storage }) => enabled && storage === from);
-  const exposedNodes = nodes.filter((node) => members.some((each) => isExposedOn(context, each, node)));
+  const lists = new Map(members.map(({ guest }) => [guest, listOf(guest)]));
   return {
+    context,
+    cluster,
+    sites: places,
     from,
-    places,
-    sizing,
-    lists: new Map(
-      members
-        .map(({ guest }) => [guest, listOf(guest)] as const)
-        .filter(
-          ([guest, list]) => guest.backup.copy === undefined || list.length !== guest.backup.storages?.length,
-        ),
-    ),
-    job:
-      uncovered.length === 0
-        ? null
-        : {
-            id: freeJobName(jobs),
-            isNew: true,
-            params: {
-              ...selectionOf(uncovered, isFirstJob ? all : null, exposedNodes),
-              storage: from,
-              schedule: JOB_SCHEDULE,
-              mode: 'snapshot',
-              compress: 'zstd',
-              'prune-backups': `keep-last=${sizing.keep}`,
-              'notes-template': '{{guestname}}',
-              comment: 'created by proxwarden init',
-            },
-          },
-    protect: uncovered.flatMap(({ node, vmid }) =>
-      (archives.get(node) ?? [])
-        .filter((b) => b.vmid === vmid && !b.protected)
-        .map(({ volid }) => ({ node, volid })),
+    storages: views,
+    definitions,
+    guests,
+    jobs,
+    measured,
+    lists,
+    exposed,
+  };
+}
+
+export function planCopies(survey: CopiesSurvey, disabled: readonly BackupJob[]): CopiesPlan {
+  const { context, cluster, exposed, measured } = survey;
+  const jobs = survey.jobs.filter((job) => !disabled.includes(job));
+  const input = budgetInput(context, cluster, exposed, { ...survey, jobs });
+  // `doctor` names the archives of that job once newer ones have replaced them.
+  const obsolete = disabled.filter(isCreatedByInit).flatMap(({ guests }) => guests);
+  const obsoleteBytes = (node: string): number =>
+    sum(
+      (measured.get(node)?.archives ?? []).flatMap((each) =>
+        each.storage === survey.from && obsolete.includes(each.vmid) && !each.protected ? each.size : [],
+      ),
+    );
+  const nodes = input.nodes.map((node) => ({
+    ...node,
+    free: node.free + (node.hasJobs ? obsoleteBytes(node.name) : 0),
+  }));
+  const best = bestBudget(nodes, input.guests);
+  const mayGetVolume = (node: string): boolean => {
+    const { pools = [], volumes } = measured.get(node) ?? {};
+    return pools.length === 1 && volumes?.has('proxwarden') !== true;
+  };
+  const withVolumes = bestBudget(
+    nodes.map((node) => ({ ...node, mayGetVolume: mayGetVolume(node.name) })),
+    input.guests,
+  );
+  return {
+    ...best,
+    survey,
+    guests: input.guests,
+    disabled,
+    withVolumes,
+    withDisks: bestBudget(
+      nodes.map((node) => ({ ...node, free: Infinity, isOneDisk: false })),
+      input.guests,
     ),
   };
 }
 
-/** The first job also covers copies, which have new vmids. It excludes the guests whose space was not planned. */
-function selectionOf(
-  guests: readonly ExposedGuest[],
-  existing: readonly { readonly vmid: number; readonly node: string }[] | null,
-  nodes: readonly string[],
-): JobChange['params'] {
-  const vmids = guests.map(({ vmid }) => vmid);
-  if (existing === null) return { vmid: vmids.join(',') };
-  const others = existing.filter(({ vmid, node }) => nodes.includes(node) && !vmids.includes(vmid));
-  const [only, second] = nodes;
-  return {
-    all: '1',
-    ...(others.length === 0 ? {} : { exclude: others.map(({ vmid }) => vmid).join(',') }),
-    ...(only === undefined || second !== undefined ? {} : { node: only }),
-  };
+/** Whether the owner has turned the guest's nightly backups off, which `init` leaves as it is. */
+export function optsOut({ file, name, backup }: ProtectedGuest, { cluster }: CopiesSurvey): boolean {
+  const isOff = (at: string, ...path: string[]): boolean =>
+    valueIn(readRegularText(at), [...path, 'backup', 'copy', 'nightly']) === false;
+  return (
+    backup.copy?.nightly === false &&
+    (isOff(file, 'guests', name) || isOff(file, 'defaults') || isOff(cluster.config.file, 'defaults'))
+  );
+}
+
+/** The names of the job's guests that would get no nightly backups if it were disabled beside the others. */
+export function guestsDependingOn(job: BackupJob, { survey, disabled }: CopiesPlan): string[] {
+  const { keepers } = planCopies(survey, [...disabled, job]);
+  const isReplaced = (vmid: number): boolean =>
+    survey.exposed.some(
+      ({ guest }) =>
+        keepers.has(guest.name) && !optsOut(guest, survey) && mayHaveVmid(guest, guest.cluster, vmid),
+    );
+  return survey.guests.flatMap(({ vmid, name }) =>
+    job.guests.includes(vmid) && !isReplaced(vmid) ? name || String(vmid) : [],
+  );
 }

@@ -1,32 +1,38 @@
 /** Offers to let the nodes of a cluster keep each other's backups, if some would fail with their node. */
 
-import { editInventory, whyNotEditable, type FileEdit } from '../../../../../cli/edit-inventory.ts';
-import { valueIn } from '../../../../../inventory/edit.ts';
-import { DEFAULT_COPY, type ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
+import { editInventory, whyNotEditable } from '../../../../../cli/edit-inventory.ts';
+import { shortageText } from '../../../../../decide/backups/budget.ts';
+import { jobsCovering } from '../../../../../decide/backups/job-coverage.ts';
+import { apiResponds } from '../../../../../model/cluster/node-online.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessExpected } from '../../../../../util/errors.ts';
-import { groupBy } from '../../../../../util/lists.ts';
 import { pollUntil } from '../../../../../util/poll.ts';
-import { readRegularText } from '../../../../../util/read-file.ts';
-import { counted, listed } from '../../../../../util/text.ts';
+import { listed } from '../../../../../util/text.ts';
 import { MINUTE_MS } from '../../../../../util/units.ts';
 import {
   buildDoctorContext,
   type ClusterContext,
   type DoctorContext,
 } from '../../../../doctor/decide/context.ts';
-import { largeGuestsText, sizingLines } from '../../../../keeper/tell/layout-text.ts';
+import {
+  largeGuestsText,
+  sizingLines,
+  volumeCommands,
+  volumeGiB,
+} from '../../../../keeper/tell/layout-text.ts';
 import { JOB_SCHEDULE } from '../../../install/backup-job.ts';
 import { clusterServerInstruction } from '../../../install/pair-storage-text.ts';
 import { PROXWARDEN_USER } from '../access/privileges.ts';
 import { withRootClient } from '../access/update-privileges.ts';
 import { askOrDefault } from '../ask.ts';
 import type { SetupDiagnosis } from '../guided/setup.ts';
-import { mayWriteNewKey } from '../new-keys.ts';
+import { mayBackUpNightly, mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext } from '../types.ts';
-import { guestsNeedingCopies, planCopies, type CopiesPlan } from './copies-plan.ts';
+import { copiesEdits } from './copies-edits.ts';
+import { disabling, planWithoutJobs } from './copies-jobs.ts';
+import { exposedGuests, lacksCopies, planCopies, surveyCopies, type CopiesPlan } from './copies-plan.ts';
 
-/** Returns whether anything was changed. The setup continues whatever happens. */
+/** Plans the space again each time. Returns whether anything was changed. The setup continues whatever happens. */
 export async function offerBackupCopies(
   { inventory, facts }: SetupDiagnosis,
   context: InitContext,
@@ -35,23 +41,31 @@ export async function offerBackupCopies(
   const doctor = buildDoctorContext(inventory, facts);
   let hasChanged = false;
   for (const cluster of doctor.clusters) {
-    const names = guestsNeedingCopies(doctor, cluster);
-    if (names.length === 0) continue;
-    log(`\nNo backup of ${listed(names)} would survive the failure of the guest's node.`);
+    const exposed = exposedGuests(doctor, cluster);
+    const names = exposed.flatMap((each) => (lacksCopies(cluster, each) ? each.guest.name : []));
+    const { view } = cluster;
+    const isWhole = view?.nodes.every(({ name }) => apiResponds(view, name)) === true;
+    if (names.length > 0)
+      log(`\nNo backup of ${listed(names)} would survive the failure of the guest's node.`);
+    else if (exposed.length === 0 || !isWhole) continue;
     if (flags.dryRun || (asker === null && !flags.yes)) {
-      log("To let the nodes keep each other's backups, run `proxwarden init` at a terminal.");
+      if (names.length > 0)
+        log("To let the nodes keep each other's backups, run `proxwarden init` at a terminal.");
       continue;
     }
     try {
-      if (!mayWriteNewKey('backup.copy', inventory, context)) continue;
+      const isFirst = exposed.every(({ guest }) => guest.backup.copy === undefined);
+      if (isFirst && !mayWriteNewKey('backup.copy', inventory, context)) continue;
       hasChanged =
         (await withRootClient(cluster.config, context, (root) => offer(root, doctor, cluster, context))) ||
         hasChanged;
     } catch (error) {
       rethrowUnlessExpected(error, invocation.signal);
-      log(
-        `The nodes do not keep each other's backups yet: ${messageOf(error)} → ${error.hint ?? 'run `proxwarden init` again'}`,
-      );
+      const state =
+        names.length > 0
+          ? "The nodes do not keep each other's backups yet"
+          : 'The space for archives was not planned';
+      log(`${state}: ${messageOf(error)} → ${error.hint ?? 'run `proxwarden init` again'}`);
     }
   }
   return hasChanged;
@@ -64,41 +78,94 @@ async function offer(
   context: InitContext,
 ): Promise<boolean> {
   const { invocation, log } = context;
-  const plan = await planCopies(root, doctor, cluster, invocation);
-  const { from, places, sizing, job, protect } = plan;
-  const large = largeGuestsText(sizing);
-  if (large !== null) {
-    const { text, commands } = clusterServerInstruction();
-    log(`${large} ${text}`);
-    for (const command of commands) invocation.io.err(`  ${command}`);
-  }
-  const edits = editsOf(plan, cluster.config.file);
-  const hasWork = edits.length > 0 || job !== null || places.some(({ params }) => params !== null);
-  if (sizing.fitting.length === 0 || !hasWork) return false;
+  const survey = await surveyCopies(root, doctor, cluster, invocation);
+  const { exposed, sites, jobs, from } = survey;
+  const usesNewKeys =
+    exposed.some(({ guest }) => guest.backup.copy?.nightly === true) ||
+    mayBackUpNightly(
+      sites.map(({ node }) => node),
+      doctor.inventory,
+      context,
+    );
+  // Without nightly backups, only the archives of a job could be copied.
+  const hasJob = exposed.some(({ at }) => jobsCovering(at, jobs).some(({ storage }) => storage === from));
+  if (!usesNewKeys && !hasJob) return false;
+  const plan = usesNewKeys ? await planWithoutJobs(survey, context) : planCopies(survey, []);
+  const edits = copiesEdits(plan, usesNewKeys);
+  const hasWork = edits.length + plan.disabled.length > 0 || sites.some(({ params }) => params !== null);
   const refusal = whyNotEditable(edits);
   if (refusal !== null) throw new BlockedError(refusal);
-  log(`The nodes can copy each other's newest archives from ${from}:`);
-  for (const line of sizingLines(sizing, places)) log(line);
-  if (job !== null)
+  tellWhatDoesNotFit(plan, hasWork, context);
+  if (hasWork) {
+    for (const line of planLines(plan, usesNewKeys)) log(line);
+    if (!(await askOrDefault(context, "Let the nodes keep each other's backups?", true))) return false;
+    await createStorages(root, plan, cluster.facts.tokenId ?? PROXWARDEN_USER, context);
+    // A run must be able to read each storage that the inventory lists, and a job ends only once it is replaced.
+    editInventory(edits);
+    for (const job of plan.disabled)
+      await root.accounts.setBackupJob(disabling(job), { signal: invocation.signal });
+    log(`The nodes now keep each other's backups in ${listed(sites.map(({ storage }) => storage))}.`);
     log(
-      `  the new job ${job.id} backs up to ${from} at ${JOB_SCHEDULE}, with ${job.params['prune-backups'] ?? ''}`,
+      'A guest is protected only once its first archive has arrived there, which `proxwarden audit` shows.',
     );
-  if (protect.length > 0)
-    log(`  ${counted(protect.length, 'existing archive')} will be protected from that job`);
-  log('This is no off-site backup. A fire or a theft can destroy all nodes.');
-  if (!(await askOrDefault(context, "Let the nodes keep each other's backups?", true))) return false;
-  await apply(root, plan, cluster.facts.tokenId ?? PROXWARDEN_USER, context);
-  // The inventory is changed last, since a run must be able to read each storage that it lists.
-  editInventory(edits);
-  log(`The nodes now keep each other's backups in ${listed(places.map(({ storage }) => storage))}.`);
-  log('A guest is protected only once its first archive has arrived there, which `proxwarden audit` shows.');
-  return true;
+  }
+  tellHowToAddSpace(plan, context);
+  return hasWork;
+}
+
+function planLines(plan: CopiesPlan, usesNewKeys: boolean): string[] {
+  const { survey, keepsOne, disabled } = plan;
+  return [
+    usesNewKeys
+      ? `Each node can back up its guests at ${JOB_SCHEDULE}, unless a job does, and another node copies the newest archives:`
+      : `The nodes can copy each other's newest archives from ${survey.from}:`,
+    ...sizingLines(plan, survey.sites),
+    ...(keepsOne ? ['  only one archive of each guest is kept, so that more guests fit'] : []),
+    ...disabled.map(({ id }) => `  the job ${id} is disabled, because it can fill ${survey.from}`),
+    'This is no off-site backup. A fire or a theft can destroy all nodes.',
+  ];
+}
+
+function tellWhatDoesNotFit(plan: CopiesPlan, hasWork: boolean, { invocation, log }: InitContext): void {
+  for (const [name, shortages] of plan.shortages)
+    log(`There is no space for ${name}: ${shortageText(shortages)}.`);
+  const large = hasWork ? largeGuestsText(plan, plan.guests) : null;
+  // A volume is the smaller change.
+  if (large === null && plan.withVolumes.shortages.size === 0) return;
+  const { text, commands } = clusterServerInstruction();
+  log([large, text].filter(Boolean).join(' '));
+  for (const command of commands) invocation.io.err(`  ${command}`);
+}
+
+/** The storages exist by now. A mount elsewhere would not be used. */
+function tellHowToAddSpace(plan: CopiesPlan, { invocation, log }: InitContext): void {
+  const { survey, shortages, withVolumes, withDisks } = plan;
+  const helped = [...shortages.keys()].filter((name) => withVolumes.keepers.has(name));
+  for (const site of survey.sites) {
+    const { node, storage, params } = site;
+    const path =
+      params?.['path'] ?? survey.definitions.find((each) => each.storage === storage)?.location.path ?? '';
+    const [pool] = survey.measured.get(node)?.pools ?? [];
+    const { need = 0, available = 0 } = withVolumes.loads.get(node) ?? {};
+    const wanted = withDisks.loads.get(node)?.need ?? 0;
+    if (helped.length > 0 && pool !== undefined && need > Math.max(available, 0)) {
+      log(
+        `To make space for ${listed(helped, Infinity)}, give ${storage} a volume in the thin pool. While no backup runs, run this on ${node}, and then \`proxwarden init\`:`,
+      );
+      for (const line of volumeCommands({ ...site, path }, pool, volumeGiB(need)))
+        invocation.io.err(`  ${line}`);
+    } else if (helped.length === 0 && withDisks.keepers.size > plan.keepers.size && wanted > available) {
+      log(
+        `Or mount a disk of ${volumeGiB(wanted)} GiB at ${path} on ${node}, move the archives to it, and run \`pvesm set ${storage} --is_mountpoint yes\` and \`proxwarden init\`.`,
+      );
+    }
+  }
 }
 
 /** Each step can be repeated after an interruption. Throws FailedError and PveError. */
-async function apply(
+async function createStorages(
   root: PveApi,
-  { from, places, job, protect }: CopiesPlan,
+  { survey: { from, sites: places } }: CopiesPlan,
   tokenId: string,
   { invocation: { runtime, signal } }: InitContext,
 ): Promise<void> {
@@ -126,28 +193,4 @@ async function apply(
     throw new FailedError(`${inactive[0].storage} has not become active`, {
       hint: `check \`pvesm status\` on ${inactive[0].node}, and run \`proxwarden init\` again`,
     });
-  for (const { node, volid } of protect) await root.protectBackup(node, volid, true, { signal });
-  if (job !== null) await root.accounts.setBackupJob(job, { signal });
-}
-
-/** Edits `backup.storage` where each guest gets it from: its own entry, or the defaults in its file or the cluster's. */
-function editsOf({ lists, from, sizing: { keep } }: CopiesPlan, mainFile: string): FileEdit[] {
-  const sectionOf = ({ file, name }: ProtectedGuest): Pick<FileEdit, 'file' | 'path'> => {
-    const own = { file, path: ['guests', name, 'backup'] };
-    const sections = [own, ...[file, mainFile].map((each) => ({ file: each, path: ['defaults', 'backup'] }))];
-    return (
-      sections.find((each) => valueIn(readRegularText(each.file), [...each.path, 'storage']) !== undefined) ??
-      own
-    );
-  };
-  return [...groupBy(lists, ([guest]) => JSON.stringify(sectionOf(guest))).values()].flatMap(([first]) => {
-    if (first === undefined) return [];
-    const [guest, storages] = first;
-    const { file, path } = sectionOf(guest);
-    const copy = { from, ...(keep === DEFAULT_COPY.keep ? {} : { keep }) };
-    return [
-      { file, path: [...path, 'storage'], set: storages, comment: 'each node has its own storage' },
-      ...(guest.backup.copy === undefined ? [{ file, path: [...path, 'copy'], set: copy }] : []),
-    ];
-  });
 }

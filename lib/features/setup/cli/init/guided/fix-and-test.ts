@@ -20,10 +20,17 @@ export async function fixAndTest(
   const { log } = context;
   log('\nChecking privileges, backups, nodes and storages …');
   let diagnosed = await diagnoseSetup(context, added);
-  if (added === undefined && (await offerBackupCopies(diagnosed, context)))
-    diagnosed = await diagnoseSetup(context, added);
+  const planSpace = async (): Promise<void> => {
+    // New guests share the space with the others.
+    const whole = added === undefined ? diagnosed : await diagnoseSetup(context, undefined);
+    if (await offerBackupCopies(whole, context)) diagnosed = await diagnoseSetup(context, added);
+  };
+  const hasCopies = Object.values(diagnosed.inventory.guests).some(({ backup }) => backup.copy !== undefined);
+  if (added === undefined || hasCopies) await planSpace();
   const isAgreed = await offerFixes(diagnosed, setup);
   if (isAgreed) diagnosed = await diagnoseSetup(context, added);
+  // The first archives may be larger than their estimate.
+  if (isAgreed && diagnosed.diagnosis.findings.some(({ id }) => id === 'archives-tight')) await planSpace();
   const names = testableGuests(diagnosed).slice(0, added?.size ?? 1);
   if (names.length === 0) {
     log('\nA test restore is not possible yet, because there is no usable backup or no other node.');
@@ -67,7 +74,7 @@ async function offerFixes(
     log(`\n${findingBlock(group, invocation.io.columns)}`);
     for (const command of commands) fixes.add(command);
   }
-  if (fixes.size > 0) log('A test restore follows.');
+  if (fixes.size > 0) log('ProxWarden runs these commands for you. A test restore follows.');
   const isAgreed =
     fixes.size > 0 && (result.isPlanned === true || (await askOrDefault(context, 'Fix this now?', true)));
   if (isAgreed) for (const command of fixes) await run(command.split(' ').slice(1));

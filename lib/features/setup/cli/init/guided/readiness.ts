@@ -1,9 +1,21 @@
 /** The closing lines of the setup: which guests are ready, and why the others are not. Pure. */
 
+import { copyProblemOf } from '../../../../../decide/backups/keepers.ts';
+import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { groupBy } from '../../../../../util/lists.ts';
 import { counted, listed } from '../../../../../util/text.ts';
+import type { FindingId } from '../../../../doctor/decide/facts.ts';
 import { auditOf, type AuditedGuest, lossTexts } from '../../../../doctor/tell/audit/model.ts';
 import { testableGuests, type SetupDiagnosis } from './setup.ts';
+
+/** With one of these, a guest that would recover today would not for long. */
+const NOT_LASTING: readonly FindingId[] = [
+  'archives-no-space',
+  'archives-tight',
+  'backup-job-missing',
+  'backup-job-disabled',
+  'backup-job-elsewhere',
+];
 
 /** `init` tests one guest at most, and "ready" must not be read as "tested". */
 export function untestedLines(diagnosed: SetupDiagnosis): string[] {
@@ -24,7 +36,17 @@ export function readinessLines(
     audit.flatMap(({ containers }) => containers.map((guest) => [guest.container, guest] as const)),
   );
   const all = Object.values(inventory.guests);
-  const others = all.filter(({ name }) => (audited.get(name)?.outcome ?? 'stays-down') === 'stays-down');
+  const whyNotLasting = (guest: ProtectedGuest): string | undefined => {
+    const found = diagnosis.findings.find(({ id, name }) => name === guest.name && NOT_LASTING.includes(id));
+    const problem = copyProblemOf(facts.state, guest);
+    return found?.text ?? (problem?.isAlerted === true ? problem.text : undefined);
+  };
+  const staysDown = ({ name }: ProtectedGuest): boolean =>
+    (audited.get(name)?.outcome ?? 'stays-down') === 'stays-down';
+  const others = all.filter((guest) => staysDown(guest) || whyNotLasting(guest) !== undefined);
+  // A guest without space has no backup either.
+  const whyNotReady = (guest: ProtectedGuest): string | null | undefined =>
+    staysDown(guest) && guest.backup.copy?.keep !== 0 ? audited.get(guest.name)?.why : whyNotLasting(guest);
   const recovering = all.filter((guest) => !others.includes(guest));
   const doubts = diagnosis.notVerified.filter(({ container }) =>
     recovering.some(({ name }) => name === container),
@@ -45,7 +67,7 @@ export function readinessLines(
         ? standalone
           ? 'no target node; to add another stand-alone node, run `proxwarden init` again'
           : 'no target node'
-        : (audited.get(guest.name)?.why ?? 'not found in the cluster'),
+        : (whyNotReady(guest) ?? audited.get(guest.name)?.why ?? 'not found in the cluster'),
   );
   if (all.length === 0)
     return ['The inventory has no guests yet. Run `proxwarden init` again after you create one.'];

@@ -1,0 +1,121 @@
+/** How much space an archive must leave on a node's own disk, and what to do if it would leave less. Pure. */
+
+import { listedAt } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { BackupView, StorageStatus } from '../../model/cluster/storage.ts';
+import { isPbsSnapshot } from '../../model/cluster/volid.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { sum } from '../../util/lists.ts';
+import { shellWord } from '../../util/text.ts';
+import { formatSize } from '../../util/units.ts';
+import { MIN_SIZE_RATIO } from './damaged.ts';
+import { reserveOf, storageOfNode, type NodeStorage } from './keepers.ts';
+
+/** The storage that the installer creates on the system disk. */
+export const SYSTEM_STORAGE = 'local';
+/** What a backup may still write between the last read and its stop: four seconds at 500 MB/s. */
+export const STOP_MARGIN = 2 * 1024 ** 3;
+/** Until a guest has an archive, this share of its data stands in for it. */
+export const ARCHIVE_SHARE = 0.5;
+/** A failback may take this share of the free space, however little that is. */
+const FAILBACK_SHARE = 0.1;
+/** More would not fit into a notification. */
+const MAX_NAMED_ARCHIVES = 4;
+
+/** A copy's size is known, so it needs no margin. A failback relieves its source node, so it may use the reserve. */
+export type Writer = 'copy' | 'backup' | 'failback';
+
+type Usage = Pick<StorageStatus, 'total' | 'used'>;
+
+export interface SpaceRefusal {
+  readonly text: string;
+  readonly next: string;
+}
+
+/** Whether backups to that storage must leave its reserve: it is the node's own storage, or its system disk. */
+export function hasReserve(
+  guest: ProtectedGuest,
+  view: Pick<ClusterView, 'cluster' | 'storages'>,
+  { node, storage }: NodeStorage,
+): boolean {
+  return storage === SYSTEM_STORAGE || storageOfNode(guest, view, node) === storage;
+}
+
+/** The free space below which nothing more is written. */
+export function floorOf({ total, used }: Usage, writer: Writer): number {
+  const reserve = reserveOf(total);
+  if (writer === 'copy') return reserve;
+  if (writer === 'backup') return reserve + STOP_MARGIN;
+  // On ext4, the lower half of the reserve is root's. Without it, the node's API stops.
+  return Math.min(reserve / 2 + STOP_MARGIN, Math.ceil((total - used) * (1 - FAILBACK_SHARE)));
+}
+
+/** The size of the copy's newest archive; undefined: it has none. A backup server lists other sizes. */
+export function lastArchiveBytes(backups: readonly BackupView[], vmid: number): number | undefined {
+  return backups
+    .filter((each) => each.vmid === vmid && each.unfinished === null && !isPbsSnapshot(each.volid))
+    .toSorted((a, b) => b.at - a.at)[0]?.size;
+}
+
+/** Why the copy's next archive would not fit there; null: it would, or the free space is unknown. */
+export function nextArchiveRefusal(
+  { view, backups }: { readonly view: ClusterView; readonly backups: readonly BackupView[] },
+  copy: Pick<Copy, 'node' | 'vmid'>,
+  place: NodeStorage,
+  writer: Writer,
+): SpaceRefusal | null {
+  const { total = null, used = null } =
+    view.storages.find(({ node, storage }) => node === place.node && storage === place.storage) ?? {};
+  if (total === null || used === null) return null;
+  const known = backups.filter(({ cluster }) => cluster === view.cluster);
+  const bytes = lastArchiveBytes(known, copy.vmid) ?? (listedAt(view, copy)?.diskUsed ?? 0) * ARCHIVE_SHARE;
+  const [free, floor] = [total - used, floorOf({ total, used }, writer)];
+  const here = known.filter(({ storage }) => storage === place.storage);
+  return free - bytes >= floor ? null : spaceRefusal(place, { free, floor, bytes }, spareArchives(here));
+}
+
+/** `spare`: the archives on that disk that can go. */
+export function spaceRefusal(
+  { node, storage }: NodeStorage,
+  { free, floor, bytes }: { readonly free: number; readonly floor: number; readonly bytes: number },
+  spare: readonly BackupView[],
+): SpaceRefusal {
+  const missing = floor + bytes - free;
+  const archive = bytes > 0 ? `an archive of about ${formatSize(bytes)}` : 'an archive';
+  return {
+    text: `${archive} does not fit on ${storage}, because ${node} has ${formatSize(free)} free there and keeps ${formatSize(floor)} as a reserve`,
+    next: `${freeingAdvice(node, missing, spare)}; \`proxwarden init\` shows how to add space`,
+  };
+}
+
+/** Names the amount, and the largest of the spare archives until they make up for it. */
+export function freeingAdvice(node: string, missing: number, spare: readonly BackupView[]): string {
+  const chosen: BackupView[] = [];
+  const freed = (): number => sum(chosen.map(({ size }) => size));
+  for (const archive of spare.toSorted((a, b) => b.size - a.size || a.at - b.at))
+    if (freed() < missing && chosen.length < MAX_NAMED_ARCHIVES) chosen.push(archive);
+  const amount = `free ${formatSize(missing)} on ${node}`;
+  return chosen.length === 0
+    ? amount
+    : `${amount}; to delete ${formatSize(freed())} of older archives, run \`${chosen.map(deleteCommand).join('; ')}\` there`;
+}
+
+export function deleteCommand({ volid }: Pick<BackupView, 'volid'>): string {
+  return `pvesm free ${shellWord(volid)}`;
+}
+
+/** The unprotected ones among `archives` for which `others` has a newer one of that vmid, with a plausible size. */
+export function spareArchives(
+  archives: readonly BackupView[],
+  others: readonly BackupView[] = archives,
+): BackupView[] {
+  const intact = others.filter(({ unfinished, damaged }) => unfinished === null && damaged === null);
+  return archives.filter(
+    (old) =>
+      !old.protected &&
+      intact.some(
+        ({ vmid, at, size }) => vmid === old.vmid && at > old.at && size >= old.size * MIN_SIZE_RATIO,
+      ),
+  );
+}

@@ -1,0 +1,139 @@
+/** Checks that the archives of `backup.copy` have the space to keep arriving, also during an outage. Pure. */
+
+import { deleteCommand, spareArchives } from '../../../../decide/backups/archive-space.ts';
+import { bestBudget, budget, shortageText } from '../../../../decide/backups/budget.ts';
+import { isCreatedByInit } from '../../../../decide/backups/job-coverage.ts';
+import { nodeStoragesOf } from '../../../../decide/backups/keepers.ts';
+import { sum } from '../../../../util/lists.ts';
+import { formatSize } from '../../../../util/units.ts';
+import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
+import type { DoctorFinding, Subject } from '../facts.ts';
+import { budgetInput, isExposedOn, placedGuests, type PlacedGuest, type SpaceFacts } from './space-budget.ts';
+
+const INIT = ['proxwarden init'];
+
+export function checkArchiveSpace(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
+    const copied = placedGuests(cluster).filter(({ guest }) => guest.backup.copy !== undefined);
+    const from = copied[0]?.guest.backup.copy?.from;
+    if (from === undefined) return [];
+    const exposed = copied.filter((each) => isExposedOn(context, each, each.at.node));
+    const space = spaceFactsOf(cluster, copied, from);
+    const input = space === null ? { nodes: [], guests: [] } : budgetInput(context, cluster, exposed, space);
+    const unkept = exposed.flatMap(({ guest }) => (guest.backup.copy?.keep === 0 ? guest.name : []));
+    return [
+      ...checkUnkept(cluster, unkept, input),
+      ...checkKept(cluster, unkept, input),
+      ...checkOldJob(cluster, from, space),
+    ];
+  });
+}
+
+type Input = ReturnType<typeof budgetInput>;
+
+/** Null: the sizes were not read. */
+function spaceFactsOf(
+  { view, facts }: ClusterContext,
+  guests: readonly PlacedGuest[],
+  from: string,
+): SpaceFacts | null {
+  const { jobs, archives: measured } = facts;
+  if (view === null || jobs === null || measured == null) return null;
+  const own = guests.flatMap(({ guest }) => nodeStoragesOf(guest, view));
+  const sites = view.nodes.flatMap(({ name: node }) => {
+    const storage = own.find((each) => each.node === node)?.storage;
+    const disk = view.storages.find((each) => each.storage === storage && each.active);
+    return disk === undefined ? [] : { node, storage: disk.storage, disk };
+  });
+  return sites.length < view.nodes.length
+    ? null
+    : { sites, from, storages: view.storages, guests: view.guests, jobs, measured };
+}
+
+function about({ name: cluster }: ClusterContext, name: string): Subject {
+  return { cluster, kind: 'container', name };
+}
+
+/** The guests with `keep: 0`. */
+function checkUnkept(
+  cluster: ClusterContext,
+  names: readonly string[],
+  { nodes, guests }: Input,
+): DoctorFinding[] {
+  const { keepers, shortages } = bestBudget(nodes, guests);
+  return names.map((name) => {
+    const lack = shortages.get(name);
+    const text = 'no other node keeps its archives';
+    return keepers.has(name)
+      ? finding('archives-no-space', about(cluster, name), `${text}, but one has the space now`, 'run:', INIT)
+      : finding(
+          'archives-no-space',
+          about(cluster, name),
+          `${text}, because ${lack === undefined ? 'none had the space' : shortageText(lack)}`,
+          'to see how to add space, run:',
+          INIT,
+        );
+  });
+}
+
+/** The others, each with the keeper that it has. */
+function checkKept(
+  cluster: ClusterContext,
+  unkept: readonly string[],
+  { nodes, guests }: Input,
+): DoctorFinding[] {
+  const kept = guests.flatMap((guest) =>
+    unkept.includes(guest.name) ? [] : { ...guest, targets: guest.targets.slice(0, 1) },
+  );
+  // The predictions report a restore that would not fit.
+  const withAnyPool = nodes.map((node) => ({ ...node, pool: Infinity }));
+  return [...budget(withAnyPool, kept).shortages].map(([name, lack]) =>
+    finding(
+      'archives-tight',
+      about(cluster, name),
+      `its backups may stop, at the latest during an outage, because ${shortageText(lack)}`,
+      'to plan the space again, run:',
+      INIT,
+    ),
+  );
+}
+
+/** The job that `init` created in version 0.3.0. Once it is disabled, nothing prunes its archives. */
+function checkOldJob(
+  { name, facts }: ClusterContext,
+  from: string,
+  space: SpaceFacts | null,
+): DoctorFinding[] {
+  const subject: Subject = { cluster: name, kind: 'cluster', name };
+  const onNodes = (facts.jobs ?? []).filter(({ storage }) => storage === from);
+  const running = onNodes.find((job) => job.enabled && isCreatedByInit(job));
+  if (running !== undefined)
+    return [
+      finding(
+        'backup-job-unguarded',
+        subject,
+        `the backup job ${running.id} can fill ${from}, because nothing watches the free space while it runs`,
+        'to replace it with nightly backups that do, run:',
+        INIT,
+      ),
+    ];
+  const old = onNodes.find(isCreatedByInit);
+  if (old === undefined || space === null || onNodes.some(({ enabled }) => enabled)) return [];
+  const all = [...space.measured.values()].flatMap(({ archives }) => archives);
+  return [...space.measured].flatMap(([node, { archives }]) => {
+    const left = spareArchives(
+      archives.filter(({ storage }) => storage === from),
+      all,
+    );
+    const size = formatSize(sum(left.map((archive) => archive.size)));
+    return left.length === 0
+      ? []
+      : finding(
+          'archives-of-old-job',
+          subject,
+          `the disabled job ${old.id} has left ${size} of older archives on ${node}, which nothing prunes`,
+          `to delete them, run on ${node}:`,
+          left.map(deleteCommand),
+        );
+  });
+}

@@ -1,0 +1,228 @@
+/** Turns what is known about a cluster into the input of the budget, for `doctor` and `init`. Pure. */
+
+import { ARCHIVE_SHARE, floorOf, lastArchiveBytes } from '../../../../decide/backups/archive-space.ts';
+import type { BudgetGuest, BudgetNode } from '../../../../decide/backups/budget.ts';
+import { jobsCovering } from '../../../../decide/backups/job-coverage.ts';
+import { freeBytes, sharesSpace, type NodeStorage } from '../../../../decide/backups/keepers.ts';
+import { isCopiedOrOwn } from '../../../../decide/backups/notes.ts';
+import { backupMode } from '../../../../decide/backups/vzdump-mode.ts';
+import { guestForTarget, mayHaveVmid } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { freeSpaceReserve, isOnZfs } from '../../../../decide/target/disk-space.ts';
+import type { Mount } from '../../../../model/cluster/guest-config.ts';
+import type { GuestView } from '../../../../model/cluster/observation.ts';
+import type { BackupJob, BackupView, StorageView } from '../../../../model/cluster/storage.ts';
+import { storageOf } from '../../../../model/cluster/volid.ts';
+import type { Copy } from '../../../../model/decision.ts';
+import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
+import { DEFAULT_COPY } from '../../../../model/inventory/inventory.ts';
+import { sum } from '../../../../util/lists.ts';
+import type { ClusterContext, DoctorContext, GuestContext } from '../context.ts';
+import type { ArchiveFacts } from '../facts.ts';
+import { storageFailsWithNode } from './placement.ts';
+import { jobRetention, maxRetainedCount } from './retention.ts';
+
+/** The share of a pool that stays free for the growth of its guests, also after a failover. */
+const POOL_RESERVE = 0.05;
+/** A job adds this many archives of a guest during an outage, or if it never prunes. */
+const OUTAGE_NIGHTS = 3;
+
+/** A node's own storage. `disk`: a storage on the same file system. */
+export interface Site extends NodeStorage {
+  readonly disk: StorageView;
+}
+
+export interface SpaceFacts {
+  readonly sites: readonly Site[];
+  /** The storage of the jobs. */
+  readonly from: string;
+  readonly storages: readonly StorageView[];
+  readonly guests: readonly GuestView[];
+  readonly jobs: readonly BackupJob[];
+  readonly measured: ArchiveFacts;
+}
+
+export type PlacedGuest = GuestContext & { readonly at: Copy };
+
+/** The protected guests that are in their own cluster. */
+export function placedGuests({ containers, name }: ClusterContext): PlacedGuest[] {
+  return containers.filter((each): each is PlacedGuest => each.isProtected && each.at?.cluster === name);
+}
+
+/** Whether all storages of the guest fail with that node, apart from those that receive copies. */
+export function isExposedOn(
+  { inventory, facts }: DoctorContext,
+  { guest }: GuestContext,
+  node: string,
+): boolean {
+  const { cluster } = guest;
+  const isLost = storageFailsWithNode(inventory, facts, { cluster, node });
+  const isShared = (id: string): boolean =>
+    facts.observation.clusters[cluster]?.storages.every(({ storage, shared }) => storage !== id || shared) ===
+    true;
+  return backupStoragesIn(guest, cluster).every((id) => isLost(id) || !isShared(id));
+}
+
+/** The input for these guests. One that has no target among the sites is left out. */
+export function budgetInput(
+  context: DoctorContext,
+  cluster: ClusterContext,
+  exposed: readonly PlacedGuest[],
+  space: SpaceFacts,
+): { readonly nodes: BudgetNode[]; readonly guests: BudgetGuest[] } {
+  const pools = new Map(space.sites.map(({ node }) => [node, poolOf(exposed, node, space)]));
+  const isThick = [...pools.values()].some((pool) => pool?.type === 'lvm');
+  // A guest without space gets the retention of the others once it has some.
+  const usualKeep =
+    Math.max(0, ...exposed.map(({ guest }) => guest.backup.copy?.keep ?? 0)) || DEFAULT_COPY.keep;
+  const guests = exposed.map((each): BudgetGuest => {
+    const { guest, at } = each;
+    const { unsaved, identity } = context.facts.state.containers[guest.name] ?? {};
+    const listed = space.guests.find(({ vmid }) => vmid === at.vmid);
+    const volumes = (each.detail?.config.mounts ?? []).filter(({ backup }) => backup);
+    const data = sum(
+      volumes.map((mount) => dataOf(mount, at, listed?.diskUsed || identity?.diskUsed, space)),
+    );
+    const stored = space.sites.map((site) => [site.node, storedBytes(each, site, space)] as const);
+    const last = lastArchiveBytes(archivesOf(space), at.vmid);
+    const retained = jobsCovering(at, jobsOnNode(at.node, space)).map((job) => retainedBy(job, cluster));
+    return {
+      name: guest.name,
+      node: at.node,
+      targets: targetsOf(each, space),
+      keep: guest.backup.copy?.keep || usualKeep,
+      // The last archive says nothing about a guest that has outgrown its space since.
+      archive: Math.max(last ?? data * ARCHIVE_SHARE, unsaved?.bytes ?? 0),
+      temporary: isSuspended(each, volumes, space) ? data : 0,
+      restore: isThick ? sum(volumes.map(({ bytes }) => bytes ?? 0)) : data,
+      memory: listed?.memUsed || (listed?.memMax ?? 0),
+      ofJob: sum(retained.map((count) => Math.min(count ?? Infinity, OUTAGE_NIGHTS))),
+      stored: Object.fromEntries(stored),
+      isServed:
+        guest.backup.copy?.keep !== 0 && stored.some(([node, bytes]) => node !== at.node && bytes > 0),
+    };
+  });
+  const nodes = space.sites.map((site): BudgetNode => {
+    const { node, disk } = site;
+    const { memTotal, memUsed } = cluster.view?.nodes.find(({ name }) => name === node) ?? {};
+    const pool = pools.get(node);
+    const floor = floorOf({ total: disk.total ?? 0, used: disk.used ?? 0 }, 'backup');
+    const isOfJobs = ({ node: at, storage }: StorageView): boolean => at === node && storage === space.from;
+    const hasJobs = sharesSpace(disk, space.storages.find(isOfJobs));
+    const sizeOf = (vmid: number): number | undefined =>
+      guests.find(({ name }) => exposed.some(({ guest, at }) => guest.name === name && at.vmid === vmid))
+        ?.archive;
+    return {
+      name: node,
+      free: freeBytes(disk) - floor - (hasJobs ? pendingJobBytes(node, cluster, space, sizeOf) : 0),
+      pool:
+        pool === undefined
+          ? 0
+          : freeBytes(pool) - Math.max(freeSpaceReserve(pool), (pool.total ?? 0) * POOL_RESERVE),
+      isOneDisk: sharesSpace(disk, pool),
+      hasJobs,
+      memoryFree: (memTotal ?? 0) - (memUsed ?? 0),
+    };
+  });
+  return { nodes, guests: guests.filter(({ targets }) => targets.length > 0) };
+}
+
+function archivesOf({ measured }: SpaceFacts): BackupView[] {
+  return [...measured.values()].flatMap(({ archives }) => archives);
+}
+
+/** The storage to which most of these guests would be restored on that node. */
+function poolOf(
+  guests: readonly PlacedGuest[],
+  node: string,
+  { storages }: SpaceFacts,
+): StorageView | undefined {
+  const ids = guests.map(
+    ({ guest }) => guestForTarget(guest, { cluster: guest.cluster, node }).failover.restoreStorage,
+  );
+  const uses = ({ storage }: StorageView): number => ids.filter((id) => id === storage).length;
+  return storages
+    .filter((each) => each.node === node && uses(each) > 0)
+    .toSorted((a, b) => uses(b) - uses(a))[0];
+}
+
+/** As for `keeperOf`, any other node will do if the guest is on the only one that `nodes` lists. */
+function targetsOf({ guest, at }: PlacedGuest, { sites }: SpaceFacts): string[] {
+  const others = sites.flatMap(({ node }) => (node === at.node ? [] : node));
+  const listed = guest.nodes.flatMap(({ cluster, node }) =>
+    cluster === guest.cluster && others.includes(node) ? node : [],
+  );
+  return listed.length > 0 ? listed : others;
+}
+
+/** A container reports the use of its root disk, which ZFS has compressed. Without a measure, the disk counts as full. */
+function dataOf(
+  mount: Mount,
+  { node, type }: Copy,
+  rootUsed: number | null | undefined,
+  { measured, storages }: SpaceFacts,
+): number {
+  const reported = mount.key === 'rootfs' && type !== 'qemu' && rootUsed ? rootUsed : undefined;
+  const allocated = measured.get(node)?.volumes.get(mount.source.replace(/^.*[:/]/, ''));
+  const { used } =
+    storages.find((each) => each.node === node && each.storage === storageOf(mount.source)) ?? {};
+  const known = isOnZfs(mount) ? (allocated ?? reported) : (reported ?? allocated);
+  return known ?? Math.min(mount.bytes || (used ?? 0), used ?? Infinity);
+}
+
+function isSuspended(
+  { guest, at }: PlacedGuest,
+  volumes: readonly Mount[],
+  { storages }: SpaceFacts,
+): boolean {
+  const { mode, message } = backupMode({
+    requested: guest.backup.mode,
+    running: true,
+    volumes: volumes.map(({ key, source }) => ({ key, storage: storageOf(source) })),
+    types: new Map(storages.map(({ storage, type }) => [storage, type ?? ''])),
+    target: '',
+  });
+  // Proxmox VE also falls back to suspend mode if a snapshot is impossible, which the message then explains.
+  return at.type !== 'qemu' && (mode === 'suspend' || message !== null);
+}
+
+/** The guest's archives that ProxWarden replaces on that node. */
+function storedBytes({ guest }: PlacedGuest, { node, storage }: Site, { measured }: SpaceFacts): number {
+  const ours = (measured.get(node)?.archives ?? []).filter(
+    (each) =>
+      each.storage === storage && mayHaveVmid(guest, guest.cluster, each.vmid) && isCopiedOrOwn(each.notes),
+  );
+  return sum(ours.map(({ size }) => size));
+}
+
+/** The jobs that write to the node's own disks. */
+function jobsOnNode(node: string, { jobs, from, sites }: SpaceFacts): BackupJob[] {
+  const own = sites.find((site) => site.node === node)?.storage;
+  return jobs.filter(({ storage }) => storage === from || storage === own);
+}
+
+/** Null: the job never prunes. */
+function retainedBy(job: BackupJob, { facts }: ClusterContext): number | null {
+  const keep = jobRetention(job, facts.storages ?? []);
+  return keep === null ? null : maxRetainedCount(keep);
+}
+
+/** What the jobs will add on that node until they reach their retention. A job writes before it prunes. */
+function pendingJobBytes(
+  node: string,
+  cluster: ClusterContext,
+  space: SpaceFacts,
+  sizeOf: (vmid: number) => number | undefined,
+): number {
+  const archives = space.measured.get(node)?.archives ?? [];
+  const each = space.guests
+    .filter((guest) => guest.node === node)
+    .flatMap(({ vmid, diskUsed }) =>
+      jobsCovering({ vmid, node }, jobsOnNode(node, space)).map((job) => {
+        const size = sizeOf(vmid) ?? lastArchiveBytes(archives, vmid) ?? (diskUsed ?? 0) * ARCHIVE_SHARE;
+        const { length } = archives.filter((old) => old.vmid === vmid && old.storage === job.storage);
+        const retained = retainedBy(job, cluster);
+        return { size, more: retained === null ? OUTAGE_NIGHTS : Math.max(retained - length, 0) };
+      }),
+    );
+  return sum(each.map(({ size, more }) => size * more)) + Math.max(0, ...each.map(({ size }) => size));
+}

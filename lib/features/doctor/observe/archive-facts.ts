@@ -1,0 +1,74 @@
+/** Reads the sizes for the budget of `backup.copy`: the archives on the nodes, and the data in thin volumes. Read-only. */
+
+import { nodeStoragesOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { Inventory, ShellConfig } from '../../../model/inventory/inventory.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import type { State } from '../../../model/state/state.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import { parseVolumeUse } from '../../../shell/volume-use.ts';
+import { orUnknown, PveError } from '../../../util/errors.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { plainText } from '../../../util/text.ts';
+import type { ArchiveFacts, NodeFacts } from '../decide/facts.ts';
+
+interface ArchiveFactsInput {
+  readonly api: PveReads;
+  readonly shell: ShellConfig;
+  readonly nodes: readonly Pick<NodeFacts, 'name' | 'ip'>[];
+  /** The storages to list. */
+  readonly places: readonly NodeStorage[];
+  readonly runtime: Pick<Runtime, 'shell'>;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Throws PveError, because a budget without these sizes would refuse guests that fit. */
+export async function readArchiveFacts(input: ArchiveFactsInput): Promise<ArchiveFacts> {
+  const { api, shell, nodes, places, runtime, signal } = input;
+  const each = nodes.map(async ({ name: node, ip }) => {
+    const result = await runtime.shell({
+      shell,
+      node,
+      host: ip ?? node,
+      order: { kind: 'read-volume-use' },
+      signal,
+    });
+    if (result.kind !== 'ended' || result.exitCode !== 0) {
+      const why = 'why' in result ? result.why : 'output' in result ? plainText(result.output, 300) : '';
+      throw new PveError(`cannot read the sizes of the volumes on ${node}: ${why}`, { outcome: 'refused' });
+    }
+    const lists = await Promise.all(
+      places.flatMap((place) => (place.node === node ? api.backups(node, place.storage, { signal }) : [])),
+    );
+    return [node, { ...parseVolumeUse(result.output), archives: lists.flat() }] as const;
+  });
+  return new Map(await Promise.all(each));
+}
+
+/** As `ClusterFacts.archives`. From an outage until its cleanup, the sizes say nothing about the usual state. */
+export async function readUsualArchiveFacts(
+  { inventory, state }: { readonly inventory: Inventory; readonly state: State },
+  view: ClusterView,
+  input: Omit<ArchiveFactsInput, 'shell' | 'places'>,
+): Promise<ArchiveFacts | null | undefined> {
+  const shell = inventory.clusters[view.cluster]?.shell ?? null;
+  const guests = Object.values(inventory.guests).filter(
+    ({ cluster, mode, backup }) =>
+      cluster === view.cluster && mode === 'protect' && backup.copy !== undefined,
+  );
+  if (guests.length === 0 || shell === null) return undefined;
+  const hasOldCopies = guests.some(({ name }) => {
+    const { copies = [], isOriginalGone = false } = state.containers[name]?.known ?? {};
+    return copies.length + Number(!isOriginalGone) > 1;
+  });
+  if (hasOldCopies || !view.quorate || view.nodes.some(({ name }) => !apiResponds(view, name))) return null;
+  const all = guests.flatMap((guest) => [
+    ...nodeStoragesOf(guest, view),
+    ...view.storages.filter(({ storage, active }) => active && storage === guest.backup.copy?.from),
+  ]);
+  const places = [...groupBy(all, ({ node, storage }) => `${node}/${storage}`).values()].flatMap((same) =>
+    same.slice(0, 1),
+  );
+  return (await orUnknown(readArchiveFacts({ ...input, shell, places }), input.signal)) ?? null;
+}

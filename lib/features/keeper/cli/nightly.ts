@@ -1,0 +1,110 @@
+/** The housekeeping of `backup.copy.nightly`. Each node backs up its guests, one at a time and in a separate process. */
+
+import { directoryFlags } from '../../../cli/directories.ts';
+import type { FinishedRun } from '../../../cli/run/housekeeping.ts';
+import type { Session } from '../../../cli/session.ts';
+import {
+  firstRecord,
+  isDue,
+  isKnownNotToFit,
+  isNightly,
+  nightlyStep,
+} from '../../../decide/backups/nightly.ts';
+import { nodeKey, nodeOfHost } from '../../../model/cluster/node-key.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
+import type { Copy } from '../../../model/decision.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { NightlyRecord } from '../../../model/state/nightly.ts';
+import { installedNodes } from '../../../state/installed-nodes.ts';
+import { hostOf } from '../../../tell/notify/send-alerts.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { readNewestBackupTime } from '../observe/newest-backup.ts';
+
+interface DueGuest {
+  readonly guest: ProtectedGuest;
+  readonly current: Copy;
+  readonly before: NightlyRecord;
+}
+
+export async function startNightlyBackups(session: Session, run: FinishedRun): Promise<void> {
+  const { inventory, state, runtime, operations } = session;
+  const guests = Object.values(inventory.guests).filter(isNightly);
+  const isNew = ({ name }: ProtectedGuest): boolean =>
+    run.state.containers[name] !== undefined && run.state.containers[name].nightly === undefined;
+  if (guests.some(isNew))
+    await state.update(({ containers }) => {
+      for (const record of guests.flatMap(({ name }) => containers[name] ?? []))
+        record.nightly ??= firstRecord(runtime.clock.now());
+    });
+  const due = guests
+    .toSorted((a, b) => a.priority - b.priority)
+    .flatMap((each) => dueGuest(session, run, each));
+  // A failover needs the disks, and may be about to move these guests.
+  if (due.length === 0 || operations.running().some(({ kind }) => kind === 'failover')) return;
+  for (const onNode of groupBy(due, ({ current }) => nodeKey(current)).values())
+    if (await isIdle(session, run, onNode))
+      for (const each of onNode) if (await startIfNeeded(session, run, each)) break;
+}
+
+function dueGuest({ state, runtime }: Session, run: FinishedRun, guest: ProtectedGuest): DueGuest[] {
+  const [record, view] = [state.read().containers[guest.name], run.observation.clusters[guest.cluster]];
+  const { current, nightly: before, verdict } = record ?? {};
+  const now = runtime.clock.now();
+  if (record === undefined || current?.cluster !== guest.cluster || before === undefined) return [];
+  // A node without ProxWarden is served by the others.
+  const isOurs =
+    current.node === nodeOfHost(hostOf(runtime)) || !installedNodes(run.state).includes(current.node);
+  const isReachable =
+    view?.quorate === true && (view.outdated ?? []).length === 0 && apiResponds(view, current.node);
+  // A backup would delay the recovery of a failed guest, and replace an archive from before its fault.
+  const isWanted = verdict?.kind !== 'unhealthy' && !isKnownNotToFit(guest, record, view, now);
+  return isOurs && isReachable && isWanted && isDue(before, now) ? [{ guest, current, before }] : [];
+}
+
+/** A node runs one backup at a time. */
+async function isIdle(
+  { apis, signal, operations }: Session,
+  { state, busy }: FinishedRun,
+  [first]: readonly DueGuest[],
+): Promise<boolean> {
+  if (first === undefined) return false;
+  const { cluster, node } = first.current;
+  const isBusy = (name: string): boolean =>
+    state.containers[name]?.current?.node === node &&
+    operations.running().some(({ container, kind }) => container === name && kind === 'backup');
+  if ([...busy.keys()].some(isBusy)) return false;
+  return (await apis.get(cluster)?.runningTasks(node, 'vzdump', { signal }))?.length === 0;
+}
+
+/** Returns whether it has started a backup. */
+async function startIfNeeded(
+  session: Session,
+  run: FinishedRun,
+  { guest, current, before }: DueGuest,
+): Promise<boolean> {
+  const { state, runtime, operations, args, invocation } = session;
+  const { name } = guest;
+  if (operations.running().some(({ container }) => container === name)) return false;
+  const input = { ...session, state: state.read() };
+  const newestAt = await readNewestBackupTime(input, run.observation, { guest, current });
+  const now = runtime.clock.now();
+  const { record: after, starts, hasFailed } = nightlyStep(guest, before, newestAt, now);
+  let isClaimed = false;
+  await state.update(({ containers }) => {
+    const record = containers[name];
+    // Another node may serve the guest too.
+    if (record?.nightly?.dueAt !== before.dueAt) return;
+    isClaimed = true;
+    record.nightly = after;
+    if (newestAt > (record.unsaved?.at ?? Infinity)) delete record.unsaved;
+    if (hasFailed)
+      record.unsaved ??= {
+        at: now,
+        text: `the nightly backup has failed on ${current.node}`,
+        next: `run \`proxwarden backup ${name}\`, which repeats it and shows the cause`,
+      };
+  });
+  if (!starts || !isClaimed) return false;
+  await runtime.detach(['backup', 'create', name, ...directoryFlags(args, invocation)], {});
+  return true;
+}

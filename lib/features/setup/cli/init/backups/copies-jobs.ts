@@ -1,0 +1,54 @@
+/** Offers to disable the jobs that write to the nodes' system disks, since nothing stops them before a disk is full. */
+
+import { SYSTEM_STORAGE } from '../../../../../decide/backups/archive-space.ts';
+import { isCreatedByInit, jobCommand } from '../../../../../decide/backups/job-coverage.ts';
+import type { BackupJob, JobChange } from '../../../../../model/cluster/storage.ts';
+import { counted, listed } from '../../../../../util/text.ts';
+import { jobRetention, retentionText } from '../../../../doctor/decide/backups/retention.ts';
+import { askOrDecline } from '../ask.ts';
+import type { InitContext } from '../types.ts';
+import { guestsDependingOn, planCopies, type CopiesPlan, type CopiesSurvey } from './copies-plan.ts';
+
+export function disabling({ id }: BackupJob): JobChange {
+  return { id, isNew: false, params: { enabled: '0' } };
+}
+
+/** The job of version 0.3.0 goes with the plan. An owner's job goes only if the owner says so. */
+export async function planWithoutJobs(survey: CopiesSurvey, context: InitContext): Promise<CopiesPlan> {
+  const { log } = context;
+  const unguarded = survey.jobs.filter(
+    (job) =>
+      job.enabled && job.storage === survey.from && (job.storage === SYSTEM_STORAGE || isCreatedByInit(job)),
+  );
+  let plan = planCopies(survey, []);
+  for (const job of unguarded) {
+    const depending = guestsDependingOn(job, plan);
+    const hazard = `The backup job ${job.id} writes to ${survey.from}, and nothing stops it before that disk is full.`;
+    if (depending.length > 0)
+      log(
+        `${hazard} It stays enabled, because ${listed(depending)} would get no other backups. To disable it anyway, run \`${jobCommand(disabling(job))}\`.`,
+      );
+    else if (isCreatedByInit(job) || (await isAgreed(job, hazard, plan, context)))
+      plan = planCopies(survey, [...plan.disabled, job]);
+  }
+  return plan;
+}
+
+function isAgreed(
+  job: BackupJob,
+  hazard: string,
+  { survey, disabled }: CopiesPlan,
+  context: InitContext,
+): Promise<boolean> {
+  const { keepsOne, guests } = planCopies(survey, [...disabled, job]);
+  const keep = keepsOne ? 1 : Math.min(...guests.map((guest) => guest.keep));
+  const policy = jobRetention(job, survey.definitions);
+  const history = policy === null ? 'keeps all of its archives' : `has ${retentionText(policy)}`;
+  const future = job.byVmid
+    ? ''
+    : ' A new guest would get no backups until you add it with `proxwarden init`.';
+  context.log(
+    `${hazard} ProxWarden can make those backups itself, but keeps only the last ${counted(keep, 'night')}, whereas the job ${history}. The existing archives stay.${future}`,
+  );
+  return askOrDecline(context, `Disable the job ${job.id}?`, false);
+}

@@ -1,0 +1,99 @@
+/** Whatever the budget has estimated, a backup by ProxWarden leaves the reserve, and one that is skipped alerts. */
+
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { archiveHome, ct, RESERVE } from './archive-home.ts';
+
+process.umask(0o077);
+
+async function homeOf(t: TestContext, used = 1) {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'cloud', 'pve1', used, { diskMiB: 140_000 }), ct(102, 'wiki', 'pve1', 1)],
+  });
+  await home.init();
+  return home;
+}
+
+test('an oversized backup at 500 MB/s fails alone, alerts, and is repeated only once it can fit', async (t) => {
+  const home = await homeOf(t);
+  const deleteFiles = home.squeeze('pve1', 30);
+  home.grow('cloud', 50);
+  await home.nights(3);
+  assert.deepEqual([home.keepers('cloud'), home.keepers('wiki'), home.backups(101)], [[], ['pve2'], 2]);
+  assert.ok(home.lowest('pve1') >= RESERVE && home.lowest('pve1') < RESERVE + 2, String(home.lowest('pve1')));
+  assert.match(home.inbox[0] ?? '', /cloud.*Free [\d.]+ GiB on pve1.*does not fit on proxwarden-pve1/);
+  assert.doesNotMatch(home.inbox.join(), /wiki|Resolved|Fixed/);
+  await home.steps('expect finding archives-tight');
+  deleteFiles();
+  await home.polls(3);
+  assert.deepEqual(home.keepers('cloud'), ['pve2']);
+  assert.match(home.inbox.join(), /Resolved/);
+});
+
+for (const [when, ...faults] of [
+  ['its process is killed', 'after /POST .*vzdump/: runner dies'],
+  ['its node loses quorum', 'after /POST .*vzdump/: in 5s: kill pve2'],
+  [
+    'the free space cannot be read',
+    'after /POST .*vzdump/: always /GET .*proxwarden-pve1.status/ answers 500 timeout',
+  ],
+  ['the first request to stop it fails', '1 times /DELETE .*tasks/ answers 500 timeout'],
+] as const)
+  test(`an oversized backup leaves the reserve if ${when}`, async (t) => {
+    const home = await homeOf(t);
+    home.grow('cloud', 130);
+    await home.steps(...faults, 'on pve1: run backup cloud');
+    await home.polls(4);
+    assert.equal(home.backups(101), 2);
+    assert.ok(home.lowest('pve1') >= RESERVE && home.lowest('pve1') < 40, String(home.lowest('pve1')));
+    assert.equal(home.stage.lab.storages.partialArchives.size, 0);
+  });
+
+test('a nightly backup that fails for another reason is repeated, and alerts at its second failure', async (t) => {
+  const home = await homeOf(t);
+  await home.steps('always /POST .*vzdump/ answers 500 broken');
+  await home.nights(1, 3);
+  for (const _ of [1, 2]) {
+    await home.steps('wait 1h');
+    await home.polls(4);
+  }
+  assert.match(home.inbox.join(), /proxwarden backup cloud.*nightly backup has failed on pve1/);
+  await home.steps('no faults');
+  await home.nights(1);
+  assert.deepEqual([home.keepers('cloud'), home.keepers('wiki')], [['pve2'], ['pve2']]);
+  await home.steps('expect no finding backup-not-copied');
+});
+
+test('the partial archive of a power cut is deleted', async (t) => {
+  const home = await homeOf(t, 10);
+  const { partialArchives } = home.stage.lab.storages;
+  await home.steps('after /POST .*vzdump/: in 5s: kill pve1', 'on pve1: run backup cloud');
+  assert.equal(partialArchives.size, 1);
+  await home.steps('revive pve1', 'wait 2m');
+  await home.nights(1);
+  assert.deepEqual([partialArchives.size, home.keepers('cloud')], [0, ['pve2']]);
+});
+
+test('a failback may use the reserve, and one that cannot fit is refused in its plan', async (t) => {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'dns', 'pve1', 0.1), ct(102, 'cloud', 'pve1', 5)],
+  });
+  await home.init();
+  await home.nights(1);
+  await home.outage();
+  await home.nights(2);
+  await home.steps('revive pve1');
+  await home.polls(6);
+  home.squeeze('pve2', 4);
+  home.grow('dns', 110 / 1024);
+  const calls = home.stage.labs.calls.length;
+  const refused = await home.run('failback cloud --yes');
+  assert.match(refused.text, /archive of about 3.*GiB does not fit.*free [\d.]+ GiB on pve2/i);
+  assert.deepEqual([refused.code, home.stage.labs.calls.slice(calls)], [4, []]);
+  const { text } = await home.run('failback dns --yes');
+  assert.equal(home.running('dns')?.node, 'pve1', text);
+  assert.ok(
+    home.stage.lab.storages.disks.some(({ node, content }) => node === 'pve1' && content.usedMiB === 110),
+  );
+  assert.ok(home.lowest('pve2') > 3.5);
+});
