@@ -16,6 +16,7 @@ import { protectPreOutageBackups } from './backup/pre-outage.ts';
 import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
 import type { ActContext } from './operation/context.ts';
 import { watchConfirmedNodes } from './operation/extend-confirmation.ts';
+import { withoutLostBackups } from './operation/lost-backup.ts';
 import { busyGuests, operationsSince } from './operation/running.ts';
 import type { ReconcileFinding } from './original/finding.ts';
 import { executeDecisions } from './run/batch.ts';
@@ -109,12 +110,13 @@ export async function decideOnGuests(
   // This run's own clean-up does not postpone its decisions.
   for (const { container, id, kind } of operationsSince(context, observation))
     if (kind !== 'reconcile') busy.set(container, id);
-  const all = decide({ inventory, observation, state: finalState, now, busy, pendingCopies }, assess);
+  const held = withoutLostBackups(context, busy, observation);
+  const all = decide({ inventory, observation, state: finalState, now, busy: held, pendingCopies }, assess);
   const requested = options.dryRun ? all : await continueRecoveries(context, observation, all);
   const decisions = requested.filter((d) => options.only?.has(d.container) ?? true);
   if (!options.dryRun) await markFailoversDown(context, decisions);
   await reportDecisions(context, decisions, options);
-  return { ...poll, busy, decisions, findings: left };
+  return { ...poll, busy: held, decisions, findings: left };
 }
 
 /** Starts the operations that the decisions require. */

@@ -4,6 +4,7 @@ import { toStoredGuest } from '../../model/inventory/protected-guest-schema.ts';
 import type { Operation, OperationData, OperationKind } from '../../model/operation.ts';
 import { newOperationId, type OperationDraft } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
+import { endLostBackup } from './lost-backup.ts';
 
 type KindAndData = {
   [Kind in OperationKind]: { readonly kind: Kind; readonly data?: Partial<OperationData<Kind>> };
@@ -20,11 +21,13 @@ type OperationFields = KindAndData &
  * receives the running operations while no other can start, and its errors propagate.
  */
 export function createOperation(
-  { operations, runtime, inventory, state, requestedBy }: ActContext,
+  context: ActContext,
   guest: ProtectedGuest,
   given: OperationFields,
   admit?: (running: readonly Operation[]) => void,
 ): Operation {
+  const { operations, runtime, inventory, state, requestedBy } = context;
+  if (given.action?.sourceAlive === false) endLostBackup(context, guest.name, given.action.from.node);
   const now = runtime.clock.now();
   const { current = null } = state.read().containers[guest.name] ?? {};
   const known = [given.data, given.action?.from, given.data?.inPlace, current];

@@ -6,13 +6,14 @@ import { livenessOf } from '../../state/lock/owner.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import type { ActContext } from './context.ts';
+import { onlyHandlesBackups } from './lost-backup.ts';
 import { refuseBusy } from './running.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 const WAIT_MAX_MS = 3 * HOUR_MS;
 
-function isBackingUp({ kind, steps }: Operation): boolean {
-  return kind === 'backup' || kind === 'prune' || steps.some(({ name }) => name === 'backup copy');
+function isBackingUp(op: Operation): boolean {
+  return onlyHandlesBackups(op) || op.steps.some(({ name }) => name === 'backup copy');
 }
 
 /** The guest's running backup, which may be the last part of its failover. One without a process would never end. */
@@ -44,11 +45,14 @@ export async function waitForOwnBackup(context: ActContext, guest: string): Prom
   });
 }
 
-/** Throws LockedError if the guest has an operation that this move would not wait for. */
+/** Throws LockedError if the guest has an operation that this move would not wait for. A failover judges a backup once it has seen the node. */
 export function refuseBusyMove(
   context: ActContext,
   name: string,
   { isPlanned }: { readonly isPlanned: boolean },
 ): void {
-  if (!isPlanned || ownBackupOf(context, name) === undefined) refuseBusy(context, { name });
+  const isBackup = isPlanned
+    ? ownBackupOf(context, name) !== undefined
+    : context.operations.running().some((op) => op.container === name && onlyHandlesBackups(op));
+  if (!isBackup) refuseBusy(context, { name });
 }

@@ -11,6 +11,7 @@ import { listed } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { hasLeftGuestStopped } from '../failover/execute.ts';
 import type { ActContext } from '../operation/context.ts';
+import { isAfterMove } from '../operation/lost-backup.ts';
 import { trackOperations, tryTakeOver } from './operations.ts';
 
 const START_WITHIN_MS = 3 * MINUTE_MS;
@@ -25,10 +26,12 @@ export async function autostartGuestsOf(
   return cluster === undefined ? null : readAutostartGuests({ ...context, cluster }, { node, host });
 }
 
-/** Resumes the moves that have left a guest stopped, unless the service has taken them. No failure stops the others. */
+/** Resumes the moves that have left a guest stopped or busy, unless the service has taken them. No failure stops the others. */
 export async function resumeStoppedMoves(context: ActContext): Promise<void> {
   const { execute, failures } = trackOperations(context, false);
-  for (const op of context.operations.running().filter(hasLeftGuestStopped))
+  for (const op of context.operations
+    .running()
+    .filter((each) => hasLeftGuestStopped(each) || isAfterMove(each)))
     if (await tryTakeOver(context, op)) await execute(op);
   for (const failure of failures)
     context.reporter.report({ kind: 'note', level: 'warn', container: null, text: problemText(failure) });

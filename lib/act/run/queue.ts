@@ -12,6 +12,7 @@ import { sameOwner } from '../../state/lock/owner.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import { executeOperation } from '../failover/execute.ts';
 import type { ActContext } from '../operation/context.ts';
+import { withoutLostBackups } from '../operation/lost-backup.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
 import { waitForSlotChange } from '../operation/restore-slot.ts';
 import { busyGuests } from '../operation/running.ts';
@@ -133,7 +134,7 @@ async function decideQueued(context: ActContext, guests: readonly ProtectedGuest
     observation,
     state: state.read(),
     now,
-    busy,
+    busy: withoutLostBackups(context, busy, observation),
     pendingCopies,
     waitsForSlots: true,
   });

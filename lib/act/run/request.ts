@@ -21,9 +21,10 @@ import { BlockedError, InputError } from '../../util/errors.ts';
 import { decideOwnVmid, type OverwriteConsent } from '../copy/own-vmid.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseOtherInstance } from '../operation/current-copy.ts';
+import { withoutLostBackups } from '../operation/lost-backup.ts';
 import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
 import { ownBackupOf } from '../operation/own-backup.ts';
-import { busyGuests } from '../operation/running.ts';
+import { busyGuests, refuseBusy } from '../operation/running.ts';
 import { applyObservation } from './update-state.ts';
 
 /**
@@ -201,7 +202,9 @@ async function decideOn(
   refuseOtherInstance(context, guest, seen.observation);
   // The reads about the vmid must not age the observation. The preflight reads the proof again.
   const now = runtime.clock.now();
-  const { pendingCopies } = busyGuests(context);
+  const { busy, pendingCopies } = busyGuests(context);
+  if (request.mode !== 'planned' && withoutLostBackups(context, busy, seen.observation).has(guest.name))
+    refuseBusy(context, guest);
   const prepared = await withOwnVmid(context, guest, request, seen.observation, consentOf);
   const [decision] = decide({
     inventory,
@@ -271,7 +274,8 @@ async function decideAll(
   const prepared = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
   for (const [guest, request] of failbackRequests)
     prepared.set(guest.name, await withOwnVmid(context, guest, request, observation, consentOf));
-  const { busy, pendingCopies } = busyGuests(context);
+  const { busy: running, pendingCopies } = busyGuests(context);
+  const busy = withoutLostBackups(context, running, observation);
   // The move waits for that backup.
   for (const [{ name }, { mode }] of failbackRequests)
     if (mode === 'planned' && ownBackupOf(context, name) !== undefined) busy.delete(name);

@@ -91,7 +91,7 @@ export async function moveGuest(
   if (dryRun) return EXIT.unhealthy;
   await confirmIfRunning(session, decision, args);
   reporter.report({ kind: 'note', level: 'info', container: null, text });
-  await waitForOwnBackup(session, guest.name);
+  if (decision.action?.sourceAlive !== false) await waitForOwnBackup(session, guest.name);
   const op = await beginOperation(session, { guest, decision });
   await addSingleRecovery(session, decision, op);
   return finishAndPrint(session, op, json);

@@ -2,6 +2,7 @@
 
 import { checkGuests, resultOf, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
 import { heldSince, hostBootTime, PEER_POLL_MS } from '../../act/fence/marker-rule.ts';
+import { withoutLostBackups } from '../../act/operation/lost-backup.ts';
 import { decide } from '../../decide/decide.ts';
 import { internalProblem } from '../../decide/view-problems.ts';
 import type { Isolation } from '../../model/state/own-node.ts';
@@ -21,7 +22,8 @@ export async function runIsolated(
   tasks: readonly HousekeepingTask[],
 ): Promise<RunResult> {
   const { inventory, runtime, state, args, invocation } = session;
-  const poll = await checkGuests(session, options, true);
+  const checked = await checkGuests(session, options, true);
+  const poll = { ...checked, busy: withoutLostBackups(session, checked.busy, checked.observation) };
   const decisions = decide({ ...poll, inventory, state: state.read(), now: runtime.clock.now() });
   const counted = { ...poll, decisions, findings: [] };
   const result = resultOf(session, counted, { outcomes: [], failures: [] });

@@ -11,7 +11,7 @@ export const PHONE = 'ntfy: { url: env:NTFY_URL, confirm: true }';
 /** Carries out scenario steps. A number stands for that many minutes of polls on all nodes. */
 export type Play = ((...steps: (string | number)[]) => Promise<void>) & { readonly stage: Stage };
 
-/** web runs on pve1, and db on pve2. `more`: further lines of the inventory, `backup`: further keys. `votes`: of pve1. `world`: what differs. */
+/** web runs on pve1, and db on pve2. `more`: further lines of the inventory, `backup`, `failover`: further keys. `votes`: of pve1. `world`: what differs. */
 export async function clusterOf(
   t: TestContext,
   size: number,
@@ -20,6 +20,7 @@ export async function clusterOf(
     more = '',
     defaults = '',
     backup = '',
+    failover = '',
     storage = 'nas',
     twoNode = false,
     votes = 1,
@@ -51,7 +52,7 @@ nodes: { ${nodes.map((node) => `${node}: { fence: [manual] }`).join(', ')} }
 defaults:
   nodes: [${nodes.join(', ')}]
   backup: { storage: ${storage}, maxAge: 48h${backup} }
-  failover: { restoreStorage: local }
+  failover: { restoreStorage: local${failover} }
   ${defaults}
 guests:
   web: { vmid: 101, checks: [http: 'http://10.0.0.101/'] }

@@ -2,6 +2,7 @@
 
 import { hasLeftGuestStopped } from '../../../act/failover/execute.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
+import { withoutLostBackups } from '../../../act/operation/lost-backup.ts';
 import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import { ReadWatch } from '../../../act/operation/read-watch.ts';
 import { busyGuests, failoverUnderWay } from '../../../act/operation/running.ts';
@@ -39,7 +40,7 @@ export function situationOf(context: ActContext, observation: Observation): Node
     observation: ending.reduce(withoutCopyOf, observation),
     state: state.read(),
     now: runtime.clock.now(),
-    busy,
+    busy: withoutLostBackups(context, busy, observation),
     pendingCopies: pendingCopies.filter(({ operation }) => !ending.some(({ id }) => id === operation)),
     isFailoverRunning,
   };
