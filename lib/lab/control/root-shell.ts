@@ -117,21 +117,6 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
         addresses: second.split(' ').map((pair) => pair.split('/')[0] ?? ''),
         ask: questionOf(args.slice(4)),
       };
-    case 'copy-archive':
-      // The first two arguments are scripts.
-      return { kind, ...archiveCopyOf(args.slice(2)) };
-    case 'read-copying':
-      return { kind, directory: first };
-    case 'check-copying':
-      return { kind, source: { node: first, host: second } };
-    case 'compare-directories':
-      return {
-        kind,
-        directory: first,
-        other: { node: second, host: args[2] ?? '', directory: args[3] ?? '' },
-      };
-    case 'find-replaceable':
-      return { kind, directories: args };
     case 'read-volume-use':
     case 'ask-boot':
     case 'disarm':
@@ -141,6 +126,25 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
     case 'remove-hold':
     case 'greet':
       return { kind };
+    default:
+      return copyingOrderOf(kind, args);
+  }
+}
+
+function copyingOrderOf(kind: string, args: readonly string[]): ShellCommand | null {
+  const [first = '', second = '', third = '', fourth = ''] = args;
+  switch (kind) {
+    case 'copy-archive':
+      // The first two arguments are scripts.
+      return { kind, ...archiveCopyOf(args.slice(2)) };
+    case 'read-copying':
+      return { kind, directory: first };
+    case 'check-copying':
+      return { kind, source: { node: first, host: second } };
+    case 'compare-directories':
+      return { kind, directory: first, other: { node: second, host: third, directory: fourth } };
+    case 'find-replaceable':
+      return { kind, directories: args };
     default:
       return null;
   }
