@@ -1,10 +1,14 @@
-/** With `backup.copy`, nothing prunes the archives of a vmid that is gone or unprotected. `cleanup` names them. */
+/**
+ * With `backup.copy`, nothing prunes the archives of a vmid that is gone or unprotected, or the released
+ * archive of an original. `cleanup` names them.
+ */
 
 import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { isCopiedOrOwn } from '../../decide/backups/notes.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
+import { isKeptArchive } from '../../model/copies/kept-archive.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { sum } from '../../util/lists.ts';
 import { counted, shellWord } from '../../util/text.ts';
@@ -27,6 +31,7 @@ export async function leftArchiveLines({ inventory, apis, state, signal }: Sessi
       nodeStoragesOf(guest, { cluster, storages }).map(({ storage }) => storage),
     );
     const isLeft = ({ vmid, storage, notes }: BackupView): boolean => {
+      if (isKeptArchive(notes)) return true;
       const owner = copied.find((guest) => mayHaveVmid(guest, cluster, vmid));
       const isGone = !guests.some((guest) => guest.vmid === vmid);
       // A job prunes only the guests that it backs up, so the archives of a deleted copy stay on the system disk.
@@ -45,7 +50,7 @@ export async function leftArchiveLines({ inventory, apis, state, signal }: Sessi
       const size = formatSize(sum(left.map((backup) => backup.size)));
       const command = left.map(({ volid }) => `pvesm free ${shellWord(volid)}`).join(' && ');
       lines.push(
-        `${storage} has ${counted(left.length, 'archive')} (${size}) of guests that are deleted or no longer protected; if you do not need them, run \`${command}\` on ${node}`,
+        `${storage} has ${counted(left.length, 'archive')} (${size}) of guests that are deleted, replaced or no longer protected; if you do not need them, run \`${command}\` on ${node}`,
       );
     }
   }

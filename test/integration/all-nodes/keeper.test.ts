@@ -248,6 +248,33 @@ test('cleanup names what the job has left of a deleted copy', async (t) => {
   await play('run cleanup web --now --yes web', 'expect said /pvesm free local:\\S+1000101\\S+ on pve2/');
 });
 
+test('cleanup names the archive of the original that it releases', async (t) => {
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(1, 'kill pve1', 3, 'as pve2', 'answer yes', 'run failover --node pve1', 'revive pve1', 4);
+  await play('run failback web --yes', 'expect vmid 101 on pve1', 2, 'run cleanup web --now --yes web');
+  const kept = play.stage.lab.storages.archives.filter(({ notes }) => notes.includes('kept archive'));
+  assert.equal(kept.length, 1);
+  assert.ok(play.stage.log.recent().includes('pvesm free proxwarden-pve1:'), play.stage.log.recent());
+});
+
+test('a failover gives no all-clear for a backup that is not copied, but its arrival does', async (t) => {
+  const play = await keepers(t, { age: '2860m', usedMiB: 50 });
+  await play(1, 'copying broken', 'back up 101 on local', 3, 'expect subjects backup of web is not copied');
+  await play(
+    'kill pve1',
+    3,
+    'as pve2',
+    'answer yes',
+    'run failover --node pve1',
+    'expect running web on pve2',
+  );
+  const isOpen = (): boolean => play.stage.state().needs['uncopied web'] !== undefined;
+  await play(3, 'wait 7h', 2, 'expect 0 mails of /Resolved/');
+  assert.ok(isOpen());
+  await play('copying well', 'revive pve1', 6, 'expect 1 archives of 1000101 on proxwarden-pve1');
+  assert.ok(!isOpen());
+});
+
 test('a node that boots alone is told that no backup can show a failover', async (t) => {
   const play = await keepers(t, { usedMiB: 50 });
   await play(

@@ -26,6 +26,7 @@ import { pruneArchives } from '../act/prune.ts';
 import { pullNext } from '../act/pull.ts';
 import { findSharing } from '../act/sharing.ts';
 import { msUntilRetry, RETRY_MS, type KeptGuest } from '../decide/due.ts';
+import { problemsAwaitingKeeper, withInheritedProblems } from '../decide/handover.ts';
 import { listArchives } from '../observe/listings.ts';
 
 /** A little less than a minute, so that a run in each minute lists them. */
@@ -78,11 +79,12 @@ async function serve(
   const { state, runtime, inventory, operations } = session;
   const key = `${view.cluster}/${place.storage}`;
   const now = runtime.clock.now();
-  const record = state.read().keepers?.[key] ?? { listedAt: 0, seen: '', dueAt: 0, problems: {} };
+  const { keepers = {} } = state.read();
   const keptHere = guests.filter(({ keeper }) => keeper.node === place.node);
+  const record = withInheritedProblems(keepers, key, keptHere);
   const save = (fields: Partial<KeeperRecord>): Promise<unknown> =>
     state.update((s) => {
-      // A guest's former keeper may be down, and cannot withdraw its report.
+      // This record now has the problems that a guest's former keeper has reported.
       for (const { problems } of Object.values(s.keepers ?? {}))
         for (const { guest } of keptHere) delete problems[guest.name];
       s.keepers = { ...s.keepers, [key]: { ...record, listedAt: now, ...fields } };
@@ -137,6 +139,12 @@ async function serve(
     record: { started: record.started, problems: Object.fromEntries(known) },
     status,
   });
+  // A change of the keeper solves nothing. The new one takes the problem over once it responds.
+  const handedOver = problemsAwaitingKeeper(
+    state.read().keepers?.[key],
+    view,
+    guests.filter((kept) => !keptHere.includes(kept)),
+  );
   const waits = [
     RECHECK_MS,
     ...(pruned.some((errors) => errors?.length !== 0) ? [RETRY_MS] : []),
@@ -146,7 +154,13 @@ async function serve(
     ...(reachable.every(isIdle) ? [] : [LIST_MS]),
     ...(started === undefined ? [] : [0]),
   ];
-  await save({ seen, dueAt: runtime.clock.now() + Math.min(...waits), started, problems, sharing });
+  await save({
+    seen,
+    dueAt: runtime.clock.now() + Math.min(...waits),
+    started,
+    problems: { ...handedOver, ...problems },
+    sharing,
+  });
   return pruned.flatMap((errors) => errors ?? []);
 }
 
