@@ -89,8 +89,16 @@ export interface StorageSpec {
   readonly unmarked?: boolean | undefined;
   /** A user other than root owns its directory. */
   readonly foreignOwner?: boolean | undefined;
+  /** These nodes have lost the mount of a shared directory, and use the directory below it. */
+  readonly unmountedOn?: readonly string[] | undefined;
   readonly nodes?: readonly string[];
   readonly sizeMiB?: number;
+  /** The size on those nodes where it differs. */
+  readonly sizeMiBOn?: Readonly<Record<string, number>> | undefined;
+  /** What files take that no storage lists, such as the operating system. */
+  readonly otherMiB?: number | undefined;
+  /** The storage whose pool has this one's dataset or volume. On ZFS, the size is then that of the pool. */
+  readonly within?: string | undefined;
   /** For a zfspool: a VM's disk takes only the space that it uses. Default: its whole size is reserved. */
   readonly sparse?: boolean | undefined;
   /** `keep-last=3`. Default `keep-all=1`. */

@@ -275,28 +275,45 @@ export class Storages {
 
   /** The size and use of a storage, in bytes. */
   usage(storage: StorageSpec, node: string): { total: number; used: number; avail: number } {
-    const total = totalOf(storage);
-    const used = this.isFull(storage.id, node)
-      ? total
-      : Math.min(total, this.#demanded(storage, node, 'now'));
-    return { total, used, avail: total - used };
+    const root = this.#fileSystemOf(storage, node);
+    const pool = root.type === 'zfspool' ? root : this.find(root.within ?? '');
+    const size = totalOf(pool?.type === 'zfspool' ? pool : storage, node);
+    const taken = this.#demanded(pool?.type === 'zfspool' ? pool : root, node, 'now');
+    const avail = this.isFull(storage.id, node) ? 0 : Math.max(size - taken, 0);
+    if (pool?.type !== 'zfspool') return { total: size, used: size - avail, avail };
+    // A dataset's size is its own use and the free space of the pool.
+    const used = size - avail - (taken - this.#ownBytes(root, node, 'now'));
+    return { total: used + avail, used, avail };
   }
 
   /** Whether the storage is too small for its volumes: now, or when all running restores have written their data. */
   isOverfull(id: string, node: string, when: 'now' | 'when written'): boolean {
     const storage = this.demand(id, node);
-    return this.#demanded(storage, node, when) > totalOf(storage);
+    return this.#demanded(this.#fileSystemOf(storage, node), node, when) > totalOf(storage, node);
   }
 
-  /** A directory below that of another storage is on the same file system. */
-  #demanded(storage: StorageSpec, node: string, when: 'now' | 'when written'): number {
-    const isInside = (inner: StorageSpec, outer: StorageSpec): boolean =>
-      !isShared(inner) && !isShared(outer) && inner.path.startsWith(`${outer.path}/`);
+  /** A directory below that of another storage is on the same file system, unless it has a volume. */
+  #fileSystemOf(storage: StorageSpec, node: string): StorageSpec {
+    if (isShared(storage) || storage.within !== undefined) return storage;
+    const outer = this.on(node).find(
+      (other) => !isShared(other) && storage.path.startsWith(`${other.path}/`),
+    );
+    return outer === undefined ? storage : this.#fileSystemOf(outer, node);
+  }
+
+  /** What a file system or a pool contains, including the datasets and volumes in it. */
+  #demanded(root: StorageSpec, node: string, when: 'now' | 'when written'): number {
     return this.on(node)
-      .filter((other) => other.id !== storage.id && (isInside(other, storage) || isInside(storage, other)))
+      .filter(({ within }) => within === root.id)
+      .reduce((sum, inner) => sum + this.#ownBytes(inner, node, when), this.#ownBytes(root, node, when));
+  }
+
+  #ownBytes(root: StorageSpec, node: string, when: 'now' | 'when written'): number {
+    return this.on(node)
+      .filter((other) => other.id !== root.id && this.#fileSystemOf(other, node).id === root.id)
       .reduce(
         (sum, other) => sum + this.#contentBytes(other, node, when),
-        4 * MIB + this.#contentBytes(storage, node, when),
+        (4 + (root.otherMiB ?? 0)) * MIB + this.#contentBytes(root, node, when),
       );
   }
 
@@ -317,7 +334,15 @@ export class Storages {
 
   /** The node that a volume on this storage belongs to, seen from `node`; null if the storage is shared. */
   placeOf(storage: StorageSpec, node: string): string | null {
+    if (storage.unmountedOn?.includes(node) === true) return node;
     return storage.unmarked === true || (isShared(storage) && storage.separate !== true) ? null : node;
+  }
+
+  /** Whether the node sees a disk or an archive. */
+  sees(volume: Pick<Archive, 'storage' | 'node'>, node: string): boolean {
+    return volume.node === null
+      ? this.find(volume.storage)?.unmountedOn?.includes(node) !== true
+      : volume.node === node;
   }
 
   disk(volid: string, node: string): Disk | undefined {
@@ -374,9 +399,7 @@ export class Storages {
   }
 
   archive(volid: string, node: string): Archive | undefined {
-    return this.archives.find(
-      (archive) => archive.volid === volid && (archive.node === null || archive.node === node),
-    );
+    return this.archives.find((archive) => archive.volid === volid && this.sees(archive, node));
   }
 
   addArchive(archive: Archive): void {
@@ -411,6 +434,6 @@ export class Storages {
   }
 }
 
-function totalOf({ sizeMiB = 102_400 }: StorageSpec): number {
-  return sizeMiB * MIB;
+function totalOf({ sizeMiB = 102_400, sizeMiBOn }: StorageSpec, node: string): number {
+  return (sizeMiBOn?.[node] ?? sizeMiB) * MIB;
 }

@@ -22,6 +22,7 @@ import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { listed as inWords } from '../../util/text.ts';
+import { findShareListing } from './lost-mount.ts';
 
 /** Makes `Promise.any` continue with the next node. Each node's actual error is recorded separately. */
 const LISTING_FAILED = new Error('no list');
@@ -63,6 +64,8 @@ export interface BackupStorageResult {
   readonly problem: string | null;
   /** The nodes on which the storage hangs. Tested only with `hasAlternatives`. */
   readonly hungOn: readonly string[];
+  /** The nodes that see a directory of their own instead of the share. */
+  readonly unmountedOn?: readonly string[];
 }
 
 /** The backups of the wanted vmids, in one listing. */
@@ -82,7 +85,8 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
   const asked = tried.filter((node) => !hungOn.includes(node));
   try {
     if (asked.length === 0 && hung[0] !== undefined) throw hung[0].error;
-    const { node, listed } = await listBackupsViaNodes(api, asked, storage, signal, { patient: true });
+    const first = await listBackupsViaNodes(api, asked, storage, signal, { patient: true });
+    const { node, listed, unmountedOn } = await findShareListing(input, first, asked);
     const dated = listed.map((b) => ({ ...b, at: backupCreatedAt(b, view, node) }));
     const clock = clusterClock(
       clockOffsets,
@@ -98,6 +102,7 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
       node,
       problem: null,
       hungOn,
+      ...(unmountedOn.length === 0 ? {} : { unmountedOn }),
     };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);

@@ -112,7 +112,12 @@ async function withListings(
         // Each node has its own content there, which no other node could restore.
         if (hasAlternatives && view.storages.filter((s) => s.storage === storage && !s.shared).length > 1)
           return [{ cluster, storage, backups: [], why: `${storage} is local to each node`, reading: {} }];
-        const { backups, problem, hungOn } = await readBackupStorage({
+        const {
+          backups,
+          problem,
+          hungOn,
+          unmountedOn = [],
+        } = await readBackupStorage({
           api,
           view,
           storage,
@@ -134,7 +139,10 @@ async function withListings(
           signal,
         });
         const reading: Reading = {
-          storages: hungOn.map((node) => ({ node, storage, isHung: true })),
+          storages: [
+            ...hungOn.map((node) => ({ node, storage, isHung: true as const })),
+            ...unmountedOn.map((node) => ({ node, storage, active: false })),
+          ],
           problems: problem === null ? [] : [problem],
         };
         return [{ cluster, storage, backups, why: problem, reading }];

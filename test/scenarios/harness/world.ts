@@ -123,6 +123,10 @@ const Storage = z.strictObject({
   shared: z.boolean().default(false),
   separate: z.boolean().optional(),
   unmarked: z.boolean().optional(),
+  unmountedOn: z.array(z.string()).optional(),
+  sizeMiBOn: z.record(z.string(), z.number()).optional(),
+  otherMiB: z.number().optional(),
+  within: z.string().optional(),
   foreignOwner: z.boolean().optional(),
   /** Below the path of another storage, both share one file system. */
   path: z.string().optional(),

@@ -25,7 +25,8 @@ function create({ world, params }: Call): unknown {
   if (world.storages.find(id) !== undefined)
     throw new ApiError(500, `create storage failed: storage ID '${id}' already defined`);
   const nodes = params.text('nodes');
-  const sizeMiB = world.storages.all().find((outer) => path.startsWith(`${outer.path}/`))?.sizeMiB;
+  const { sizeMiB, sizeMiBOn } =
+    world.storages.all().find((outer) => path.startsWith(`${outer.path}/`)) ?? {};
   world.storages.add({
     id,
     type,
@@ -33,6 +34,7 @@ function create({ world, params }: Call): unknown {
     content: splitList(params.text('content') ?? ''),
     ...(nodes === undefined ? {} : { nodes: splitList(nodes) }),
     ...(sizeMiB === undefined ? {} : { sizeMiB }),
+    sizeMiBOn,
   });
   world.core.event(`storage ${id}: created`);
   return { storage: id, type };

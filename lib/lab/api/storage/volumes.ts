@@ -32,7 +32,7 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
   const wanted = (kind: string): boolean =>
     (type === undefined ? true : type === kind) && allowsContent(storage, kind);
   const here = (volume: { storage: string; node: string | null }): boolean =>
-    volume.storage === storage.id && (volume.node === null || volume.node === node);
+    volume.storage === storage.id && world.storages.sees(volume, node);
   const entries: Record<string, unknown>[] = [];
   if (wanted('backup'))
     for (const archive of world.storages.archives)
