@@ -8,6 +8,7 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
+import { TRANSFER_STEP } from '../../model/state/copying.ts';
 import { parseCopyingStatus, type CopyingStatus } from '../../shell/copy-archive.ts';
 import {
   PveError,
@@ -24,7 +25,6 @@ import { resolveNodeAddress, runShellCommand, shellOf } from '../operation/shell
 import { quorateApi, type Step } from '../operation/steps.ts';
 import { assertArchiveFits } from './keeper-space.ts';
 
-const STEP_NAME = 'transfer backup';
 /** A copy that receives no data for this long is ended. */
 const STALL_SECONDS = 300;
 const POLL_INTERVAL_MS = 2_000;
@@ -122,7 +122,7 @@ interface NewBackup extends Omit<Transfer, 'archive'> {
 
 /** The step of a manual backup that copies it to the keeper. */
 export function transferStep(backup: NewBackup): Step {
-  return { name: STEP_NAME, run: (context) => transferNow(context, backup) };
+  return { name: TRANSFER_STEP, run: (context) => transferNow(context, backup) };
 }
 
 /** The step of a move that copies the source's backup to the target, if it needs one. The move continues with that. */
@@ -149,7 +149,7 @@ export function moveTransferSteps({ from, target, takes }: FailoverAction): Step
     data.volid = volidOnStorage(to.storage, data.ownBackup);
     return note;
   };
-  return [{ name: STEP_NAME, run }];
+  return [{ name: TRANSFER_STEP, run }];
 }
 
 /** Waits for the copy, and adopts one that is running or done. Throws like `startTransfer`. */

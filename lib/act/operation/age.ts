@@ -5,6 +5,7 @@
 
 import { ARCHIVE_STEPS } from '../../model/copies/kept-archive.ts';
 import type { Operation } from '../../model/operation.ts';
+import { TRANSFER_STEP } from '../../model/state/copying.ts';
 import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 
 /** If runs are further apart than this, it is unknown whether the operation had to wait for the whole gap. */
@@ -27,7 +28,7 @@ export function operationAgeMs(
 }
 
 export function isWaitStep(name: string): boolean {
-  return name.startsWith('wait for ');
+  return name.startsWith('wait for ') || name === TRANSFER_STEP;
 }
 
 interface Waiting {
@@ -39,8 +40,8 @@ interface Waiting {
 const ARCHIVE_STEP_MS = 4 * HOUR_MS;
 
 /**
- * The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup, other guests or a long
- * task, or archiving an original while the guest kept running.
+ * The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup, other guests, a long task
+ * or the copying of an archive, or archiving an original while the guest kept running.
  */
 function waitedBetweenMs(steps: Operation['steps'], from: number, until: number): number {
   const isArchiving = (name: string): boolean => name === ARCHIVE_STEPS.create || name === ARCHIVE_STEPS.test;

@@ -2,6 +2,9 @@
 
 import * as z from 'zod';
 
+/** The stored name of the step that waits for an archive to be copied. */
+export const TRANSFER_STEP = 'transfer backup';
+
 export const CopyProblem = z.object({
   /** The last failed attempt, and how many have failed in a row. */
   at: z.number(),

@@ -27,6 +27,15 @@ test('waits do not age an operation', () => {
   assert.equal(age(opOf([stepWaiting(2, 22)]), 30), 10);
 });
 
+test('the copying of an archive does not age a move, as far as it was seen to run', () => {
+  const transfer = { ...stepWaiting(2, 182), name: 'transfer backup' };
+  assert.equal(age(opOf([transfer]), 190), 10);
+  assert.equal(
+    age(opOf([{ ...transfer, status: 'started', endedAt: null, waitingAt: 172 * MINUTE }]), 190),
+    20,
+  );
+});
+
 test('a wait recorded by both a step and a run counts once', () => {
   const op = opOf([stepWaiting(2, 12)]);
   note(op, 0, 12);
