@@ -2,7 +2,7 @@
 
 import { isFrequentStorage } from '../../model/cluster/frequent-storage.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
+import type { BackupJob, JobChange, StorageDefinition } from '../../model/cluster/storage.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import type { Copy } from '../../model/decision.ts';
 import {
@@ -124,6 +124,8 @@ function regularGapsOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJ
   const covering = jobsCovering(copy, enabled);
   const isRead = (job: BackupJob): boolean => writesToBackupStorage(job, guest, copy.cluster);
   const found = enabled.flatMap((job) => {
+    // Adding the copy to it would not help.
+    if (!hasStorageOn(job, copy.node)) return [];
     const ours = coveredVmids(job).flatMap((covered) => {
       const epoch = lowestEpochOf(guest, copy.cluster, covered);
       return epoch === null ? [] : [{ vmid: covered, epoch }];
@@ -156,8 +158,27 @@ export function isCreatedByInit({ id }: Pick<BackupJob, 'id'>): boolean {
 /** The enabled jobs that back up a copy. */
 export function jobsCovering(copy: Pick<Copy, 'vmid' | 'node'>, jobs: readonly BackupJob[]): BackupJob[] {
   return jobs.filter(
-    (job) => job.enabled && coveredVmids(job).includes(copy.vmid) && (job.node ?? copy.node) === copy.node,
+    (job) =>
+      job.enabled &&
+      coveredVmids(job).includes(copy.vmid) &&
+      (job.node ?? copy.node) === copy.node &&
+      hasStorageOn(job, copy.node),
   );
+}
+
+/** Proxmox VE starts a job on every node, also where its storage is not available. */
+export function withStorageNodes(
+  jobs: readonly BackupJob[],
+  definitions: readonly StorageDefinition[],
+): BackupJob[] {
+  return jobs.map((job) => {
+    const storageNodes = definitions.find(({ storage }) => storage === job.storage)?.nodes;
+    return storageNodes === undefined ? job : { ...job, storageNodes };
+  });
+}
+
+export function hasStorageOn({ storageNodes }: BackupJob, node: string): boolean {
+  return storageNodes?.includes(node) ?? true;
 }
 
 /** Whether a job of that cluster writes to a storage in which a failover of the guest looks, or from which its backups are copied. */

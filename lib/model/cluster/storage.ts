@@ -117,6 +117,8 @@ export interface BackupJob {
   readonly pool: string | null;
   /** The only node on which the job runs; undefined: it runs on all. */
   readonly node?: string | undefined;
+  /** The job fails on nodes other than these, which lack its storage; undefined: no such node is known. */
+  readonly storageNodes?: readonly string[] | undefined;
   /** For a job over all guests: those that it excludes. */
   readonly excluded?: readonly number[] | undefined;
   /** Null: the job sets no retention, so that of the storage applies. */
@@ -167,6 +169,8 @@ export interface StorageDefinition {
   readonly encryptionKey: string | null;
   /** How many protected backups a guest may have; null: five for a token, any number for root. */
   readonly maxProtected?: number | null;
+  /** The nodes to which it is restricted; undefined: all have it. */
+  readonly nodes?: readonly string[] | undefined;
   readonly location: StorageLocation;
 }
 

@@ -256,6 +256,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
         retention: retention(entry['prune-backups'] ?? ''),
         encryptionKey: entry['encryption-key'] ?? null,
         maxProtected: entry['max-protected-backups'] ?? null,
+        ...(entry.nodes === undefined ? {} : { nodes: entry.nodes.split(',') }),
         location: locationOf(entry),
       }));
     },

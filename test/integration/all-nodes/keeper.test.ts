@@ -251,15 +251,25 @@ test('cleanup names what the job has left of a deleted copy', async (t) => {
 test('cleanup names the archive of the original that it releases', async (t) => {
   const play = await keepers(t, { usedMiB: 50 });
   await play(1, 'kill pve1', 3, 'as pve2', 'answer yes', 'run failover --node pve1', 'revive pve1', 4);
-  await play('run failback web --yes', 'expect vmid 101 on pve1', 2, 'run cleanup web --now --yes web');
+  await play('run failback web --original-vmid --yes', 'expect exit 0', 2, 'run cleanup web --now --yes web');
   const kept = play.stage.lab.storages.archives.filter(({ notes }) => notes.includes('kept archive'));
   assert.equal(kept.length, 1);
   assert.ok(play.stage.log.recent().includes('pvesm free proxwarden-pve1:'), play.stage.log.recent());
 });
 
 test('a failover gives no all-clear for a backup that is not copied, but its arrival does', async (t) => {
-  const play = await keepers(t, { age: '2860m', usedMiB: 50 });
-  await play(1, 'copying broken', 'back up 101 on local', 3, 'expect subjects backup of web is not copied');
+  const play = await keepers(t, { usedMiB: 50 });
+  await play(
+    1,
+    'copying broken',
+    'back up 101 on local',
+    5,
+    'wait 5m',
+    2,
+    'wait 5m',
+    2,
+    'expect subjects backup of web is not copied',
+  );
   await play(
     'kill pve1',
     3,

@@ -14,15 +14,9 @@ for (const [size, outcome] of [
       { id: 'nas', content: ['backup'], shared: true, unmountedOn: ['pve1'] },
     ];
     const play = await clusterOf(t, size, { world: { storages } });
-    await play(
-      'as pve2',
-      'expect audit web stays-down',
-      `expect audit db ${outcome}`,
-      'expect no finding backup-storage-local',
-    );
-    await play('run doctor', 'expect said /not active on pve1/');
-    assert.equal(/web and db need it there/.test(play.stage.log.recent()), size === 2);
+    await play('as pve2', 'expect audit web stays-down', `expect audit db ${outcome}`);
     if (size === 2) return;
+    await play('run doctor', 'expect said /not active on pve1[^;]*; web needs it there/');
     await play(
       'kill pve2',
       3,

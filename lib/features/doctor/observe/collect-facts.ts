@@ -1,5 +1,6 @@
 /** Everything that `doctor` reads: one full observation, and how the clusters are set up. Never writes. */
 
+import { withStorageNodes } from '../../../decide/backups/job-coverage.ts';
 import { readPlugSettings } from '../../../fence/power-on-state.ts';
 import { verifiedHosts } from '../../../inventory/verified-hosts.ts';
 import { withReadings, withViews } from '../../../model/cluster/reading.ts';
@@ -287,7 +288,7 @@ async function clusterFacts(
     nodes,
     privileges,
     vnets: await orNull(api.survey.vnets(options), options),
-    jobs,
+    jobs: jobs && withStorageNodes(jobs, storages ?? []),
     storages,
     votes,
     ...summarizeQdevice(devices, shells),

@@ -26,7 +26,10 @@ export async function readNewestBackupTime(
   const [api, view] = [apis.get(cluster), clusters[cluster]];
   if (api === undefined || view === undefined) return -Infinity;
   const jobs = (await orUnknown(api.inspect.backupJobs({ signal }), signal)) ?? [];
-  if (protectingJobs(guest, current, jobs, view).length > 0) return Infinity;
+  const working = jobs.filter(({ storage }) =>
+    view.storages.some((each) => each.storage === storage && each.node === current.node),
+  );
+  if (protectingJobs(guest, current, working, view).length > 0) return Infinity;
   const lists = await Promise.all(
     backupStoragesIn(withJobStorage(guest), cluster).map(async (id) => {
       const active = view.storages.filter(

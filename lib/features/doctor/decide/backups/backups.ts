@@ -3,6 +3,7 @@
 import { backupListProblem } from '../../../../decide/backups/fresh-backup.ts';
 import {
   findUncoveredCopies,
+  hasStorageOn,
   type UncoveredCopy,
   writesToBackupStorage,
 } from '../../../../decide/backups/job-coverage.ts';
@@ -198,7 +199,9 @@ function checkBackupJobs(
   if (facts.jobs === null || at === null) return [];
   const { backup } = guest;
   const storages = backupStoragesText(guest, at.cluster);
-  const covering = facts.jobs.filter((job) => job.guests.includes(at.vmid));
+  const including = facts.jobs.filter((job) => job.guests.includes(at.vmid));
+  const covering = including.filter((job) => hasStorageOn(job, at.node));
+  const failing = including.find((job) => job.enabled && !covering.includes(job));
   const enabled = covering.filter((job) => job.enabled);
   const fix = 'Datacenter → Backup';
   if (gap !== undefined && (enabled.length > 0 || covering.length === 0))
@@ -221,7 +224,9 @@ function checkBackupJobs(
           finding(
             'backup-job-missing',
             about,
-            'no backup job includes the guest',
+            failing === undefined
+              ? 'no backup job includes the guest'
+              : `the backup job (${failing.id}) fails on ${at.node}, which does not have the storage ${failing.storage ?? ''}`,
             `add the guest to a job that writes to ${storages} (${fix}), or create a job with:`,
             ['proxwarden init'],
           ),

@@ -165,12 +165,21 @@ function checkInactiveStorage(
   const gone = here.filter(({ node }) => seen(node)?.active !== true && seen(node)?.isHung !== true);
   if (gone.length === 0) return [];
   const nodes = [...new Set(gone.map((use) => use.node))].toSorted();
+  // A guest on another node needs only one target that can read its backups.
+  const needy = gone.filter(
+    ({ node, container }) =>
+      container.at?.node === node ||
+      here.every(
+        (use) => use.container !== container || use.node === container.at?.node || gone.includes(use),
+      ),
+  );
+  const users = needy.length > 0 ? needy : gone;
   const none = nodes.every((node) => seen(node) === undefined);
   return [
     finding(
       'storage-missing',
       about,
-      `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
+      `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(users)} need${new Set(users.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
       none
         ? `correct the name ${about.name} in the inventory, enable that storage for the nodes (Datacenter → Storage), or mount it. On the node, run:`
         : `check that the server of ${about.name} is online, and that the storage is enabled and mounted. On the node, run:`,

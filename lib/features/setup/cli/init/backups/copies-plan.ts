@@ -1,7 +1,7 @@
 /** Finds the guests whose backups would fail with their node, and plans how the nodes keep each other's backups. */
 
 import { bestBudget, type Budget, type BudgetGuest } from '../../../../../decide/backups/budget.ts';
-import { isCreatedByInit } from '../../../../../decide/backups/job-coverage.ts';
+import { isCreatedByInit, withStorageNodes } from '../../../../../decide/backups/job-coverage.ts';
 import { storageOfNode } from '../../../../../decide/backups/keepers.ts';
 import { isNightly, protectingJobs } from '../../../../../decide/backups/nightly.ts';
 import { mayHaveVmid } from '../../../../../decide/copies/clusters-and-vmids.ts';
@@ -71,11 +71,12 @@ export async function surveyCopies(
   cluster: ClusterContext,
   { runtime, signal }: Pick<ShellReadDeps, 'runtime'> & { readonly signal: AbortSignal },
 ): Promise<CopiesSurvey> {
-  const [{ guests, storages: views }, definitions, jobs] = await Promise.all([
+  const [{ guests, storages: views }, definitions, listedJobs] = await Promise.all([
     root.resources({ signal }),
     root.inspect.storages({ signal }),
     root.inspect.backupJobs({ signal }),
   ]);
+  const jobs = withStorageNodes(listedJobs, definitions);
   const nodes = (cluster.view?.nodes ?? []).map(({ name }) => name).toSorted();
   // A guest may later run on the node that serves its storage.
   const members = placedGuests(cluster).filter((each) =>

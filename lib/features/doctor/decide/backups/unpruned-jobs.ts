@@ -1,0 +1,37 @@
+/** Finds the backup jobs that keep every archive on a system disk, which then runs full sooner or later. Pure. */
+
+import { SYSTEM_STORAGE } from '../../../../decide/backups/archive-space.ts';
+import { jobCommand } from '../../../../decide/backups/job-coverage.ts';
+import { sharesSpace } from '../../../../decide/backups/keepers.ts';
+import type { StorageView } from '../../../../model/cluster/storage.ts';
+import { finding, type DoctorContext } from '../context.ts';
+import type { DoctorFinding } from '../facts.ts';
+import { jobRetention } from './retention.ts';
+
+export function checkUnprunedJobs({ clusters }: DoctorContext): DoctorFinding[] {
+  return clusters.flatMap(({ name, view, facts: { jobs, storages } }) =>
+    (jobs ?? []).flatMap((job) => {
+      const { id, enabled, storage } = job;
+      if (!enabled || storage === null || storages === null) return [];
+      if (!isOnSystemDisk(storage, view?.storages ?? []) || jobRetention(job, storages) !== null) return [];
+      // The token usually cannot see `local`.
+      const isKnown = job.retention !== null || storages.some((each) => each.storage === storage);
+      return finding(
+        'backup-job-keeps-all',
+        { cluster: name, kind: 'cluster', name },
+        `the backup job ${id} has no retention, so it will fill the system disk with ${storage}${isKnown ? '' : ', unless that storage has one'}`,
+        'to let its next run delete all but the last two archives of each guest, run:',
+        [jobCommand({ id, isNew: false, params: { 'prune-backups': 'keep-last=2' } })],
+      );
+    }),
+  );
+}
+
+function isOnSystemDisk(id: string, views: readonly StorageView[]): boolean {
+  const systemOf = (node: string): StorageView | undefined =>
+    views.find((each) => each.node === node && each.storage === SYSTEM_STORAGE);
+  return (
+    id === SYSTEM_STORAGE ||
+    views.some((each) => each.storage === id && sharesSpace(each, systemOf(each.node)))
+  );
+}
