@@ -40,7 +40,7 @@ export function containers(at: (host: number) => string): ContainerSpec[] {
     { ...NODE, vmid: 104, node: 'pve3', hostname: 'quiet', ip: ip(14), onboot: false },
     { ...NODE, vmid: 105, node: 'pve1', hostname: 'template', ip: ip(15), template: true, running: false },
     { ...NODE, vmid: 106, node: 'pve1', hostname: 'resting', ip: ip(16), running: false },
-    { ...NODE, vmid: 107, node: 'pve2', hostname: 'locked', ip: ip(17), config: { lock: 'backup' } },
+    { ...NODE, vmid: 107, node: 'pve2', hostname: 'locked', ip: ip(17), config: { lock: 'migrate' } },
     {
       ...NODE,
       vmid: 108,

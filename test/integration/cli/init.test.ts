@@ -64,7 +64,7 @@ test('one confirmation is enough: the trusted node knows the certificates of the
     `web-108 protect pve1,pve3,pve2: http://${at(18)}:3000/`,
     'nowhere off pve1,pve3,pve2: ',
   ]);
-  assert.match(result.text, /105 template: it is a template\n.*107 locked: it is locked \(backup\)/);
+  assert.match(result.text, /105 template: it is a template\n.*107 locked: it is locked \(migrate\)/);
   assert.doesNotMatch(result.text, /keyctl/);
   assert.match(result.text, /mqtt on pve3.*\n {2}# REVIEW: this guest uses DHCP/);
   assert.ok(result.text.includes(`# Left out: tcp:${at(60)}:2049 (storage nas): connection refused`));

@@ -47,6 +47,14 @@ function drafted(...guests: SurveyedGuest[]): string[] {
     .map(({ hostname, vmid, node, running }) => `${hostname} ${vmid} ${node}${running ? '' : ' off'}`);
 }
 
+test('a guest that a backup has locked is drafted, and one with another lock is not', () => {
+  const locks = ['backup', 'snapshot', 'snapshot-delete', 'create', 'migrate', 'rollback'];
+  assert.deepEqual(
+    locks.filter((lock) => drafted({ ...SHOP, lock }).length === 1),
+    ['backup', 'snapshot', 'snapshot-delete'],
+  );
+});
+
 test('a guest is drafted once and protected, whatever stage its failover has reached', () => {
   for (const [stage, guests] of Object.entries({
     restored: [UNREAD, copy({ phase: 'restored' }, { running: false })],

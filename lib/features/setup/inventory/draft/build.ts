@@ -1,6 +1,7 @@
 /** Turns a surveyed cluster into an inventory file: which guests, which targets, which storages. Pure. */
 
 import { isIP } from 'node:net';
+import { mayBeBackupLock } from '../../../../model/cluster/backup-lock.ts';
 import { guestLabel, storedKind } from '../../../../model/cluster/guest-kind.ts';
 import { roleOf } from '../../../../model/copies/guest-role.ts';
 import { STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
@@ -25,7 +26,8 @@ export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses
     return 'it is managed by Proxmox VE HA; to protect it with ProxWarden, remove it from HA first';
   if (guest.problem !== null)
     return `its configuration could not be read (${guest.problem}); run init again when its node responds, or add it manually`;
-  if (guest.lock !== null) return `it is locked (${guest.lock}); run init again later, or add it manually`;
+  if (guest.lock !== null && !mayBeBackupLock(guest.lock))
+    return `it is locked (${guest.lock}); run init again later, or add it manually`;
   if (!isValidName('node', guest.node)) return 'the name of its node is not valid in an inventory';
   return null;
 }
