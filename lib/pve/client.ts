@@ -88,7 +88,7 @@ export function createPveClient(options: PveClientOptions): PveApi {
     ...guestChangeMethods(rotation, kinds, timeoutMs),
     ...haMethods(rotation),
     ...tasks,
-    ...powerTaskMethods(rotation, { self: who, alone }),
+    ...powerTaskMethods(rotation, { self: who, alone, clock }),
     ...storages,
     async close() {
       login.close();

@@ -94,23 +94,30 @@ function bootingNode(
 
 /**
  * Detects a guest that has not been healthy since its node booted, and is still starting or waiting for its autostart.
+ * After a power cut each start can take a minute, so the wait counts from the last one that the node has begun.
  */
 function bootingService({ record, now }: BootInput, view: ClusterView, current: Copy): Booting | null {
   const node = view.nodes.find(({ name }) => name === current.node);
-  const since = node === undefined ? -Infinity : bootedAt(view, node);
-  if ((record.lastHealthyAt ?? -Infinity) >= since) return null;
-  const booted = `${current.node} booted ${formatAgo(since, now)}`;
+  const boot = node === undefined ? -Infinity : bootedAt(view, node);
+  if ((record.lastHealthyAt ?? -Infinity) >= boot) return null;
+  const booted = `${current.node} booted ${formatAgo(boot, now)}`;
+  const startalls = (view.powerTasks ?? []).filter(
+    ({ node: on, type, startedAt }) =>
+      on === current.node && type === 'startall' && startedAt >= boot - MAX_CLOCK_SKEW_MS,
+  );
+  const lastStartAt = Math.max(boot, ...startalls.flatMap((task) => task.lastStartAt ?? []));
+  // The node's clock may be slightly ahead.
+  const since = lastStartAt - now > MAX_CLOCK_SKEW_MS ? boot : Math.min(lastStartAt, Math.max(now, boot));
   const detail = detailOf(view, current);
   if (detail?.status === 'running')
     return { what: `${booted}, and the services in ${guestLabel(current)} may still be starting`, since };
-  if (detail?.status !== 'stopped') return null;
-  const startalls = (view.powerTasks ?? []).filter(
-    ({ node: on, type, startedAt }) =>
-      on === current.node && type === 'startall' && startedAt >= since - MAX_CLOCK_SKEW_MS,
-  );
-  if (startalls.some(({ endedAt }) => endedAt === null))
+  // The guest may have been started between the reads of its status and of the tasks.
+  if (startalls.some(({ endedAt }) => endedAt === null || endedAt >= (detail?.readAt ?? Infinity)))
     return { what: `${booted} and is still starting its guests`, since };
-  return detail.onboot && startalls.length === 0 && now - since < ONBOOT_DELAY_MAX_MS
+  // A node does not report the status of a container while it mounts its volumes.
+  if (detail?.status !== 'stopped')
+    return { what: `${booted}, and ${guestLabel(current)} may still be starting`, since };
+  return detail.onboot && startalls.length === 0 && now - boot < ONBOOT_DELAY_MAX_MS
     ? { what: `${booted} and has not started its guests yet`, since }
     : null;
 }

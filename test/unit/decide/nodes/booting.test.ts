@@ -98,6 +98,36 @@ const untouched =
     for (const detail of w.view.details) if (detail.vmid === 101) detail.onboot = onboot;
   };
 
+/** The node has been starting its guests for half an hour, and began the last start that many minutes ago. */
+function starting(status: 'running' | 'stopped' | null, minutes: number, hasEnded = false): World {
+  return up(30, 40).but((w) => {
+    if (status !== 'running') w.stops('pve1', 101);
+    for (const detail of w.view.details) if (detail.vmid === 101) detail.status = status;
+    const lastStartAt = NOW - minutes * MINUTE;
+    const times = {
+      startedAt: NOW - 29 * MINUTE,
+      endedAt: hasEnded ? lastStartAt + MINUTE : null,
+      lastStartAt,
+    };
+    w.view.powerTasks = [
+      { node: 'pve1', type: 'startall', vmid: null, user: 'root@pam', ok: true, ...times },
+    ];
+  });
+}
+
+test('the grace period of a boot counts from the last start, whatever the status of the guest', () => {
+  const isBooting = (w: World): boolean => w.decides().gates.some(({ gate }) => gate === 'boot');
+  for (const status of ['running', 'stopped', null] as const) {
+    assert.equal(isBooting(starting(status, 14)), true, `${status}`);
+    assert.equal(isBooting(starting(status, 15)), false, `${status}, behind a start that hangs`);
+    assert.equal(
+      isBooting(starting(status, 2, true)),
+      status !== 'stopped',
+      `${status}, after the last start`,
+    );
+  }
+});
+
 const services: readonly (readonly [string, 'wait' | 'restart' | 'start', World])[] = [
   ['the guest runs, and has not responded since the boot', 'wait', up(5, 20)],
   ['the guest has responded since the boot', 'restart', up(5, 4)],
