@@ -143,6 +143,7 @@ export async function openSession(
     openOperations(isolation === 'no-cluster-fs' ? store.dir : dir, {
       clock: runtime.clock,
       ...runtime.runner,
+      warn: (text) => report({ kind: 'note', level: 'warn', container: null, text }),
     });
   const stores = { state: store, operations: openJournals() };
   const mayWrite = isolation === null && args.dryRun !== true;

@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Operation } from '../model/operation.ts';
 import type { Clock } from '../util/clock.ts';
-import { isOnClusterFs } from '../util/cluster-files.ts';
+import { CLUSTER_DATABASE_LOG, isOnClusterFs, syncClusterFs } from '../util/cluster-files.ts';
 import { BlockedError, errnoOf, FailedError, InputError, LockedError, StateError } from '../util/errors.ts';
 import { type JOURNAL_FOLDERS, stateLocation } from './directory/location.ts';
 import { isOffline } from './directory/members.ts';
@@ -107,6 +107,8 @@ export interface OperationDeps {
    * the state, don't know these operations. Default: `operations`.
    */
   readonly folder?: (typeof JOURNAL_FOLDERS)[number];
+  /** Called once if the journals on pmxcfs cannot be synced to disk. */
+  readonly warn?: (text: string) => void;
 }
 
 /**
@@ -169,10 +171,29 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     return found;
   }
 
+  let hasWarned = false;
+
+  /** On a node, the sync also covers the guest configs that the operation has changed so far. */
+  function write(op: Operation, assertHeld: () => void): void {
+    fileOf(`${op.id}.json`).write(op, assertHeld);
+    try {
+      syncClusterFs();
+    } catch (error) {
+      const code = errnoOf(error);
+      if (code === undefined) throw error;
+      // With a local state, this host need not be a node, nor this process root.
+      if (onCluster && !hasWarned)
+        deps.warn?.(
+          `cannot sync ${CLUSTER_DATABASE_LOG} (${code}); if all running nodes lose power, the last 30 s of this operation's journal may be lost`,
+        );
+      hasWarned = true;
+    }
+  }
+
   function renew(op: Operation): void {
     withLockSync(dir, { clock }, (assertHeld) => {
       const renewed: Operation = { ...readOwnRunning(op), lease: ownLease() };
-      fileOf(`${op.id}.json`).write(renewed, assertHeld);
+      write(renewed, assertHeld);
       op.lease = renewed.lease;
     });
   }
@@ -242,7 +263,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         const running = refuseSecond(draft);
         admit?.(running);
         const operation: Operation = { ...draft, lease: ownLease() };
-        fileOf(`${draft.id}.json`).write(operation, assertHeld);
+        write(operation, assertHeld);
         return operation;
       });
     },
@@ -253,7 +274,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
         if (before.status !== 'running' && op.status === 'running')
           throw new Error(`bug: attempt to restart the ended operation ${op.id}`);
         const lease = ownLease();
-        fileOf(`${op.id}.json`).write({ ...op, lease }, assertHeld);
+        write({ ...op, lease }, assertHeld);
         op.lease = lease;
         if (op.status !== 'running') pruneEnded(op.id);
       });
@@ -279,8 +300,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       if (seen === null || seen.status !== 'running') return false;
       if (!sameOwner(seen.lease, self) && isLeaseValid(seen.lease, clock.now(), liveness)) return false;
       return withLockSync(dir, { clock }, (assertHeld) => {
-        const file = fileOf(`${op.id}.json`);
-        const found = readJournal(file);
+        const found = readJournal(fileOf(`${op.id}.json`));
         if (found === null || found.status !== 'running') return false;
         if (!sameOwner(found.lease, self)) {
           if (isLeaseValid(found.lease, clock.now(), liveness)) return false;
@@ -288,16 +308,15 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
             return false;
         }
         const claimed: Operation = { ...found, lease: ownLease() };
-        file.write(claimed, assertHeld);
+        write(claimed, assertHeld);
         Object.assign(op, claimed);
         return true;
       });
     },
     seize(id, change) {
       withLockSync(dir, { clock }, (assertHeld) => {
-        const file = fileOf(`${id}.json`);
-        const found = readJournal(file);
-        if (found?.status === 'running') file.write({ ...change(found), lease: ownLease() }, assertHeld);
+        const found = readJournal(fileOf(`${id}.json`));
+        if (found?.status === 'running') write({ ...change(found), lease: ownLease() }, assertHeld);
       });
     },
     assertLease(op) {

@@ -4,7 +4,16 @@
  * other file systems these functions do the obvious. They throw the system's errors.
  */
 
-import { existsSync, lstatSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { trySyscall } from './errors.ts';
 
@@ -16,6 +25,22 @@ export const NO_QUORUM_HINT = 'use a node that has quorum, or run `proxwarden st
 /** `path`: absolute, without symbolic links. */
 export function isOnClusterFs(path: string): boolean {
   return path === CLUSTER_FS || path.startsWith(`${CLUSTER_FS}/`);
+}
+
+/** The write-ahead log of the SQLite database in which pmxcfs stores its files on this node. */
+export const CLUSTER_DATABASE_LOG = '/var/lib/pve-cluster/config.db-wal';
+
+/**
+ * Makes all writes to pmxcfs so far survive a power loss. pmxcfs ignores an fsync of its files, and never syncs a commit
+ * (docs/dev/proxmox.md, “Power cuts”). Opening the database through SQLite could checkpoint or delete the log.
+ */
+export function syncClusterFs(): void {
+  const handle = openSync(CLUSTER_DATABASE_LOG, 'r');
+  try {
+    fsyncSync(handle);
+  } finally {
+    closeSync(handle);
+  }
 }
 
 /** Where a complete replacement waits for its rename. */
