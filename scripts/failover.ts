@@ -4,7 +4,7 @@
 import { takeOverOperation } from '../lib/act/failover/execute.ts';
 import { hostBootTime } from '../lib/act/fence/marker-rule.ts';
 import { refuseBusyMove } from '../lib/act/operation/own-backup.ts';
-import { resumeStoppedMoves } from '../lib/act/run/await-starts.ts';
+import { interruptedFailovers, resumeStoppedMoves } from '../lib/act/run/await-starts.ts';
 import { decideRequest, decideRequests, findGuestsDownOn } from '../lib/act/run/request.ts';
 import { commonFlags, dryRunFlag, requesterFlags, yesFlag } from '../lib/cli/arguments/options.ts';
 import { defineCommand } from '../lib/cli/command.ts';
@@ -30,6 +30,7 @@ import { resolveNodeKey } from '../lib/decide/begin-suspension.ts';
 import { hasRebooted } from '../lib/decide/lone-node.ts';
 import { parseNodeKey } from '../lib/model/cluster/node-key.ts';
 import type { ProtectedGuest } from '../lib/model/inventory/inventory.ts';
+import type { Operation } from '../lib/model/operation.ts';
 import type { ExitCode } from '../lib/util/errors.ts';
 import { runIfMain } from './run-if-main.ts';
 
@@ -136,8 +137,8 @@ async function recoverNode(session: Session, args: Failover, node: string): Prom
   if (session.isolation === null) await refuseOnOutdatedNode(session);
   const place = resolveNodeKey(session.inventory, session.state.read(), node);
   const plan = args.plan === undefined ? null : ({ ...args, plan: args.plan, command: 'failover' } as const);
-  const move = (on: Session, agreed: Failover): Promise<ExitCode> =>
-    plan === null ? moveGuestsOf(on, agreed, place) : executePlan(on, plan);
+  const move = (on: Session, agreed: Failover, resumed: readonly Operation[] = []): Promise<ExitCode> =>
+    plan === null ? moveGuestsOf(on, agreed, place, resumed) : executePlan(on, plan);
   if (session.isolation === null) return move(session, args);
   // This is the last of two nodes, which must regain quorum first. A stale plan must leave the votes as they are.
   if (plan !== null) await checkPlan(session, plan);
@@ -146,7 +147,8 @@ async function recoverNode(session: Session, args: Failover, node: string): Prom
   if (args.dryRun) return move(session, args);
   const code = await withSharedSession(session, args, async (shared) => {
     await resumeStoppedMoves(shared);
-    return move(shared, { ...args, confirmOff: place, yes: args.yes || isAgreed });
+    const resumed = hasBooted ? await interruptedFailovers(shared, place) : [];
+    return move(shared, { ...args, confirmOff: place, yes: args.yes || isAgreed }, resumed);
   });
   for (const line of await startsAfterLowering(session, hasBooted))
     (args.json ? printErr : printOut)(session.invocation.io, line);
@@ -157,11 +159,19 @@ async function hasBootedAlone({ state, runtime }: Session): Promise<boolean> {
   return hasRebooted(state.read(), await hostBootTime(runtime));
 }
 
-async function moveGuestsOf(session: Session, args: Failover, place: string): Promise<ExitCode> {
-  const { guests, skipped } = await findGuestsDownOn(session, parseNodeKey(place));
+/** `resumed`: interrupted failovers from that node, which are completed too. */
+async function moveGuestsOf(
+  session: Session,
+  args: Failover,
+  place: string,
+  resumed: readonly Operation[],
+): Promise<ExitCode> {
+  const { guests: down, skipped } = await findGuestsDownOn(session, parseNodeKey(place));
   printWarnings(session.invocation.io, skipped);
-  return guests.length > 0
-    ? moveAll(session, args, guests, place)
+  const guests = down.filter(({ name }) => resumed.every(({ container }) => container !== name));
+  if (guests.length > 0) return moveAll(session, args, guests, { node: place, resumed });
+  return resumed.length > 0
+    ? moveSeveral(session, { decisions: [], resumed }, args)
     : printNothingDown(session, place, skipped);
 }
 
@@ -170,7 +180,7 @@ async function moveAll(
   session: Session,
   args: Failover,
   guests: readonly ProtectedGuest[],
-  node?: string,
+  { node, resumed = [] }: { readonly node?: string; readonly resumed?: readonly Operation[] } = {},
 ): Promise<ExitCode> {
   const wishes = guests.map((guest) => [guest, requestOf(args, guest)] as const);
   const { decisions, isAgreed, confirms } = await decideWithConfirmation(
@@ -184,7 +194,7 @@ async function moveAll(
     session.isolation === null || (confirms !== undefined && !(await hasBootedAlone(session)));
   const plan =
     args.dryRun && isPlannable ? saveDryRunPlan(session, decisions, requests, { confirms, node }) : null;
-  return moveSeveral(session, { decisions, plan, requests }, { ...args, yes: args.yes || isAgreed });
+  return moveSeveral(session, { decisions, plan, requests, resumed }, { ...args, yes: args.yes || isAgreed });
 }
 
 async function moveOne(session: Session, args: Failover, guest: ProtectedGuest): Promise<ExitCode> {

@@ -84,11 +84,13 @@ async function followTask(
   let failedPolls = 0;
   let logAt = -Infinity;
   let logError: string | null = null;
+  let remains = '';
 
   async function fetchLog(): Promise<void> {
     const lines = await api.taskLog(upid, { start: read, ...(signal === undefined ? {} : { signal }) });
     if (lines.length === 0) return;
     read += lines.length;
+    remains = incompleteArchiveText(lines) ?? remains;
     log.push(...lines);
     log.splice(0, log.length - LOG_TAIL);
     onLog?.(lines);
@@ -118,7 +120,10 @@ async function followTask(
       silent = error.message;
       failedPolls++;
       if ((await isDown?.()) === true)
-        throw unknownEnd(`${name} was interrupted because its node is offline (${error.message})`, error);
+        throw unknownEnd(
+          `${name} was interrupted because its node is offline (${error.message})${remains}`,
+          error,
+        );
       const silentMs = clock.now() - answeredAt;
       if (silentMs >= MAX_UNRESPONSIVE_MS && failedPolls >= MIN_FAILED_POLLS)
         throw unknownEnd(
@@ -126,7 +131,7 @@ async function followTask(
           error,
         );
     }
-    if (end !== null) return resultOrThrow(name, parseUpid(upid)?.user ?? '', end, log);
+    if (end !== null) return resultOrThrow(name, parseUpid(upid)?.user ?? '', end, log, remains);
     const elapsedMs = clock.now() - startedAt;
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
     const leftMs = limitMs - (clock.now() - Math.max(startedAt, wait.progressAt?.() ?? 0));
@@ -149,7 +154,25 @@ function isTransient(error: unknown): error is PveError {
   return error.outcome !== 'refused' || (error.status === 500 && !isUnknownNode(error));
 }
 
-function resultOrThrow(name: string, user: string, exitstatus: string, log: readonly string[]): TaskResult {
+/**
+ * What a vzdump leaves if its worker cannot clean up; null: these lines name no archive file. Until its end, the file
+ * has the extension `.dat` (Proxmox's source), so it is neither listed nor pruned.
+ */
+function incompleteArchiveText(lines: readonly string[]): string | null {
+  const [stem] = lines.flatMap(
+    (line) => /^INFO: creating vzdump archive '([^']+)\.\w+'/.exec(line)?.[1] ?? [],
+  );
+  return stem === undefined ? null : `; delete its incomplete archive ${stem}.dat, which no job prunes`;
+}
+
+/** `remains`: added if the worker has died. */
+function resultOrThrow(
+  name: string,
+  user: string,
+  exitstatus: string,
+  log: readonly string[],
+  remains: string,
+): TaskResult {
   if (isSuccessStatus(exitstatus)) return { exitstatus };
   const line = failureLine(log);
   if (exitstatus === 'unexpected status' || exitstatus === '')
@@ -158,7 +181,7 @@ function resultOrThrow(name: string, user: string, exitstatus: string, log: read
         line === null
           ? `its worker crashed or was killed${lastOf(log)}`
           : explainFailure(name, line, log, user)
-      }`,
+      }${remains}`,
     );
   throw new PveError(`${name} failed: ${explainFailure(name, line ?? exitstatus, log, user)}`, {
     outcome: 'refused',

@@ -80,7 +80,7 @@ export async function prepareRestoreRetry(
 }
 
 /** Whether another node can try. Counts attempts as attempts.ts does. */
-function hasAnotherNode({ op, guest }: OperationContext, { alternatives }: FailoverAction): boolean {
+export function hasAnotherNode({ op, guest }: OperationContext, { alternatives }: FailoverAction): boolean {
   return op.attempt + 1 < Math.min(1 + alternatives.length, guest.failover.maxAttempts);
 }
 

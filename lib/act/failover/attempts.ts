@@ -37,12 +37,13 @@ import {
 import { hasRejoined } from '../operation/rejoined.ts';
 import { repeating } from '../operation/repeat-reads.ts';
 import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { movedConfigText } from '../original/move-config.ts';
 import { unlessOriginalReturns } from './original-returns.ts';
 import { preflight, recheckTarget } from './preflight.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './rollback.ts';
+import { repeatAfterBoot } from './target-boot.ts';
 
 /** The steps of one attempt on one target. */
 export function attemptSteps(
@@ -230,8 +231,7 @@ async function runAttempt(
     const source = currentSource(op, action);
     if (source.restores) await acquireRestoreSlot(context, action, () => preflight(context, action));
     await driverOf(source).makeRoom?.(context, copy, action);
-    for (const step of attemptSteps(copy, action, { attempt: op.attempt, source }))
-      await runStep(context, step);
+    await runAcrossBoots(context, copy, action, attemptSteps(copy, action, { attempt: op.attempt, source }));
     return null;
   } catch (error) {
     rethrowIfResumable(error, context.signal);
@@ -239,6 +239,24 @@ async function runAttempt(
     if (!(error instanceof UnexpectedResponseError)) await pauseWithoutQuorum(context, action, error);
     return error;
   }
+}
+
+/** The target may have booted while the operation was interrupted, or while a step was waiting for it. */
+async function runAcrossBoots(
+  context: OperationContext,
+  copy: AttemptCopy,
+  action: FailoverAction,
+  steps: readonly Step[],
+): Promise<void> {
+  await repeatAfterBoot(context, copy, action);
+  for (;;)
+    try {
+      for (const step of steps) await runStep(context, step);
+      return;
+    } catch (error) {
+      rethrowUnlessStepFailed(error, context.signal);
+      if (error instanceof NoQuorumError || !(await repeatAfterBoot(context, copy, action))) throw error;
+    }
 }
 
 /** A copy that has run this much longer than its verification time may have served clients. */

@@ -5,6 +5,7 @@ import { isFailback } from '../../decide/gate.ts';
 import { uncountedTime } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import { withPinnedFiles } from '../../inventory/pin-files.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -45,7 +46,7 @@ import { withHeartbeat, waitForOwnerHeartbeat } from '../operation/heartbeat.ts'
 import { guestFromJournal } from '../operation/journal-guest.ts';
 import { finishInterrupted, runningTaskText } from '../operation/manual-operation.ts';
 import { errorToCause, type OperationOutcome } from '../operation/outcome.ts';
-import { withNextStep } from '../operation/repeat-reads.ts';
+import { isConfirmedFailover, withNextStep } from '../operation/repeat-reads.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
 import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
 import { abandonCopy, actionOf, runFailover, failoverStepNames } from './failover.ts';
@@ -251,7 +252,7 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   // A copy that passed its checks is a success, however late the remaining steps run. None of them starts a
   // guest.
   const succeeded = op.kind === 'failover' && phaseOf(op) === 'verified';
-  if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
+  if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded && !isConfirmedAgain(context)) {
     if (dataOf(op, 'start')?.autostart !== undefined)
       return { status: 'cancelled', text: 'the start is too old to resume, and is decided again' };
     // No node can journal its wait for quorum. The source has all data, and its start is checked like any other.
@@ -266,6 +267,13 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
     };
   }
   return op.kind === 'failover' ? runFailover(context, actionOf(op)) : runInPlace(context, op.kind);
+}
+
+/** Whether an operator has just confirmed once more that the node of this failover is off. */
+function isConfirmedAgain({ op, state, runtime }: OperationContext): boolean {
+  if (!isConfirmedFailover(op)) return false;
+  const at = state.read().fenceConfirmed[nodeKey(op.action.from)]?.at ?? -Infinity;
+  return at > op.createdAt && Math.abs(runtime.clock.now() - at) < RESUME_LIMIT_MS;
 }
 
 /** Throws the error that corresponds to an outcome, unless the outcome is `done`. */

@@ -2,24 +2,21 @@
 
 import { deletionAdvice, isBareVm, isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { configPath, guestLabel, guestCommand, isTask } from '../../model/cluster/guest-kind.ts';
+import { configPath, guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { readOldDisks } from '../../observe/cluster/old-disks.ts';
-import { BlockedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { listed, shellWord } from '../../util/text.ts';
+import { BlockedError } from '../../util/errors.ts';
 import { recordAttempt } from '../copy/abandoned.ts';
 import { runDiscardCommand } from '../copy/partial-copy.ts';
 import { keepPartialAsPlaceholder } from '../copy/placeholder.ts';
 import { hasOwnVmid, removePartialVm } from '../copy/remove.ts';
 import { ownRestoreStatus } from '../copy/restore/interrupted-restore.ts';
+import { reportLeftoverDisks } from '../copy/restore/leftover-disks.ts';
 import { readCopy } from '../copy/restore/restore-once.ts';
 import type { ActContext } from '../operation/context.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { withStep, type ReconcileFinding } from './finding.ts';
@@ -88,66 +85,6 @@ function placeholderFinding(
       TIDYING,
     ),
   };
-}
-
-/**
- * Names the disks that no config refers to any more. They are not deleted, because those of a VM may include disks that
- * the restore would have kept.
- */
-async function reportLeftoverDisks(context: OperationContext, remains: AbandonedCopy): Promise<StepNote> {
-  const { guest, inventory, reporter, state } = context;
-  const observation = await observeGuestFresh(context, guest, { services: false, backups: false });
-  const { disks, problems } = await readOldDisks({
-    ...context,
-    inventory: { ...inventory, guests: { [guest.name]: guest } },
-    observation,
-    state: state.read(),
-  });
-  const { node, vmid } = remains;
-  const left = disks.filter(({ volume }) => volume.node === node && volume.vmid === vmid);
-  if (left.length + problems.length === 0) return { note: 'no disk is left', result: 'skipped' };
-  const free = left.map(({ volume }) => `pvesm free ${shellWord(volume.volid)}`).join(' && ');
-  const [problem, next] =
-    left.length > 0
-      ? [
-          `the interrupted restore has left disks of ${guestLabel(remains)} that no config refers to`,
-          `if you need none of their data, run \`${free}\` on ${node}`,
-        ]
-      : [
-          `the interrupted restore may have left ${listed(await loggedDisks(context, remains)) || 'disks'} on ${node}`,
-          `before the next failback, run \`pvesm list ${guest.failover.restoreStorage} --vmid ${vmid}\` there, and delete what you do not need with \`pvesm free VOLID\``,
-        ];
-  const title = `${guest.name}: leftover disks on ${node}`;
-  reporter.report({
-    kind: 'note',
-    level: 'warn',
-    container: guest.name,
-    title,
-    text: `${problem}; ${next}`,
-    urgent: true,
-    [INTERNAL]: { isHarmless: true, next },
-  });
-  return 'reported';
-}
-
-/** The disks in the log of the last restore, for a token that may not list them. A power cut can lose that log. */
-async function loggedDisks(
-  context: OperationContext,
-  { cluster, node, vmid }: AbandonedCopy,
-): Promise<string[]> {
-  const { signal } = context;
-  const api = await quorateApi(context, cluster);
-  try {
-    const [last] = (await api.tasks(node, { vmid, since: 0 }, { signal }))
-      .filter((task) => isTask(task, 'restore'))
-      .toSorted((a, b) => b.startedAt - a.startedAt);
-    const log = last === undefined ? [] : await api.taskLog(last.upid, { signal });
-    const created = log.filter((line) => /^Formatting |^new volume ID | created\.$/.test(line));
-    return [...new Set(created.flatMap((line) => /vm-\d+-disk-\d+/.exec(line) ?? []))];
-  } catch (error) {
-    rethrowUnlessRequestFailed(error, signal);
-    return [];
-  }
 }
 
 /**

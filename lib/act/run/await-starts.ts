@@ -2,9 +2,12 @@
 
 import type { TwoNodes } from '../../decide/lone-node.ts';
 import { problemText } from '../../decide/view-problems.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { AutostartGuest } from '../../model/cluster/two-node.ts';
+import type { Operation } from '../../model/operation.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import { readAutostartGuests } from '../../observe/nodes/shell-reads.ts';
+import { mergeRecord } from '../../state/local-record.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { listed } from '../../util/text.ts';
@@ -37,6 +40,18 @@ export async function resumeStoppedMoves(context: ActContext): Promise<void> {
     context.reporter.report({ kind: 'note', level: 'warn', container: null, text: problemText(failure) });
 }
 
+/** The failovers from the failed node (`cluster/node`) that this node's boot has interrupted. */
+export async function interruptedFailovers(context: ActContext, place: string): Promise<Operation[]> {
+  // Their starts need the confirmation that has just been given, which is still in the local record.
+  await mergeRecord(context.state, context.runtime);
+  return context.operations
+    .running()
+    .filter(
+      ({ action, kind }) =>
+        kind === 'failover' && action?.sourceAlive === false && nodeKey(action.from) === place,
+    );
+}
+
 /** Waits for the starts of a boot. Returns what has happened. */
 export async function awaitStarts(context: ActContext, nodes: TwoNodes): Promise<string[]> {
   const { apis, runtime, signal } = context;
@@ -60,7 +75,9 @@ export async function awaitStarts(context: ActContext, nodes: TwoNodes): Promise
     isDone: Boolean,
   });
   if (started.size > 0)
-    lines.push(`${node} has started ${listed([...started].map(labelWithName), Infinity)}`);
+    lines.push(
+      `${node} has started ${listed(guests.filter((guest) => started.has(guest)).map(labelWithName), Infinity)}`,
+    );
   if (waiting().length > 0)
     lines.push(
       `${node} has not yet started ${listed(waiting().map(labelWithName), Infinity)}; see its task "Bulk start"`,

@@ -1,5 +1,6 @@
 /** The operations of one run: resumes the interrupted ones, and executes each or sets it aside for the hand-over. */
 
+import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import { internalProblem, type PollProblem } from '../../decide/view-problems.ts';
 import type { Operation } from '../../model/operation.ts';
 import {
@@ -9,12 +10,17 @@ import {
   rethrowUnlessExpected,
   type ProxwardenError,
 } from '../../util/errors.ts';
+import { HOUR_MS } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
 import { executeOperation, takeOverOperation } from '../failover/execute.ts';
 import type { ActContext } from '../operation/context.ts';
 import { recordHandOver } from '../operation/hand-over.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
 import { NoQuorumError } from '../operation/steps.ts';
 import { awaitAll } from './batch.ts';
+
+const FOLLOW_EVERY_MS = 2_000;
+const FOLLOW_IDLE_MS = HOUR_MS;
 
 /** Executes an operation, or sets it aside and returns undefined, because there is nothing to await. */
 export type Executor = (op: Operation) => Promise<void> | undefined;
@@ -76,6 +82,19 @@ export async function tryTakeOver(context: ActContext, op: Operation): Promise<b
     if (error instanceof LockedError) return false;
     throw error;
   }
+}
+
+/** Waits while another process makes progress with the operation. Returns whether this one has taken it over. */
+export async function takeOverUnlessFinished(context: ActContext, op: Operation): Promise<boolean> {
+  const { operations, runtime, signal } = context;
+  const since = runtime.clock.now();
+  while (!(await tryTakeOver(context, op))) {
+    const latest = operations.load(op.id);
+    const idleMs = runtime.clock.now() - lastProgressAt([latest], since);
+    if (latest.status !== 'running' || Math.abs(idleMs) >= FOLLOW_IDLE_MS) return false;
+    await waitingFor(`the failover of ${op.container}`, runtime.clock.sleep(FOLLOW_EVERY_MS, signal));
+  }
+  return true;
 }
 
 function problemOf({ container }: Operation, error: ProxwardenError): PollProblem {

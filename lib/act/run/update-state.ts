@@ -39,6 +39,7 @@ import { VERSION } from '../../util/version.ts';
 import type { ActContext } from '../operation/context.ts';
 import { operationsSince } from '../operation/running.ts';
 import { updateKnownNodes, recordMissedFailovers, lastQuorumOf } from './cache-observation.ts';
+import { reportLostConfigs } from './lost-configs.ts';
 import { recordNetworkPosition } from './network-position.ts';
 import { recordWatchdogs, saveWatchdogPolls } from './record-watchdogs.ts';
 import { reportGuestChanges, remindStillStopped } from './report-guest.ts';
@@ -98,6 +99,7 @@ export async function applyObservation(
   for (const [name, record] of Object.entries(after.containers)) {
     if (observation.probes[name] === undefined) continue;
     reportGuestChanges(context, name, before.containers[name], record, count, now);
+    reportLostConfigs(context, name, before, observation);
     if (reminders.includes(name)) remindStillStopped(context, name, record, now);
   }
   // A cluster without quorum has a separate alert.

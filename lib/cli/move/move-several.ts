@@ -5,7 +5,8 @@ import { executeOperation, takeOverOperation } from '../../act/failover/execute.
 import { DISTURBANCE_RETRY_MS } from '../../act/failover/preflight.ts';
 import { forecastOf } from '../../act/operation/forecast.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
-import { executeDecisions } from '../../act/run/batch.ts';
+import { awaitAll, executeDecisions } from '../../act/run/batch.ts';
+import { takeOverUnlessFinished } from '../../act/run/operations.ts';
 import { addRecoveries, recoveredNode } from '../../act/run/recoveries.ts';
 import { refusalOf } from '../../decide/refusal.ts';
 import { timeText, totalText } from '../../decide/times/forecast.ts';
@@ -44,6 +45,8 @@ interface Moves {
   readonly plan?: Plan | null;
   /** Stored for the guests of a failed node, so that the service continues if this process ends. */
   readonly requests?: readonly FailoverRequest[] | undefined;
+  /** Interrupted failovers that belong to the same request. */
+  readonly resumed?: readonly Operation[];
 }
 
 interface MoveResult extends SkippedGuest {
@@ -58,7 +61,7 @@ interface MoveResult extends SkippedGuest {
  */
 export async function moveSeveral(
   session: Session,
-  { decisions, plan = null, requests = [] }: Moves,
+  { decisions, plan = null, requests = [], resumed = [] }: Moves,
   args: MoveArgs,
 ): Promise<ExitCode> {
   const { invocation, reporter } = session;
@@ -68,14 +71,15 @@ export async function moveSeveral(
   const left = decisions.filter((decision) => !isActionable(decision)).map(skippedGuest);
   const lines = decisions.map((decision) => decisionLine(decision, dryRun));
   const saved = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
-  if (json && (dryRun || moving.length === 0)) io.out(toJson({ decisions, ...saved }));
+  const count = moving.length + resumed.length;
+  if (json && (dryRun || count === 0)) io.out(toJson({ decisions, ...saved }));
   else if (dryRun && moving.length > 0) {
     const names = moving.map(({ container }) => container).join(' ');
     for (const line of [...lines, ...(plan === null ? [] : [planLine(plan, names)])]) printOut(io, line);
   }
-  if (moving.length === 0) throw new BlockedError(...notMovedMessage(left, dryRun));
+  if (count === 0) throw new BlockedError(...notMovedMessage(left, dryRun));
   if (dryRun) return left.length === 0 ? EXIT.unhealthy : EXIT.blocked;
-  if (!(await confirmAtTerminal(questionOf(session, decisions), args, invocation)))
+  if (moving.length > 0 && !(await confirmAtTerminal(questionOf(session, decisions), args, invocation)))
     for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
   if (requests.length > 0 && moving.some((decision) => recoveredNode(decision) !== null))
     await session.state.update((s) => addRecoveries(session, s, moving, requests));
@@ -83,9 +87,16 @@ export async function moveSeveral(
   const started: Operation[] = [];
   const run = async (op: Operation): Promise<void> => {
     started.push(op);
-    ended.push(await runToEnd(session, op, () => ended.length < moving.length - 1));
+    ended.push(await runToEnd(session, op, () => ended.length < count - 1));
   };
-  await executeDecisions(session, moving, run, { waitMs: MAX_WAIT_MS });
+  const resume = async (op: Operation): Promise<void> => {
+    if (await takeOverUnlessFinished(session, op)) await run(op);
+    else ended.push(resultOf(session.operations.load(op.id)));
+  };
+  await awaitAll(session, [
+    ...resumed.map(resume),
+    executeDecisions(session, moving, run, { waitMs: MAX_WAIT_MS }),
+  ]);
   if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
   await reporter.end();
   if (json) io.out(toJson({ operations: ended, left }));
@@ -98,6 +109,18 @@ export async function moveSeveral(
   if (all.length === 0) return EXIT.ok;
   const failed = unfinished.some(({ status }) => status !== 'cancelled') || started.some(isRollbackOfFailure);
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
+}
+
+/** The result of an operation that another process has run. */
+function resultOf({ id, container, status, data }: Operation): MoveResult {
+  const about = { container, operation: id, status };
+  return status === 'done'
+    ? { ...about, text: `${container} was failed over to ${data.target?.node ?? '?'} by another run` }
+    : {
+        ...about,
+        text: `another run has resumed ${id} (${status})`,
+        next: `run \`proxwarden history ${container}\``,
+      };
 }
 
 function questionOf(session: Session, decisions: readonly Decision[]): string {

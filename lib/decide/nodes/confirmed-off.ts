@@ -1,6 +1,7 @@
 /** Validates a manual confirmation that a node is off: its expiry, and the outage that it refers to. Pure. */
 
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
 import { nodesToConfirmTogether } from './wrong-plug.ts';
@@ -8,6 +9,21 @@ import { nodesToConfirmTogether } from './wrong-plug.ts';
 /** Identifies an outage. It changes whenever the node has responded, or ProxWarden has powered it on. */
 export function outageOf({ lastSeenOnline, poweredOnAt, powerCycles }: State, place: string): string {
   return [lastSeenOnline[place], poweredOnAt?.[place], powerCycles?.[place]?.at].join('/');
+}
+
+/**
+ * Whether the remaining node of two has booted since the confirmation. Nothing has watched the other node meanwhile, and
+ * the power that has returned may have started it too.
+ */
+export function hasSurvivorBootedSince({ fenceConfirmed }: State, place: string, view: ClusterView): boolean {
+  const confirmation = fenceConfirmed[place];
+  return (
+    confirmation?.lacksQuorumAlone === true &&
+    view.nodes.some(
+      ({ online, uptimeSeconds }) =>
+        online && uptimeSeconds !== null && view.at - uptimeSeconds * 1000 > confirmation.at,
+    )
+  );
 }
 
 export interface ConfirmationStatus {

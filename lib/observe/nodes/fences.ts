@@ -1,6 +1,6 @@
 /** Reads the fences of unresponsive nodes, and operators' confirmations for those nodes. Read-only. */
 
-import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
+import { confirmationStatus, hasSurvivorBootedSince } from '../../decide/nodes/confirmed-off.ts';
 import { readWatchdog, watchdogNodes } from '../../decide/nodes/watchdog.ts';
 import { fenceDoubt, type FenceDoubt } from '../../decide/nodes/wrong-plug.ts';
 import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
@@ -49,13 +49,9 @@ export async function readFences(
         });
       }),
     );
-    const confirmation = confirmationStatus(
-      nodeKey({ cluster: cluster.name, node }),
-      configs,
-      state,
-      runtime.clock.now(),
-    );
-    if (confirmation !== null && confirmation.leftMs > 0)
+    const place = nodeKey({ cluster: cluster.name, node });
+    const confirmation = confirmationStatus(place, configs, state, runtime.clock.now());
+    if (confirmation !== null && confirmation.leftMs > 0 && !hasSurvivorBootedSince(state, place, view))
       found.push({
         node,
         driver: 'manual',

@@ -114,6 +114,15 @@ test('a task whose worker died has an unknown outcome', async () => {
   assert.match(killed.message, /its worker crashed or was killed \(last log line: INFO: creating archive\)$/);
 });
 
+test('a backup whose worker died names its incomplete archive', async () => {
+  const { api } = fakeApi(0, 'unexpected status', [
+    "INFO: creating vzdump archive '/var/lib/vz/dump/vzdump-qemu-101-2026_11_22-12_00_00.vma.zst'",
+    ...Array.from({ length: 200 }, () => 'INFO:   1% (1.0 GiB of 100.0 GiB) in 3s'),
+  ]);
+  const error = await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
+  assert.ok(error.message.includes('/var/lib/vz/dump/vzdump-qemu-101-2026_11_22-12_00_00.vma.dat'));
+});
+
 test('the wait continues if the node briefly does not respond', async () => {
   const { api } = fakeApi(20, 'OK', [], (poll) => (poll > 3 && poll < 12 ? silence() : null));
   assert.equal(

@@ -28,6 +28,7 @@ import { assertBridges, replacedNets } from './bridges.ts';
 import { detachFromSource } from './detach.ts';
 import { isIncomplete } from './incomplete-restore.ts';
 import { ownRestoreStatus } from './interrupted-restore.ts';
+import { reportSkippedDisks } from './leftover-disks.ts';
 import { buildRestoreCall } from './restore-call.ts';
 
 /** Attempts one restore. Throws like `restoreCopy`, and throws PveError if the restore fails partway. */
@@ -96,6 +97,7 @@ export async function restoreOnce(
   assertRestoredAsShown(context, made, archived.config);
   await assertBridges(context, api, copy, nets);
   await detachFromSource(context, api, made);
+  await reportSkippedDisks(context, copy, made);
   markRestored(op);
   op.data.onboot ??= archived.onboot;
   operations.save(op);

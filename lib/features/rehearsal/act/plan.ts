@@ -27,6 +27,7 @@ const FIRST_VMID = 990_000;
 
 export interface RehearsalPlan {
   readonly place: NodeRef;
+  readonly isStandalone: boolean;
   /** How the rehearsal guest is created. */
   readonly make: DrillPlan | RehearsalVmPlan;
   readonly vmids: readonly number[];
@@ -94,6 +95,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
   if (fence === undefined) throw new FailedError(`${node} has no fence device`);
   return {
     place,
+    isStandalone: view.standalone,
     make: await planRehearsalGuest(context, { api, place, small, observation, vmids }),
     vmids,
     fence,

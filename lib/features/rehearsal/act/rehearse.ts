@@ -98,6 +98,9 @@ export async function rehearse(
   }
 }
 
+/** A power cut would erase the test guest's config before this time, unless another node has it too. */
+const WRITEBACK_MS = 35_000;
+
 async function runRehearsalSteps(
   context: ActContext,
   own: OperationContext,
@@ -119,6 +122,8 @@ async function runRehearsalSteps(
   await step('start it', (c, r) => steps.startRehearsalGuest(c, r, plan));
   await step('back it up', async (c, r) => {
     const made = await createBackup({ ...c, guest }, r, { ...copy, purpose: 'of a new copy' });
+    if (plan.isStandalone)
+      await waitingFor(`${node} to write its configs to disk`, runtime.clock.sleep(WRITEBACK_MS, c.signal));
     return made.volid;
   });
   await step('look ahead', () => steps.assertWouldRecover(alone, guest, callbacks.predict));

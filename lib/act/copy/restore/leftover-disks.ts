@@ -1,0 +1,126 @@
+/** Reports the disks that an interrupted restore has left without a config. */
+
+import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import { storageOf } from '../../../model/cluster/volid.ts';
+import type { Copy } from '../../../model/decision.ts';
+import { INTERNAL } from '../../../model/internal.ts';
+import type { StepNote } from '../../../model/step-note.ts';
+import { readOldDisks } from '../../../observe/cluster/old-disks.ts';
+import { shellOutput } from '../../../observe/nodes/shell-reads.ts';
+import { orUnknown, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { listed, shellWord } from '../../../util/text.ts';
+import { observeGuestFresh } from '../../operation/observe-fresh.ts';
+import { quorateApi, type OperationContext } from '../../operation/steps.ts';
+import { hasOwnVmid } from '../remove.ts';
+
+export const LIST_DISKS_STEP = 'list disks';
+
+type Place = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
+type Reporting = Pick<OperationContext, 'guest' | 'reporter'>;
+
+/**
+ * Names the disks that no config refers to any more. They are not deleted, because those of a VM may include disks that
+ * the restore would have kept.
+ */
+export async function reportLeftoverDisks(context: OperationContext, remains: Place): Promise<StepNote> {
+  const { guest, inventory, state } = context;
+  const observation = await observeGuestFresh(context, guest, { services: false, backups: false });
+  const { disks, problems } = await readOldDisks({
+    ...context,
+    inventory: { ...inventory, guests: { [guest.name]: guest } },
+    observation,
+    state: state.read(),
+  });
+  const { node, vmid } = remains;
+  const left = disks.filter(({ volume }) => volume.node === node && volume.vmid === vmid);
+  if (left.length + problems.length === 0) return { note: 'no disk is left', result: 'skipped' };
+  if (left.length === 0) reportPossibleDisks(context, remains, await loggedDisks(context, remains));
+  else
+    reportDisks(
+      context,
+      remains,
+      left.map(({ volume }) => volume.volid),
+    );
+  return 'reported';
+}
+
+/**
+ * Names the disks of an earlier restore to this vmid, of which a power cut has left neither a config nor a journal. The
+ * new copy shows them, because the numbers of its own disks skip theirs. Needs a root shell.
+ */
+export async function reportSkippedDisks(
+  context: OperationContext,
+  copy: Place,
+  made: GuestDetail,
+): Promise<void> {
+  const { guest, inventory, op, signal, state } = context;
+  const { node, vmid } = copy;
+  const cluster = inventory.clusters[copy.cluster];
+  const volids = made.config.mounts.flatMap(({ kind, source }) => (kind === 'volume' ? [source] : []));
+  const hasGap = volids.some((volid) => Number(/-disk-(\d+)/.exec(volid)?.[1]) >= volids.length);
+  const isReported = op.steps.some(({ name }) => name.startsWith(LIST_DISKS_STEP));
+  if (!hasGap || isReported || vmid === guest.vmid || cluster?.shell == null) return;
+  const host = state.read().clusters[cluster.name]?.nodes.find(({ name }) => name === node)?.ip ?? node;
+  const order = { kind: 'list-volumes', vmid, storages: [...new Set(volids.map(storageOf))] } as const;
+  const output = await shellOutput({ ...context, cluster }, { node, host }, order);
+  const config = await orUnknown(
+    (await quorateApi(context, copy.cluster)).config(node, vmid, { signal }),
+    signal,
+  );
+  if (output === null || config === undefined) return reportPossibleDisks(context, copy, []);
+  const used = new Set(Object.values(config.values).flatMap((value) => value.split(/[,=]/)));
+  const left = output.match(/^\S+-disk-\d+\S*/gm)?.filter((volid) => !used.has(volid)) ?? [];
+  if (left.length > 0) reportDisks(context, copy, left);
+}
+
+function reportDisks(context: Reporting, remains: Place, volids: readonly string[]): void {
+  const free = volids.map((volid) => `pvesm free ${shellWord(volid)}`).join(' && ');
+  report(
+    context,
+    remains.node,
+    `the interrupted restore has left disks of ${guestLabel(remains)} that no config refers to`,
+    `if you need none of their data, run \`${free}\` on ${remains.node}`,
+  );
+}
+
+/** For disks that were not listed. `names`: those that are known. */
+export function reportPossibleDisks(context: Reporting, remains: Place, names: readonly string[]): void {
+  const { node, vmid } = remains;
+  const when = hasOwnVmid(context, remains) ? 'before the next failback, ' : '';
+  report(
+    context,
+    node,
+    `the interrupted restore may have left ${listed(names) || 'disks'} on ${node}`,
+    `${when}run \`pvesm list ${context.guest.failover.restoreStorage} --vmid ${vmid}\` there, and delete what you do not need with \`pvesm free VOLID\``,
+  );
+}
+
+function report({ guest, reporter }: Reporting, node: string, problem: string, next: string): void {
+  reporter.report({
+    kind: 'note',
+    level: 'warn',
+    container: guest.name,
+    title: `${guest.name}: leftover disks on ${node}`,
+    text: `${problem}; ${next}`,
+    urgent: true,
+    [INTERNAL]: { isHarmless: true, next },
+  });
+}
+
+/** The disks in the log of the last restore, for a token that may not list them. A power cut can lose that log. */
+async function loggedDisks(context: OperationContext, { cluster, node, vmid }: Place): Promise<string[]> {
+  const { signal } = context;
+  const api = await quorateApi(context, cluster);
+  try {
+    const [last] = (await api.tasks(node, { vmid, since: 0 }, { signal }))
+      .filter((task) => isTask(task, 'restore'))
+      .toSorted((a, b) => b.startedAt - a.startedAt);
+    const log = last === undefined ? [] : await api.taskLog(last.upid, { signal });
+    const created = log.filter((line) => /^Formatting |^new volume ID | created\.$/.test(line));
+    return [...new Set(created.flatMap((line) => /vm-\d+-disk-\d+/.exec(line) ?? []))];
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return [];
+  }
+}
