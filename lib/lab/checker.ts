@@ -18,9 +18,9 @@ type Place = Pick<CheckedCopy, 'node' | 'vmid'>;
 
 /**
  * How long after `startall` requests a start the start is still attributed to it. The HA manager takes about ten
- * seconds.
+ * seconds, and the mount after a power cut 43.
  */
-const AUTOSTART_MS = 30_000;
+const AUTOSTART_MS = 75_000;
 
 /** Detects split-brain: two copies of one guest running at the same time. Labs that share a guest share a checker. */
 export class Checker {

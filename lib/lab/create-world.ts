@@ -87,6 +87,10 @@ export function createWorld(options: LabOptions): World {
     statd.silent(node);
   };
   world.nodes.onReporting = (node) => statd.report(node);
+  world.nodes.onPowerCut = (node) => {
+    guests.starts.powerCut(node);
+    databases.powerCut(node);
+  };
   world.nodes.onPowerLoss = (node) => {
     watchdog.lost(node);
     statd.lost(node);

@@ -208,7 +208,8 @@ export async function openStage(t: Ends, options: StageOptions = {}): Promise<St
     async nodeReturns(node) {
       lab.revive(node);
       await until(() => lab.status().nodes.every((n) => n.api && n.quorate));
-      await sleep(15_000 / speed);
+      // The first mount of each container takes 43 s.
+      await sleep(60_000 / speed);
     },
     running: () =>
       lab

@@ -20,6 +20,8 @@ import {
 
 const APT = 'DEBIAN_FRONTEND=noninteractive apt-get -y -o Dpkg::Use-Pty=0';
 const REMOVE = `${APT} remove proxwarden`;
+/** Until the last writes to /etc/pve survive a power cut, at the lab's speed. */
+const WRITEBACK = 'sleep 2';
 /** Colon-separated paths PREFIX/bin/node. Each prefix must contain npm. */
 const NODES = (process.env['PROXWARDEN_TEST_NODES'] ?? '').split(':').filter(Boolean);
 
@@ -93,7 +95,7 @@ describe('on Debian 13', { concurrency: 3 }, () => {
 
   test('a mutual pair: the package stays until onboot is restored', async (t) => {
     const sh = await onPairNode(t, 'systemd');
-    await sh(`${LAB} kill pve1`);
+    await sh(`${WRITEBACK}; ${LAB} kill pve1`);
     assert.match(await sh(REMOVE, { code: 100 }), /wiki .* keeps onboot=0[^]*uninstall --force/);
     await sh('test -e /run/timer; dpkg -s proxwarden | grep -q "ok installed"');
     await sh(`${LAB} revive pve1`);
@@ -184,5 +186,5 @@ describe('on Debian 13', { concurrency: 3 }, () => {
 });
 
 async function powerCycle(sh: Shell, node: string): Promise<void> {
-  await sh(`${LAB} kill ${node}; ${LAB} revive ${node}`);
+  await sh(`${WRITEBACK}; ${LAB} kill ${node}; ${LAB} revive ${node}`);
 }

@@ -10,6 +10,8 @@ const TIMES = {
   sync: 1_900,
   /** How often a node with quorum writes its LRM's status. Most of a database's writes are these. */
   status: 5_000,
+  /** pmxcfs does not sync its database, so a write can take this long to reach the disk. */
+  writeback: 32_000,
 } as const;
 
 /** The database of a node that is not in sync with the others. */
@@ -22,17 +24,30 @@ interface Database {
   readonly changes: readonly number[];
 }
 
+/** The live database from a moment on, and how many nodes then write their status to it. */
+interface Moment {
+  readonly at: number;
+  readonly database: Database;
+  readonly writers: number;
+}
+
 /**
  * Each node's copy of /etc/pve: guest configs and HA files. Nodes that are in sync share the live database, `world.cfs`
  * and `world.ha`. A node that leaves keeps a snapshot. When it rejoins, the database with more writes replaces the
- * other entirely.
+ * other entirely. A node that loses power keeps only what has reached its disk.
  */
 export class Databases {
-  /** Guests whose configs were lost when their database was replaced. */
+  /** Guests whose configs were lost in a power cut, or when their database was replaced. */
   readonly lost: { readonly node: string; readonly vmid: number }[] = [];
   /** The nodes whose own database has become the live one, in order. */
   readonly winners: string[] = [];
+  /** The power cuts of nodes that were in sync, in order. Each has lost the unsynced writes of its last `lostMs`. */
+  readonly cuts: { readonly node: string; readonly at: number; readonly lostMs: number }[] = [];
   readonly #world: World;
+  /** Oldest first. Only the first is older than the writeback time. */
+  readonly #history: Moment[] = [];
+  /** What each node has last synced to its disk. */
+  readonly #flushed = new Map<string, Moment>();
   readonly #own = new Map<string, Database>();
   readonly #syncing = new Set<string>();
   #version = 0;
@@ -50,6 +65,29 @@ export class Databases {
     this.#version += 1;
     this.#serial += 1;
     this.#changes.push(this.#serial);
+    this.#remember();
+  }
+
+  /** An fsync of the node's database file. */
+  flush(node: string): void {
+    if (this.isInSync(node)) this.#flushed.set(node, this.#now());
+  }
+
+  /** Reduces a node's database to what has reached its disk. */
+  powerCut(node: string): void {
+    const { core, nodes } = this.#world;
+    if (!this.isInSync(node)) return;
+    const durable = this.#durable(node);
+    const isLast = nodes.all().every(({ power }) => power === 'off');
+    if (isLast && durable.changes.at(-1) !== this.#changes.at(-1)) {
+      core.event(`/etc/pve: ${node} loses its last changes`);
+      const gone = [...this.#world.cfs.dump().keys()].filter((path) => !durable.files.has(path));
+      this.lost.push(...gone.flatMap((path) => parseConfigPath(path) ?? []));
+    }
+    this.cuts.push({ node, at: core.now(), lostMs: TIMES.writeback });
+    if (!nodes.standalone) return void this.#own.set(node, durable);
+    this.#load(durable);
+    this.flush(node);
   }
 
   isInSync(node: string): boolean {
@@ -80,6 +118,7 @@ export class Databases {
   /** Tracks nodes that leave and join. Call it after every change. */
   update(): void {
     const { core, nodes } = this.#world;
+    if (this.#history.length === 0) this.#remember();
     if (nodes.standalone) return;
     this.#countStatusWrites();
     for (const node of nodes.all())
@@ -97,6 +136,29 @@ export class Databases {
       }
     }
     this.#writers.count = this.#inSync().filter(({ name }) => nodes.quorate(name)).length;
+    if (this.#writers.count !== this.#history.at(-1)?.writers) this.#remember();
+  }
+
+  #now(): Moment {
+    this.#countStatusWrites();
+    return { at: this.#world.core.now(), database: this.#live(), writers: this.#writers.count };
+  }
+
+  #remember(): void {
+    this.#history.push(this.#now());
+    this.#history.splice(0, Math.max(0, this.#history.findLastIndex(this.#isOnDisk)));
+  }
+
+  readonly #isOnDisk = ({ at }: Moment): boolean => this.#world.core.since(at) >= TIMES.writeback;
+
+  /** The live database as far as it has reached the node's disk. */
+  #durable(node: string): Database {
+    const flushed = this.#flushed.get(node);
+    if (flushed !== undefined && !this.#isOnDisk(flushed)) return flushed.database;
+    const { at, database, writers } =
+      this.#history.findLast(this.#isOnDisk) ?? this.#history[0] ?? this.#now();
+    const statusWrites = (writers * (this.#world.core.since(at) - TIMES.writeback)) / TIMES.status;
+    return { ...database, version: database.version + Math.max(0, statusWrites) };
   }
 
   /** Whether a node uses the live database: as a cluster member, or because it has quorum alone. */
@@ -130,6 +192,7 @@ export class Databases {
       this.#load(own);
       this.winners.push(name);
     }
+    this.flush(name);
     const loser = wins ? before : own;
     if (alone || !this.#isAhead(loser)) return;
     this.lost.push(...this.#onlyIn(loser.files));
@@ -145,10 +208,12 @@ export class Databases {
 
   #load({ files, ha, version, changes }: Database): void {
     this.#version = version;
-    if (changes.at(-1) === this.#changes.at(-1)) return;
-    this.#changes = [...changes];
-    this.#world.cfs.load(files);
-    this.#world.ha.load(ha);
+    if (changes.at(-1) !== this.#changes.at(-1)) {
+      this.#changes = [...changes];
+      this.#world.cfs.load(files);
+      this.#world.ha.load(ha);
+    }
+    this.#remember();
   }
 
   /** Whether a database has changes that the live one lacks. */

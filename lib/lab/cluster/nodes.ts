@@ -26,6 +26,8 @@ export class Nodes extends Membership {
   readonly #timers = new Map<string, (() => void)[]>();
   /** Called when a node has lost power, which ends its guests and tasks. */
   onPowerLoss: (node: string) => void = () => undefined;
+  /** Called before that, unless the node was shut down: it has neither unmounted nor synced anything. */
+  onPowerCut: (node: string) => void = () => undefined;
   /** Called when a node has stopped reporting: its last report stays frozen. */
   onSilent: (node: string) => void = () => undefined;
   /** Called when a node that has booted first reports its guests to the others. */
@@ -84,6 +86,7 @@ export class Nodes extends Membership {
     const node = this.get(name);
     if (node.power === 'off') return;
     this.#silence(node);
+    const isCut = !node.goingDown;
     node.power = 'off';
     node.api = false;
     node.hung = false;
@@ -92,6 +95,7 @@ export class Nodes extends Membership {
     node.reporting = false;
     this.core.event(`node ${name}: power lost`);
     this.#cancel(name);
+    if (isCut) this.onPowerCut(name);
     this.onPowerLoss(name);
     this.#later(name, this.loss, () => this.#leave(node));
     this.core.changed();

@@ -2,8 +2,8 @@
 
 import { parseConfig, parseProperties } from '../guests/config.ts';
 import { KINDS } from '../guests/kind.ts';
-import { majorOf } from '../release.ts';
-import type { Worker } from '../tasks.ts';
+import { hasRelease, majorOf } from '../release.ts';
+import type { Task, Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { requestStart } from './ha-requests.ts';
 
@@ -12,6 +12,9 @@ import { requestStart } from './ha-requests.ts';
  * milliseconds.
  */
 const TIMES = { poll: 1_000, hold: 15_000 } as const;
+
+/** From this release on, `startall` starts several guests of one order at once (PVE's source; unmeasured). */
+const PARALLEL = { since: '9.1.2', starts: 8 } as const;
 
 /** Runs `startall` on a node that has booted, after its start delay and the boot hold, if it has them. */
 export function startGuests(world: World, node: string): void {
@@ -53,18 +56,31 @@ function startAll(world: World, node: string): void {
       }))
       .toSorted((a, b) => a.order - b.order || a.vmid - b.vmid);
     if (majorOf(world) >= 9) await removeStaleLocks(world, node, worker);
-    for (const [index, { vmid, outdated, upSeconds }] of wanted.entries()) {
+    const most = hasRelease(world, node, PARALLEL.since) ? PARALLEL.starts : 1;
+    const starting = new Set<Task>();
+    for (const [index, { vmid, outdated, order, upSeconds }] of wanted.entries()) {
+      await untilAtMost(worker, starting, order === wanted[index - 1]?.order ? most - 1 : 0);
       if (guests.copy(node, vmid) !== undefined) continue;
       worker.log(`Starting ${KINDS[guests.kindOf(vmid)].word} ${vmid}`);
       checker.autostarts({ node, vmid }, { outdated });
-      const task = requestStart(world, { node, vmid, owner: 'root@pam', who: 'autostart' });
-      await worker.wait((resume) => {
-        task.ended.then(resume, resume);
-        return () => undefined;
-      });
-      if (index < wanted.length - 1) await worker.sleep(upSeconds * 1000);
+      starting.add(requestStart(world, { node, vmid, owner: 'root@pam', who: 'autostart' }));
+      if (upSeconds === 0 || index === wanted.length - 1) continue;
+      await untilAtMost(worker, starting, 0);
+      await worker.sleep(upSeconds * 1000);
     }
+    await untilAtMost(worker, starting, 0);
   });
+}
+
+/** Waits until no more than `count` of the tasks run, and removes those that have ended. */
+async function untilAtMost(worker: Worker, tasks: Set<Task>, count: number): Promise<void> {
+  while (tasks.size > count) {
+    await worker.wait((resume) => {
+      Promise.race([...tasks].map(({ ended }) => ended)).then(resume, resume);
+      return () => undefined;
+    });
+    for (const task of tasks) if (task.exitstatus !== null) tasks.delete(task);
+  }
 }
 
 /** No backup survives a reboot, so the locks of backups are removed. */

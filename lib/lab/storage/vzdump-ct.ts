@@ -56,6 +56,8 @@ export async function backUpLxc(
     worker.log('INFO: ionice priority: 7');
     if (mode !== 'snapshot') describe();
     if (disk === undefined) throw new BackupFailure(`volume '${volid}' does not exist`);
+    // The backup of a stopped container mounts its volumes. The delay of that mount is not simulated.
+    if (!running) guests.starts.mounted(node, vmid);
     const seconds = Math.max(0.5, disk.content.usedMiB / throughput(spec.throughputMiB, request.bwlimit));
     if (mode === 'snapshot') {
       await createSnapshot(world, worker, disk);

@@ -171,7 +171,7 @@ test('after an ordinary failover, both nodes boot without waiting for a poll', a
   const play = await clusterOf(t, 2);
   await play('kill pve1', ...alone('pve2'), ...failOver('web', 'pve2'));
   assert.deepEqual(markers(play), ['pve2']);
-  await play('kill pve2', 'wait 1m', 'revive pve1', 'revive pve2', 'wait 45s', ...REPAIRED, 2);
+  await play('kill pve2', 'wait 1m', 'revive pve1', 'revive pve2', 'wait 90s', ...REPAIRED, 2);
   assert.equal(existsSync(fileOn(play, 'pve2', LONE_RECORD)), false);
   assertSettled(play);
 });
@@ -179,7 +179,7 @@ test('after an ordinary failover, both nodes boot without waiting for a poll', a
 test('a marker that a reinstalled peer leaves does not hold a later reboot', async (t) => {
   const play = await clusterOf(t, 2);
   await play('kill pve2', ...alone('pve1'), 'boot hold of pve2 removed', 'revive pve2', ...only('pve1', 5));
-  await play('kill pve1', 'revive pve1', 'wait 45s', 'expect running web on pve1');
+  await play('kill pve1', 'revive pve1', 'wait 90s', 'expect running web on pve1');
   assertSettled(play);
 });
 
@@ -238,6 +238,6 @@ for (const [name, steps] of Object.entries({ with: [], without: ['kill pve1', 'r
     play.stage.program = (start) =>
       runners.run(start.runner, () => leaveNodes(ON_CLUSTER, start)).then(() => 0);
     await play('as pve1', 'run uninstall', 'kill pve1');
-    await play('revive pve1', 'revive pve2', 'wait 45s', 'expect running web on pve1');
+    await play('revive pve1', 'revive pve2', 'wait 90s', 'expect running web on pve1');
     assertSettled(play);
   });

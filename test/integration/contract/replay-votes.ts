@@ -42,7 +42,8 @@ export const twoNodes9: Part = {
     },
     'T0: RUN 2a: pve2 gets power, link fine': async (replay) => {
       replay.lab.revive('pve2');
-      await replay.pass(42);
+      // The recorded nodes shared a kernel, so their mounts were not 43 s slower after the cut.
+      await replay.pass(42 + 43);
     },
   },
   skip: [

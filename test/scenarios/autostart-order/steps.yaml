@@ -4,10 +4,13 @@
 - expect running web on pve2
 - cron
 - two copies may run
+- wait 20s
 - revive pve1
+- cron
 - cron
 - expect onboot 101 off
 - expect nothing runs of last
+- cron
 - cron
 - cron
 - expect running web on pve2

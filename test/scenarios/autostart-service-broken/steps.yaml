@@ -2,6 +2,7 @@
 - join
 - as pve2
 - run maintenance --node pve1 --for 2h
+- sync pve1
 - kill pve1
 - revive pve1
 - cron 3

@@ -1,6 +1,7 @@
 - api PUT /nodes/pve1/lxc/101/config startup=order=1,up=300
 - cron on pve1 pve2
 - join
+- sync pve1
 - kill pve1
 - revive pve1
 - cron on pve1 pve2, 5 times

@@ -12,7 +12,7 @@
 - wait 3m
 - revive pve2
 - revive pve3
-- wait 1m
+- wait 90s
 - expect running web on pve2
 - expect running db on pve2
 - expect two copies for 0s to 0s

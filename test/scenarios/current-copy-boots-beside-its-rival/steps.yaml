@@ -8,7 +8,7 @@
 - wait 1d
 - two copies may run
 - revive pve2
-- wait 40s
+- wait 80s
 - expect running web on pve1 pve2
 - cron 2
 - expect running web on pve1

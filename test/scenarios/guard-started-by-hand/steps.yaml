@@ -5,9 +5,9 @@
 - cron
 - two copies may run
 - revive pve1
-- wait 10s
+- wait 35s
 - start 101 by hand
-- wait 20s
+- wait 63s
 - expect running web on pve2 pve1
 - cron
 - expect said /was started despite its autostart block/

@@ -2,11 +2,13 @@
  * Simulates /etc/pve on the nodes of a lab: real files in a temporary directory, with the measured behavior of pmxcfs
  * (docs/dev/proxmox.md, “State in /etc/pve”). The nodes of a quorum share one tree. A node that has lost quorum still sees the
  * files of that moment, but all its writes fail until it regains quorum. If the lab lets its database win, so do its files.
+ * A node that loses power also loses its last writes, unless a program has synced the database.
  */
 
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Lab } from '../../../lib/lab/lab.ts';
+import { UnsyncedWrites } from './unsynced-writes.ts';
 
 const ROOT = '/etc/pve';
 const LOCAL = '/var/lib/proxwarden';
@@ -57,6 +59,8 @@ export class ClusterFs {
    */
   duringRename: ((node: string, path: string) => void) | null = null;
   #wins = 0;
+  #cuts = 0;
+  readonly #unsynced = new UnsyncedWrites();
   readonly #memberTexts = new Map<string, string>();
   readonly #apart = new Set<string>();
   readonly #folder: string;
@@ -101,6 +105,21 @@ export class ClusterFs {
       if ((isSplit || !quorate) && !existsSync(kept))
         cpSync(this.#shared, kept, { recursive: true, preserveTimestamps: true });
     }
+    for (const { node, at, lostMs } of databases?.cuts.slice(this.#cuts) ?? [])
+      this.#unsynced.undo(node, join(this.#folder, node, 'pve'), at - lostMs);
+    this.#cuts = databases?.cuts.length ?? 0;
+  }
+
+  /** An fsync of the node's database. */
+  flush(node: string): void {
+    this.#unsynced.forget(node);
+    this.#lab.databases?.flush(node);
+  }
+
+  /** Call it before `path` changes, so that a power cut can undo the change. */
+  beforeChange(node: string, caller: Caller, path: string): void {
+    const change = { at: caller.now(), path: path.slice(ROOT.length), real: this.real(node, path) ?? path };
+    this.#unsynced.add(this.#view(node).online, change);
   }
 
   /** Whether the node has quorum apart from the first node that has it. It writes to a tree that is lost when they rejoin. */
@@ -149,6 +168,7 @@ export class ClusterFs {
     if (slow > 0) this.#slow.delete(node);
     if (heldUntil !== null || slow > 0) caller.block(Math.max(heldUntil ?? 0, caller.now() + slow));
     if (!quorate) throw systemError(heldUntil === null ? 'EACCES' : 'EPERM', syscall, path);
+    this.beforeChange(node, caller, path);
   }
 
   /** Called when a directory has been created. */

@@ -96,7 +96,7 @@ export class RunnerMachines {
     name: string,
     more: Pick<ConstructorParameters<typeof Runner>[0], 'command' | 'writesLeft' | 'callsLeft' | 'fate'>,
   ): Runner {
-    return new Runner({
+    const runner = new Runner({
       name,
       pid: this.#realOwners ? process.pid : (this.#pids += 1),
       clock: this.#clock,
@@ -106,6 +106,12 @@ export class RunnerMachines {
       mounts: this.#mounts,
       ...more,
     });
+    const { machine, standalone, command } = runner;
+    if (machine !== null) runner.syncDatabase = () => machine.fs.flush(name);
+    // On a stand-alone node, only the operator's commands run as root.
+    else if (standalone !== null && !command.startsWith('check-and-failover'))
+      runner.syncDatabase = () => this.#labs.of(name).databases.flush(name);
+    return runner;
   }
 
   /** The real path of a runner's state directory. */

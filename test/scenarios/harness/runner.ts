@@ -33,6 +33,8 @@ export class Runner {
   writes = 0;
   /** Called before a journal is replaced, with its real path and its new text. */
   onJournal: (present: string, replacement: string) => void = () => undefined;
+  /** Syncs the config database of its node; null: it is on no node, or not root. */
+  syncDatabase: (() => void) | null = null;
   /** Called after each durable write. */
   onWrite: () => void = () => undefined;
   /** The runner dies after this many more writing API calls have been carried out, before it gets the last answer. */

@@ -67,6 +67,7 @@ const sentences: readonly Sentence[] = [
     pattern: /^press the button of (\S+)$/,
     act: (s, node) => (s.labs.of(node).plug(node) === 'on' ? s.labs.of(node).revive(node) : undefined),
   },
+  { pattern: /^sync (\S+)$/, act: syncDisks, shown: true },
   { pattern: /^revive (\S+)$/, act: (s, node) => s.labs.of(node).revive(node) },
   { pattern: /^shutdown (\S+)$/, act: (s, node) => s.labs.of(node).shutdown(node) },
   { pattern: /^reboot (\S+)$/, act: (s, node) => s.labs.of(node).reboot(node) },
@@ -325,6 +326,11 @@ function disk(stage: Stage, how = '', file = ''): void {
 /** Carries out a sentence after a while, whatever is being done then. */
 function later(stage: Stage, time = '', what = ''): void {
   stage.later(parseDuration(time), () => carryOut(stage, what));
+}
+
+function syncDisks({ machines, labs }: Stage, node = ''): void {
+  machines.clusterFs?.flush(node);
+  labs.of(node).databases.flush(node);
 }
 
 /** Carries out a sentence as the runner on a node, unless that node is off. */

@@ -9,5 +9,5 @@
 - revive pve2
 - wait 40s
 - cron 2
-- expect running web on pve3
+- expect running web on pve2
 - expect no error of web

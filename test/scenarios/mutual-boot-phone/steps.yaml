@@ -8,6 +8,8 @@
 - inventory all-wait.yaml
 - expect finding boot-needs-guest
 - inventory inventory.yaml
+- sync pve1
+- sync pve2
 - kill pve1
 - kill pve2
 - revive pve1
@@ -24,6 +26,7 @@
 - cron
 - expect running web on pve1
 - expect running db on pve1
+- sync pve1
 - kill pve1
 - revive pve1
 - cron 5

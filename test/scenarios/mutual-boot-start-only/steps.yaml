@@ -26,6 +26,7 @@
 - expect running db on pve1
 - run pause --for 2h
 - run maintenance --node pve2 --for 2h
+- sync pve1
 - kill pve1
 - revive pve1
 - cron 5

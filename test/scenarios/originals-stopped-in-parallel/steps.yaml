@@ -8,8 +8,8 @@
 - wait 3m
 - revive pve2
 - revive pve3
-- wait 30s
-- expect running dns on pve2 pve1
+- wait 75s
+- expect running dns on pve1 pve2
 - '3 times /POST .*status.stop/ waits 5s'
 - cron
 - expect said /(?:stopped by proxwarden[^\n]*\n[^\n]*){2}stopped by proxwarden/

@@ -8,7 +8,7 @@
 - wait 3m
 - revive pve2
 - revive pve3
-- wait 30s
+- wait 75s
 - expect running web on pve1 pve2
 - cron 2
 - expect running web on pve2

@@ -9,8 +9,9 @@
 - wait 1m
 - cron
 - expect running web on pve1
+- wait 20s
 - revive pve2
-- wait 30s
+- wait 50s
 - cron 2
 - expect running web on pve2
 - expect two copies for 10s to 75s

@@ -12,8 +12,9 @@
 - expect recorded web as 2000101 on pve1
 - cron
 - two copies may run
+- wait 20s
 - plug pve2 on
-- wait 30s
+- wait 60s
 - cron
 - expect running web on pve1
 - expect two copies for 10s to 75s

@@ -3,6 +3,7 @@
 - cron 3
 - run failover --node pve1 --confirm-off pve1 --yes
 - expect running desk on pve2
+- sync pve2
 - kill pve2
 - wait 2m
 - revive pve1

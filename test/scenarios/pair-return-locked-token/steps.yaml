@@ -2,6 +2,7 @@
 - wait 20s
 - api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=stop
 - wait 1s
+- sync pve1
 - plug pve1 off
 - cron 4
 - expect running web on pve2

@@ -16,6 +16,6 @@
 - join
 - expect plug pve1 on
 - expect mail /powered off and on again/
-- cron 2
+- cron 3
 - expect running web on pve1
 - expect no calls

@@ -2,6 +2,9 @@
 - wait 20s
 - api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot compress=zstd
 - wait 1s
+- sync pve1
+- sync pve2
+- sync pve3
 - kill pve1
 - kill pve2
 - kill pve3

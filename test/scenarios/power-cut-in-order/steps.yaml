@@ -2,6 +2,8 @@
 - kill pve1
 - cron 3
 - expect running web on pve2
+- sync pve2
+- sync pve3
 - kill pve2
 - kill pve3
 - wait 5m

@@ -6,7 +6,7 @@
 - 'before /PUT .nodes.pve3.lxc.999100101.config/: revive pve1'
 - 1 times /PUT .nodes.pve3.lxc.999100101.config/ waits 9s
 - cron
-- wait 5s
+- wait 40s
 - expect running web on pve1
 - no faults
 - cron 3

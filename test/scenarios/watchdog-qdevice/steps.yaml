@@ -15,5 +15,5 @@
 - expect 1 mails of /make sure that pve1 is powered off/
 # The owner ignores that.
 - shutdown pve2
-- wait 1m
+- wait 2m
 - expect running web on pve1

@@ -1,0 +1,106 @@
+/**
+ * Cuts the power of the remaining node of two during its failover. CI plays the named moments and a sample of all
+ * points, `SOAK=1` every point, and `POINTS=write:7,call:3:20` those.
+ */
+
+import assert from 'node:assert/strict';
+import { after, describe, test } from 'node:test';
+import * as z from 'zod';
+import { count } from '../../integration/contract/count.ts';
+import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import type { Home } from '../random/default-setup/home.ts';
+import {
+  afterFailure,
+  allPoints,
+  bootAndRecover,
+  cutPower,
+  failOver,
+  faultOf,
+  orphans,
+  playPoint,
+} from './survivor.ts';
+
+const { POINTS, SOAK } = process.env;
+const SAMPLE_EVERY = 30;
+const RESTORE = /^POST \/nodes\/pve2\/lxc .*restore=1/;
+const START = /^POST \/nodes\/pve2\/lxc\/\d+\/status\/start/;
+
+async function cutAfter(home: Home, pattern: RegExp, seconds: number): Promise<void> {
+  home.stage.labs.traps.push({
+    pattern,
+    times: 1,
+    when: 'after',
+    spring: () => void cutPower(home, seconds),
+  });
+  assert.equal((await failOver(home)).code, null);
+}
+
+const STORIES: Readonly<Record<string, (home: Home) => Promise<void>>> = {
+  async 'in the middle of a restore, for three hours'(home) {
+    await cutAfter(home, RESTORE, 20);
+    await bootAndRecover(home, 3);
+  },
+  async 'before the checks pass, for three hours'(home) {
+    await cutAfter(home, START, 40);
+    await bootAndRecover(home, 3);
+  },
+  async 'a journal that could not be synced is lost with the config of the copy'(home) {
+    const { stage } = home;
+    stage.labs.traps.push({
+      pattern: /^POST .*restore=1|^POST .*archive=/,
+      times: 1,
+      when: 'after',
+      spring: () => void cutPower(home, 10),
+    });
+    const command = failOver(home);
+    Object.assign(stage.lastRunner ?? {}, { syncDatabase: null });
+    assert.equal((await command).output.match(/cannot sync/g)?.length, 1);
+    await bootAndRecover(home);
+    assert.notDeepEqual(orphans(home), []);
+  },
+  async 'a quorum without a new confirmation starts no copy'(home) {
+    await cutAfter(home, START, 10);
+    await home.step('revive pve2', 'wait 2m', 'pvecm expected 1 on pve2');
+    await home.minutes(3);
+    await home.step('expect running db on pve2', 'expect nothing runs of web');
+  },
+};
+
+async function play(task: string): Promise<string> {
+  if (task === 'points') {
+    const points = await allPoints();
+    return points.map(({ kind, number, afterSeconds }) => `${kind}:${number}:${afterSeconds}`).join();
+  }
+  const story = STORIES[task];
+  if (story !== undefined) {
+    const home = await afterFailure();
+    return faultOf(home, () => story(home));
+  }
+  const [kind, number, seconds = '0'] = task.split(':');
+  return playPoint({
+    kind: z.enum(['write', 'call']).parse(kind),
+    number: Number(number),
+    afterSeconds: Number(seconds),
+  });
+}
+
+if (inWorker) serve(play);
+else
+  describe('the survivor loses power', () => {
+    const workers = new Workers(import.meta.url, 1);
+    after(() => workers.close());
+    const expectNoFault = async (task: string): Promise<void> => {
+      const fault = await workers.run(task);
+      assert.ok(fault === '', fault);
+    };
+    for (const name of POINTS === undefined ? Object.keys(STORIES) : [])
+      test(name, () => expectNoFault(name));
+
+    test('at each write of the failover', async (t) => {
+      const all = (POINTS ?? (await workers.run('points'))).split(',');
+      const isSample = POINTS === undefined && SOAK !== '1';
+      const points = all.filter((_, n) => !isSample || n % SAMPLE_EVERY === SAMPLE_EVERY / 2);
+      for (const point of points) await t.test(`POINTS=${point}`, () => expectNoFault(point));
+      count(t, `${points.length} of ${all.length} power cuts of the remaining node`);
+    });
+  });

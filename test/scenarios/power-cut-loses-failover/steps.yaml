@@ -1,0 +1,18 @@
+- cron 2
+- kill pve1
+- cron 3
+- expect running web on pve2
+- kill pve2
+- kill pve3
+- wait 5m
+- revive pve1
+- revive pve2
+- revive pve3
+- wait 30s
+- cron 3
+- expect nothing runs of web
+- expect alert for web
+- put the saved config back
+- cron 3
+- expect running web on pve2
+- expect no data destroyed
