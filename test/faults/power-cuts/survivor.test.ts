@@ -30,7 +30,7 @@ async function cutAfter(home: Home, pattern: RegExp, seconds: number): Promise<v
     pattern,
     times: 1,
     when: 'after',
-    spring: () => void cutPower(home, seconds),
+    spring: () => cutPower(home, seconds),
   });
   assert.equal((await failOver(home)).code, null);
 }
@@ -50,7 +50,7 @@ const STORIES: Readonly<Record<string, (home: Home) => Promise<void>>> = {
       pattern: /^POST .*restore=1|^POST .*archive=/,
       times: 1,
       when: 'after',
-      spring: () => void cutPower(home, 10),
+      spring: () => cutPower(home, 10),
     });
     const command = failOver(home);
     Object.assign(stage.lastRunner ?? {}, { syncDatabase: null });

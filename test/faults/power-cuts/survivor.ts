@@ -50,7 +50,7 @@ export function failOver(home: Home, line = 'failover --node pve1'): ReturnType<
   return atTerminal(home.stage, line, REPLIES, () => home.tick());
 }
 
-export function cutPower({ stage }: Home, afterSeconds = 0): void {
+export function cutPower({ stage }: Home, afterSeconds = 0): undefined {
   if (afterSeconds === 0) runners.exit(() => stage.lab.kill('pve2'));
   else runners.exit(() => stage.later(afterSeconds * 1000, async () => stage.lab.kill('pve2')));
 }

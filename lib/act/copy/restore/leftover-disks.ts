@@ -12,7 +12,6 @@ import { orUnknown, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
-import { hasOwnVmid } from '../remove.ts';
 
 export const LIST_DISKS_STEP = 'list disks';
 
@@ -87,7 +86,7 @@ function reportDisks(context: Reporting, remains: Place, volids: readonly string
 /** For disks that were not listed. `names`: those that are known. */
 export function reportPossibleDisks(context: Reporting, remains: Place, names: readonly string[]): void {
   const { node, vmid } = remains;
-  const when = hasOwnVmid(context, remains) ? 'before the next failback, ' : '';
+  const when = vmid === context.guest.vmid ? 'before the next failback, ' : '';
   report(
     context,
     node,
