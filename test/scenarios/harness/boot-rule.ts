@@ -3,7 +3,7 @@
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { Stage } from './stage.ts';
 
-/** The service starts within a minute, and the guests start one after the other. */
+/** The service starts within a minute. Guests may start in turn, so this counts from the last start on their node. */
 const START_WITHIN_MS = 3 * 60_000;
 
 export class BootRule {
@@ -16,8 +16,16 @@ export class BootRule {
   /** `names`: the guests that had "Start at boot" before ProxWarden was set up. */
   constructor(stage: Stage, names: readonly string[]) {
     this.#stage = stage;
+    let known = new Set<string>();
     const follow = (): void => {
-      for (const { hostname, node, vmid } of stage.labs.running()) {
+      const running = stage.labs.running();
+      const starting = new Set(
+        running.flatMap(({ node, vmid }) => (known.has(`${node}/${vmid}`) ? [] : node)),
+      );
+      known = new Set(running.map(({ node, vmid }) => `${node}/${vmid}`));
+      for (const guest of this.#due.keys())
+        if (starting.has(this.#lastNode.get(guest) ?? '')) this.#due.set(guest, null);
+      for (const { hostname, node, vmid } of running) {
         if (!names.includes(hostname) || isDrillVmid(vmid)) continue;
         this.#lastNode.set(hostname, node);
         this.#due.delete(hostname);
