@@ -31,6 +31,8 @@ export function githubActionsReporter(plain: Reporter, command: (line: string) =
 
   return {
     report(event) {
+      // Most of these print nothing, so concurrent operations would fill the log with empty groups.
+      if (event.kind === 'step-progress') return plain.report(event);
       if ('operation' in event && event.kind !== 'operation-ended') group(event.operation, event.container);
       else close();
       plain.report(event);

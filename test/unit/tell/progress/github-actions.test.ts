@@ -63,6 +63,14 @@ test('groups the lines of each operation, and alternates between concurrent oper
   );
 });
 
+test('the progress of concurrent operations opens no empty groups', async () => {
+  const [started, progress] = [EVENTS['operation-started'], EVENTS['step-progress']];
+  assert.deepEqual(
+    await log([started, other(started), progress, other(progress), progress]),
+    await log([started, other(started)]),
+  );
+});
+
 test('Listr2 shows each step in order, and a failed one before the result, which does not repeat it', async () => {
   const [started, done] = [EVENTS['step-started'], EVENTS['step-done']];
   const failed = { ...EVENTS['step-failed'], note: 'no space' };
