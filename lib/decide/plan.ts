@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { canonicalJson } from '../inventory/digest.ts';
 import { nodeKey } from '../model/cluster/node-key.ts';
-import { SAME_BOOT_MS } from '../model/cluster/two-node.ts';
+import { SAME_BOOT_MS, type SurvivingNode } from '../model/cluster/two-node.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Operation } from '../model/operation.ts';
@@ -56,15 +56,20 @@ export function makePlan(
 export function isSameAction(fresh: StoredDecision, planned: StoredDecision): boolean {
   const fence = fresh.action?.fence ?? [];
   if (!fence.every((node) => planned.action?.fence.includes(node) ?? false)) return false;
-  const survivor = fresh.action?.lowerVotes;
-  // The boot time of the remaining node differs slightly at every read.
-  const bootedAt = planned.action?.lowerVotes?.bootedAt ?? Infinity;
-  if (survivor !== undefined && Math.abs(survivor.bootedAt - bootedAt) > SAME_BOOT_MS) return false;
+  if (fresh.action?.lowerVotes !== undefined && planned.action?.lowerVotes === undefined) return false;
+  if (rebootedSurvivor(fresh, planned) !== undefined) return false;
   // The measured use of memory and storage differs at every read, and queuing changes no action.
   const ignored = { fence: [], lowerVotes: undefined, takes: undefined, inTurn: undefined };
   const strip = ({ action, ...decision }: StoredDecision): string =>
     canonicalJson(planIdentity({ ...decision, action: action === null ? null : { ...action, ...ignored } }));
   return strip(fresh) === strip(planned);
+}
+
+/** The remaining node of two, if it has rebooted since the plan. Its boot time differs slightly at every read. */
+export function rebootedSurvivor(fresh: StoredDecision, planned: StoredDecision): SurvivingNode | undefined {
+  const [now, before] = [fresh.action?.lowerVotes, planned.action?.lowerVotes];
+  if (now === undefined || before === undefined) return undefined;
+  return Math.abs(now.bootedAt - before.bootedAt) > SAME_BOOT_MS ? now : undefined;
 }
 
 /** The operations that have carried out one of the plan's actions, or are doing so, whoever has started them. */

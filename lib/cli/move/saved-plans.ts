@@ -16,6 +16,7 @@ import {
   planHasActions,
   isPlannedMove,
   isSameAction,
+  rebootedSurvivor,
   requestsOf,
   type PlanScope,
 } from '../../decide/plan.ts';
@@ -98,6 +99,11 @@ export async function checkPlan(session: Session, args: PlanArgs): Promise<Check
   const decisions = planned.map((before) => {
     const now = fresh.find((d) => d.container === before.container);
     if (now !== undefined && isSameAction(now, before)) return now;
+    const rebooted = now === undefined ? undefined : rebootedSurvivor(now, before);
+    if (rebooted?.isHost === true)
+      throw new BlockedError(`plan ${plan.id} is stale because ${rebooted.node} has rebooted since`, {
+        hint: `run \`proxwarden failover --node ${rebooted.other}\` at a terminal`,
+      });
     const gone = plan.failback === undefined ? 'is no longer monitored' : 'is on its home node';
     const change = now === undefined ? `${before.container} ${gone}` : decisionText(now, true);
     throw staleError(plan, `the situation has changed (${change})`);

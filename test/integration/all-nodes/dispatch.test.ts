@@ -60,7 +60,7 @@ const REFUSALS: Readonly<
   'the remaining node has rebooted': {
     steps: ['kill pve2', 'wait 1m', 'revive pve2', 4],
     code: 4,
-    says: /situation has changed/,
+    says: /pve2 has rebooted since[^]*`proxwarden failover --node pve1` at a terminal/,
   },
   'a guest responds': { steps: ['at 10.0.0.101:80 ok'], code: 4, says: /situation has changed/ },
   'its backup is out of reach': { steps: ['unmount nas from pve2'], code: 4, says: /situation has changed/ },
