@@ -30,6 +30,7 @@ const LOG_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d /gm;
 const COLUMNS = 80;
 
 const WORLD = WorldFile.parse({
+  outside: ['10.0.0.1:53', '10.0.0.9:445'],
   storages: [
     { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
     { id: 'nas', content: ['backup'], shared: true },
