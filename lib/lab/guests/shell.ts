@@ -331,6 +331,11 @@ function volumeUse({ storages }: World, node: string): string {
     ...pools
       .filter(({ type }) => type === 'lvmthin')
       .map(({ id }) => `pool pve/${id === 'local-lvm' ? 'data' : id}`),
+    ...storages
+      .on(node)
+      .flatMap(({ id, within }) =>
+        id.startsWith('proxwarden-') && within !== undefined ? 'volume proxwarden 0' : [],
+      ),
     ...disks.map(
       ({ volid, content }) => `volume ${volid.replace(/^.*:/, '')} ${Math.round(content.usedMiB * 2 ** 20)}`,
     ),

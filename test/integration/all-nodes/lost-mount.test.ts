@@ -1,6 +1,5 @@
 /** One node has lost the mount of a directory that is marked as shared, and sees the directory below it. */
 
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf } from './cluster.ts';
 
