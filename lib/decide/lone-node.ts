@@ -30,6 +30,8 @@ export interface TwoNodes {
 
 export interface Refusal {
   readonly why: string;
+  /** The part of `why` that belongs in the log. */
+  readonly errors?: string;
   readonly next: string;
   readonly remedies?: Remedy[];
   /** Only the network of this node is in doubt, so an operator at a terminal may still confirm. */
@@ -103,10 +105,7 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
   if (response !== null) return { why: response, ...next };
   if (view?.hasWeightedVotes === true) return weightedVotesRefusal(situation, view, nodes);
   if (view?.leftAlone === undefined)
-    return {
-      why: view?.problems.join('; ') ?? `${cluster} has no guests`,
-      next: `power on ${other}, or check its network`,
-    };
+    return { ...whyNoView(view, cluster), next: `power on ${other}, or check its network` };
   if (forbidden !== null) return { why: forbidden, next: `power on ${other}, or see docs/two-nodes.md` };
   const lost = canaryShortfall(inventory, observation, cluster, { state });
   return lost === null
@@ -116,6 +115,14 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
         needsTerminal: true,
         ...next,
       };
+}
+
+/** A node that responds has one reason. Otherwise the problems are the errors of failed reads. */
+function whyNoView(view: ClusterView | undefined, cluster: string): Pick<Refusal, 'why' | 'errors'> {
+  if (view === undefined) return { why: `${cluster} has no guests` };
+  const problems = view.problems.join('; ');
+  if (view.problems.length === 1 && view.endpoints.some(({ ok }) => ok)) return { why: problems };
+  return { why: `the state of the cluster cannot be read: ${problems}`, errors: `: ${problems}` };
 }
 
 /** Only the operator can lower the votes, so the question of `needsAttestation` is part of the advice. */

@@ -28,7 +28,7 @@ export interface PollProblem {
   readonly cluster?: string;
   /** The guest whose operation is waiting, so that the problem belongs in that guest's alert. */
   readonly container?: string;
-  /** The cluster has lost quorum, so no guest can be recovered. This host's own network is not the cause. */
+  /** The cluster has lost quorum or rejects the token, so no guest can be recovered. This host's own network is not the cause. */
   readonly urgent?: true;
   /** A node responds, but too slowly to report its quorum. */
   readonly isQuorumUnknown?: true;
@@ -68,8 +68,8 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
     const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
     const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
-    const isUrgent =
-      (clusterDown !== null || reportsNoQuorum(view, decisions)) && !isOutageExpected(known, view);
+    const isDown = clusterDown !== null || reportsNoQuorum(view, decisions);
+    const isUrgent = (isDown && !isOutageExpected(known, view)) || isTokenRejected(known, view);
     const remedies = [...(view.remedies ?? []), ...(next === order?.text ? order.remedies : [])];
     return (clusterDown === null ? view.problems : [clusterDown.text]).map(
       (text, index, all): PollProblem => ({
@@ -148,6 +148,14 @@ export function isQuorumLossPlanned(
   return !quorate && !standalone && absent.length > 0 && absent.every(isPlanned);
 }
 
+function isTokenRejected(
+  { inventory }: Pick<VisibilityInput, 'inventory'>,
+  { cluster, endpoints }: ClusterView,
+): boolean {
+  const isRejected = endpoints.some(({ failure }) => failure === 'auth') && !endpoints.some(({ ok }) => ok);
+  return isRejected && inventory.clusters[cluster]?.credentials.kind === 'token';
+}
+
 /** The advice for a cluster that rejects the token, or that has no quorum although some nodes have power. */
 function nextStep(
   { state, inventory }: VisibilityInput,
@@ -156,8 +164,7 @@ function nextStep(
 ): string | null {
   const { via, endpoints, bootedAlone, cluster } = view;
   if (via !== null || bootedAlone?.mayGoOn === true) return null;
-  const isRejected = endpoints.some(({ failure }) => failure === 'auth') && !endpoints.some(({ ok }) => ok);
-  if (isRejected && inventory.clusters[cluster]?.credentials.kind === 'token')
+  if (isTokenRejected({ inventory }, view))
     return `if the token is lost or has expired, run \`${newTokenCommand(cluster)}\``;
   if (!endpoints.some(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true)))
     return null;

@@ -13,11 +13,21 @@ const About = z.object({
   guests: z.array(z.string()).optional(),
   /** The node on which the guests now are. */
   to: z.string().optional(),
+  /** A guest's new copy, or its old one: `CT 1000101`. */
+  copy: z.string().optional(),
+  /** The volid of the archive with the changes that a failover has lost. */
+  archive: z.string().optional(),
+  /** For a node that is down: its further guests, which have no alert yet. */
+  others: z.array(z.string()).optional(),
   downMs: z.number().optional(),
-  /** `downMs` is an upper limit, since the start of the outage was not seen. */
+  /** The figure is an upper limit, since the start of the outage or the newest backup was not seen. */
   isUpTo: z.boolean().optional(),
   /** The data that a failover has lost, or would lose. */
   lostMs: z.number().optional(),
+  /** When the backup was created that it has restored, or would restore. */
+  backupAt: z.number().optional(),
+  /** The parts of the stored text and title that only `status` and the log show, mostly because these facts repeat them. */
+  omitted: z.array(z.string()).optional(),
   /** The gate that prevents a failover, or the finding of the daily check. */
   obstacle: z.string().optional(),
   /** What ProxWarden does about an outage without an operator, and when it expects to be done, or to end its wait. */

@@ -11,6 +11,16 @@ import type { Operation } from './operation.ts';
 import type { Remedy } from './remedy.ts';
 import type { Ending } from './step-names.ts';
 
+/** What a notification says about a guest that has moved, in place of the event's text. */
+export interface Arrival {
+  /** The copy, if its vmid is new: `CT 1000101`. */
+  readonly copy?: string | undefined;
+  /** The volid of the original's archive. */
+  readonly archive?: string | undefined;
+  /** What is unusual about the result. */
+  readonly notes?: readonly string[] | undefined;
+}
+
 export type Event =
   | {
       readonly kind: 'note';
@@ -30,7 +40,13 @@ export type Event =
         readonly next?: string | undefined;
         /** The facts from which the notification is worded. Without a title, it is about several failovers. */
         readonly about?: About & {
-          readonly kind: 'failover-started' | 'not-moved' | 'not-moved-back' | 'restarted' | 'old-copies';
+          readonly kind:
+            | 'failover-started'
+            | 'not-moved'
+            | 'not-moved-back'
+            | 'restarted'
+            | 'old-copies'
+            | 'old-archives';
         };
       };
     }
@@ -55,6 +71,8 @@ export type Event =
       readonly container: string;
       readonly down: boolean;
       readonly reason: string;
+      /** Only checks fail that have never passed, so the guest may be up. */
+      readonly isUnproven?: true;
       /** When the outage began, epoch ms; null: not known. */
       readonly since: number | null;
       /** The duration of the outage that has ended; null: not known. */
@@ -136,7 +154,7 @@ export type Event =
       readonly container: string;
       readonly status: Operation['status'];
       readonly text: string;
-      readonly [INTERNAL]?: Ending;
+      readonly [INTERNAL]?: Ending & Arrival;
       /** The next step for the operator. */
       readonly next?: string | undefined;
       /** The dangerous steps in `next`. */
@@ -169,7 +187,7 @@ export type Event =
       readonly uncountedMs?: number | undefined;
       readonly lostMs: number | null;
       readonly backupAt?: number | null;
-      readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp'>;
+      readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp'> & Arrival;
     }
   | {
       readonly kind: 'reconciled';

@@ -3,6 +3,7 @@
  * Everything is synchronous: scenarios run on a virtual clock that must not have to wait for real I/O.
  */
 
+import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -261,14 +262,14 @@ export class DurableJson<T> implements SyncAdapter<T> {
     try {
       return gunzipSync(bytes, { maxOutputLength: MAX_BYTES });
     } catch (error) {
-      throw this.#corrupt('cannot be decompressed', error);
+      throw this.#corrupt('cannot be decompressed', error, bytes);
     }
   }
 
   /** Null: the file is corrupt, and counts as absent. */
   #parseOrSkip(bytes: Buffer): T | null {
     try {
-      return this.#parse(this.#file.packed === true ? this.#unpacked(bytes) : bytes);
+      return this.#parse(bytes);
     } catch (error) {
       const isCorrupt = error instanceof StateError && error.dispensable !== undefined;
       if (isCorrupt && this.#file.ifDamaged === 'absent') return null;
@@ -277,13 +278,13 @@ export class DurableJson<T> implements SyncAdapter<T> {
   }
 
   #parse(bytes: Buffer): T {
-    const { version, oldest = version, what } = this.#file;
-    const json = bytes.toString('utf8');
+    const { version, oldest = version, what, packed } = this.#file;
+    const json = (packed === true ? this.#unpacked(bytes) : bytes).toString('utf8');
     let parsed: unknown;
     try {
       parsed = JSON.parse(json);
     } catch (error) {
-      throw this.#corrupt(describeBadJson(json), error);
+      throw this.#corrupt(describeBadJson(json), error, bytes);
     }
     const found = versionOf(parsed);
     if (found !== null) {
@@ -294,7 +295,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
         );
     }
     const checked = this.#file.schema.safeParse(parsed);
-    if (!checked.success) throw this.#corrupt(firstIssue(checked.error), checked.error);
+    if (!checked.success) throw this.#corrupt(firstIssue(checked.error), checked.error, bytes);
     return checked.data;
   }
 
@@ -307,10 +308,11 @@ export class DurableJson<T> implements SyncAdapter<T> {
       );
   }
 
-  #corrupt(where: string, cause: unknown): StateError {
+  #corrupt(where: string, cause: unknown, bytes: Buffer): StateError {
+    const sha256 = createHash('sha256').update(bytes).digest('hex');
     return new StateError(
       `${this.#file.what} ${this.path} is corrupt (${where}) and was left unchanged; ${this.#file.advice}`,
-      { cause, dispensable: this.#file.ifDamaged === 'review' ? undefined : this.path },
+      { cause, dispensable: this.#file.ifDamaged === 'review' ? undefined : { path: this.path, sha256 } },
     );
   }
 }

@@ -59,9 +59,9 @@ export class FailedError extends ProxwardenError {
  * stops without further requests, and the next run resumes it. Exit 1.
  */
 export class StateError extends FailedError {
-  /** The path of a corrupt file that an operator may simply move away. */
-  readonly dispensable: string | undefined;
-  constructor(message: string, extra: ErrorDetails & { dispensable?: string | undefined } = {}) {
+  /** A corrupt file that an operator may simply move away, with the digest of its content. */
+  readonly dispensable: { readonly path: string; readonly sha256: string } | undefined;
+  constructor(message: string, extra: ErrorDetails & { dispensable?: StateError['dispensable'] } = {}) {
     super(message, extra);
     this.dispensable = extra.dispensable;
   }

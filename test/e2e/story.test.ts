@@ -252,7 +252,7 @@ describe("an operator's commands in sequence", () => {
     const run = await pending;
     assert.equal(run.code, 0, told(run));
     assert.equal(run.stdout, '4 of 4 guests healthy\n');
-    assert.match(run.stderr, /web: restart: restart CT 1000102 on pve3 because its service does not respond/);
+    assert.match(run.stderr, /web: restart CT 1000102 on pve3 because its service does not respond/);
     const status = await stage.run('status', 'web');
     assert.match(status.stdout, /moved .*; passes its checks/);
   });

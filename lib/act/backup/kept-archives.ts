@@ -16,6 +16,7 @@ export interface KeptArchive {
   readonly volid: string;
   /** A node that can access the archive. */
   readonly node: string;
+  readonly size: number;
 }
 
 /**
@@ -39,12 +40,11 @@ export async function findKeptArchives(
     const { node, listed } = await listBackupsViaNodes(api, nodes, storage, context.signal, {
       patient: true,
     });
-    const volids = listed
-      .filter(
-        (each) => each.protected && (isKeptArchiveOf(each.notes, guest) || recorded.includes(each.volid)),
-      )
-      .map(({ volid }) => volid);
-    found.push(...volids.map((volid) => ({ volid, node })));
+    const kept = listed.filter(
+      (each) => each.protected && (isKeptArchiveOf(each.notes, guest) || recorded.includes(each.volid)),
+    );
+    const volids = kept.map(({ volid }) => volid);
+    found.push(...kept.map(({ volid, size }) => ({ volid, node, size })));
     gone.push(...recorded.filter((volid) => storageOf(volid) === storage && !volids.includes(volid)));
   }
   const added = found.map(({ volid }) => volid).filter((volid) => !recorded.includes(volid));

@@ -12,7 +12,6 @@ import { suspensionGate } from '../../decide/suspensions.ts';
 import { leftOutNotes } from '../../decide/target/left-out.ts';
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
-import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -160,15 +159,25 @@ export async function runFailover(
   if ('status' in active) return active;
   const { copy, otherwise } = active;
   const losses = leftOutNotes(context.state.read().containers[op.container], copy);
-  const resultOf = (facts: readonly string[]): Pick<OperationOutcome, 'text' | 'followUp'> => {
-    const { notes, followUp } = vmidAdvice(context, action, copy);
-    return { text: [...facts, ...notes, ...(followUp === undefined ? [] : [followUp])].join('; '), followUp };
+  const resultOf = (
+    whereabouts: string,
+    facts: readonly string[],
+    state: readonly string[] = [],
+  ): Pick<OperationOutcome, 'text' | 'followUp' | 'arrival'> => {
+    const { notes, usual = [], followUp, archive } = vmidAdvice(context, action, copy);
+    const label = copy.vmid === action.from.vmid ? undefined : guestLabel(copy);
+    return {
+      text: [whereabouts, ...facts, ...notes, ...usual, ...(followUp === undefined ? [] : [followUp])].join(
+        '; ',
+      ),
+      followUp,
+      arrival: { copy: label, archive, notes: [...state, ...facts, ...notes] },
+    };
   };
   if (otherwise === null && action.stopped === undefined && !wasVerified)
     await recordServiceUp(
       context,
-      resultOf([
-        `running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`,
+      resultOf(`running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`, [
         ...losses,
         ...replicaNotes(context, action),
       ]),
@@ -185,19 +194,19 @@ export async function runFailover(
     };
   // The final steps may have taken hours, or followed an interruption.
   const isDown = action.stopped === undefined && (await readStatus(context, copy))?.status !== 'running';
+  const place = `on ${copy.node} as ${guestLabel(copy)}`;
+  if (action.stopped !== undefined)
+    return {
+      status: 'done',
+      ...resultOf(`${op.container} is ${place}, stopped as before`, warnings, ['stopped as before']),
+    };
+  if (!isDown) return { status: 'done', ...resultOf(`${op.container} is running ${place}`, warnings) };
+  const doubt = `${copy.node} no longer reports it as running`;
   return {
     status: 'done',
-    ...(isDown ? { isDown } : {}),
-    ...resultOf([`${op.container} ${whereaboutsText(copy, action, isDown)}`, ...warnings]),
+    isDown,
+    ...resultOf(`${op.container} passed its checks ${place}, but ${doubt}`, warnings, [doubt]),
   };
-}
-
-function whereaboutsText(copy: AttemptCopy, { stopped }: FailoverAction, isDown: boolean): string {
-  const place = `on ${copy.node} as ${guestLabel(copy)}`;
-  if (stopped !== undefined) return `is ${place}, stopped as before`;
-  return isDown
-    ? `passed its checks ${place}, but ${copy.node} no longer reports it as running`
-    : `is running ${place}`;
 }
 
 /** The operator may want to recover data from a replica that is newer than the restored backup. */

@@ -12,6 +12,10 @@ import type { OperationContext } from '../operation/steps.ts';
 
 interface VmidAdvice {
   readonly notes: readonly string[];
+  /** What holds for every such move. A notification leaves it out. */
+  readonly usual?: readonly string[];
+  /** The volid of the original's archive. */
+  readonly archive?: string;
   /** What is left for the operator to do, at any time. */
   readonly followUp?: string;
 }
@@ -27,7 +31,10 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
   const notes = action.ownVmid?.advice ?? [];
   if (dataOf(op, 'failover')?.failback !== true)
     return hasOwnVmid(context, action.from)
-      ? { notes: [`its permissions, pool and job entries stay with ${original} until the failback`] }
+      ? {
+          notes: [],
+          usual: [`its permissions, pool and job entries stay with ${original} until the failback`],
+        }
       : { notes };
   const obstacle = dataOf(op, 'failover')?.vmidObstacle;
   if (obstacle !== undefined)
@@ -39,12 +46,12 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
     };
   const archive = dataOf(op, 'failover')?.archive;
   const cleanup = `run \`proxwarden cleanup ${name} --now\`${there} to delete the old copies`;
-  if (archive === undefined) return { notes, followUp: `if everything works, ${cleanup}` };
+  if (archive === undefined) return { notes, usual: [`if everything works, ${cleanup}`] };
   return {
-    notes: [
-      ...notes,
-      `the original's data is archived in ${archive.volid}${isArchiveVerified(op) ? '' : ' (not verified)'}`,
+    notes: [...notes, ...(isArchiveVerified(op) ? [] : ['the archive of the original is not verified'])],
+    usual: [
+      `the changes that the failover lost are in ${archive.volid}, which stays until you run \`proxwarden cleanup ${name} --now\`${there}`,
     ],
-    followUp: `if you miss no data, ${cleanup}. The changes that the failover lost may then be gone for good`,
+    archive: archive.volid,
   };
 }

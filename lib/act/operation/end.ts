@@ -46,7 +46,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     ...(outcome.isDown === true ? { isStopped: true } : {}),
     container: op.container,
     status: outcome.status,
-    [INTERNAL]: { ...endingOf(op), followUp: outcome.followUp },
+    [INTERNAL]: { ...endingOf(op), followUp: outcome.followUp, ...outcome.arrival },
     text: outcome.text,
     next: outcome.next,
     remedies: outcome.remedies,
@@ -59,7 +59,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
 /** Records immediately that the service is up, because the backup of its copy may take hours. */
 export async function recordServiceUp(
   { op, state, runtime, reporter }: OperationContext,
-  { text, followUp }: Pick<OperationOutcome, 'text' | 'followUp'>,
+  { text, followUp, arrival }: Pick<OperationOutcome, 'text' | 'followUp' | 'arrival'>,
 ): Promise<void> {
   const now = runtime.clock.now();
   await state.update(
@@ -82,7 +82,7 @@ export async function recordServiceUp(
     text,
     ...cost,
     ...arrivalOf(op),
-    [INTERNAL]: { isPlanned, failedNode, followUp },
+    [INTERNAL]: { isPlanned, failedNode, followUp, ...arrival },
   });
 }
 

@@ -68,6 +68,8 @@ export function announceIfLong(
         kind: 'failover-started',
         name: action.sourceAlive ? undefined : action.from.node,
         guests,
+        // That is the time of the last guest.
+        omitted: times.isMeasured ? [totalText(times)] : undefined,
         recovery: 'failover',
         dueAt: runtime.clock.now() + times.totalMs,
       },

@@ -1,3 +1,4 @@
+import type { Arrival } from '../../model/events.ts';
 import type { RollbackCause, Operation } from '../../model/operation.ts';
 import type { Remedy } from '../../model/remedy.ts';
 import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';
@@ -17,6 +18,7 @@ export interface OperationOutcome {
   readonly next?: string | undefined;
   /** For `done`: the part of `text` that the operator may do later. */
   readonly followUp?: string | undefined;
+  readonly arrival?: Arrival | undefined;
   /** The dangerous steps in `next`. */
   readonly remedies?: Remedy[] | undefined;
   /**

@@ -39,6 +39,8 @@ export function recordAvailability(
     const health = healthOf(decision, probes[guest.name]);
     if (!health.healthy && moving.has(guest.name)) return [];
     const { firstFailureAt, downSince, streak } = containers[guest.name] ?? {};
+    // A check that has never passed proves no downtime.
+    if (streak?.unproven === true) return [];
     const since = health.healthy ? (streak?.answeredAt ?? streak?.since) : (firstFailureAt ?? downSince);
     return [{ guest, since: since ?? at, ...health }];
   });

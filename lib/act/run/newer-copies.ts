@@ -5,6 +5,7 @@
 
 import { macMismatch } from '../../decide/backups/identity.ts';
 import { storageOfNode } from '../../decide/backups/keepers.ts';
+import { changedLastBackups } from '../../decide/backups/last-backups.ts';
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyOfClaim } from '../../decide/copies/find-copies.ts';
@@ -65,6 +66,10 @@ export async function recordNewerCopies(
     ),
   );
   const backups = lists.flatMap((list) => list ?? []).toSorted((a, b) => b.at - a.at);
+  const changed = changedLastBackups(state.read(), backups, context.runtime.clock.now());
+  // Only the alert of a node without quorum needs them.
+  if (state.read().ownNode !== undefined && Object.keys(changed).length > 0)
+    await state.update((s) => void (s.lastBackups = { ...s.lastBackups, ...changed }));
   const unread: string[] = [];
   let isOutdated = false;
   for (const guest of guests) {

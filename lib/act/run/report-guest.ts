@@ -56,6 +56,7 @@ export function reportGuestChanges(
       container: name,
       down: after.down,
       reason: after.verdict.reason,
+      ...(after.streak?.unproven === true ? { isUnproven: true } : {}),
       ...outageOf(before, after, now),
       ...(before?.down === true ? uncountedTime(before) : {}),
       ...(after.down && isAnnounced(operations.running(), name) ? { isAnnounced: true } : {}),
@@ -89,9 +90,11 @@ function outageOf(
   const since = (after.down ? after : before)?.downSince ?? null;
   // The guest counts as up only after several runs, but the outage ended with the first successful check.
   const answeredAt = after.streak?.answeredAt ?? after.streak?.since ?? now;
+  // A guest counts as seen up while it fails only checks that have never passed.
+  const isKnown = since !== null && (before?.upUntil ?? 0) <= since;
   return {
     since,
-    lastedMs: after.down || since === null ? null : Math.max(answeredAt - since, 0),
+    lastedMs: after.down || !isKnown ? null : Math.max(answeredAt - since, 0),
     failedOver: !after.down && hasMoved(after, since),
   };
 }

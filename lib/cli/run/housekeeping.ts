@@ -1,5 +1,6 @@
 /** The tasks at the end of a run. No failover, alert or poll of the service waits for them. */
 
+import { remindOfKeptArchives } from '../../act/backup/archive-reminder.ts';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { releaseBackups } from '../../act/backup/release.ts';
 import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';
@@ -60,6 +61,11 @@ export const CORE_TASKS: readonly HousekeepingTask[] = [
     needs: ['all guests', 'valid inventory'],
     run: (s, run) =>
       removeRedundantCopies(s, run.observation, (name) => isBusyOrHeld(run, name) || isOfPeer(run, name)),
+  },
+  {
+    name: 'list the kept archives',
+    needs: ['all guests', 'valid inventory', 'quiet run'],
+    run: (s, run) => remindOfKeptArchives(s, run.observation, (name) => run.busy.has(name)),
   },
   {
     name: 'restore onboot',

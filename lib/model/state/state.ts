@@ -120,6 +120,8 @@ export const StoredState = z.object({
   frequentJobs: z.record(z.string(), z.number()).optional(),
   /** When a run last listed the backups of those jobs. */
   backupsListedAt: z.number().optional(),
+  /** By guest in a cluster of two: when its newest backup was created, and when that was read. Only alerts use it. */
+  lastBackups: z.record(z.string(), z.object({ at: z.number(), readAt: z.number() })).optional(),
   /** By `cluster/storage`, for `backup.copy`. */
   keepers: z.record(z.string(), KeeperRecord).optional(),
   /** By canary: when its UPS last reported that it is on battery. */
@@ -260,6 +262,10 @@ export const StoredState = z.object({
   proxmoxTestedAt: z.number().optional(),
   /** Problems that require action, by subject. */
   needs: z.record(z.string(), Need).default({}),
+  /** The latest urgent alarms about an outage that have ended. A null guest: ProxWarden could not watch the guests. */
+  pastAlarms: z
+    .array(z.object({ container: z.string().nullable(), since: z.number(), until: z.number() }))
+    .optional(),
   /** When the poll began that last changed them. */
   needsReadAt: z.number().optional(),
   /** By host: the alert that its runs fail. It is not in `needs`, where any other host's run would resolve it. */

@@ -31,7 +31,7 @@ import { listed } from '../../util/text.ts';
 import { DAY_MS, WEEK_MS } from '../../util/units.ts';
 import { withDowntime } from './downtime-alerts.ts';
 import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert, withFailedNode } from './node-down.ts';
-import { splitOffStep, type Alert } from './notices.ts';
+import { splitOffStep, worded, type Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { copyAlerts, dailyCheckAlerts, jobAlerts } from './protection-alerts.ts';
 import { splitAlerts } from './split-alerts.ts';
@@ -107,7 +107,8 @@ function guestAlerts(
       addTo(
         reasons,
         decision.container,
-        ofNode.get(decision.container) ?? withFailedNode(situation, decision, whyBlocked(decision)),
+        ofNode.get(decision.container) ??
+          withFailedNode(situation, decision, { ...whyBlocked(decision), ...ifUnproven(decision, state) }),
       );
     else if (decision.gates.some(({ gate, ok }) => gate === 'busy' && !ok))
       addTo(reasons, decision.container, { ...whyBlocked(decision), delayMs: BUSY_ALERT_DELAY_MS });
@@ -237,6 +238,14 @@ function whyBlocked(decision: Decision): AlertReason {
     ...(stuck?.[INTERNAL]?.isConfigLost === true ? { parts: ['lost config'] } : {}),
     ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
   };
+}
+
+/** A guest that fails only a check that has never passed may well be up. */
+function ifUnproven(decision: Decision, { containers }: RunResult['state']): Partial<AlertReason> {
+  const { container, verdict } = decision;
+  if (containers[container]?.streak?.unproven !== true || stoppingGate(decision)?.gate !== 'answers')
+    return {};
+  return { ...worded(container, { kind: 'unproven' } as const), text: verdict.reason, replacesDown: true };
 }
 
 /** Sent at once: after a power cut, the operator is about to power on the other nodes. */

@@ -3,6 +3,7 @@
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Claim } from '../../model/items.ts';
 import { getOwn } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
@@ -23,10 +24,29 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
       const { lastRunAt, lastSeenOnline } = present.state;
       const past = asPast(notice, (place) => (lastSeenOnline[place] ?? 0) <= notice.at);
       if (isAnswered(notice, present)) return past;
-      if (isOvertakenByReturn(notice, present)) return withoutAdvice(notice);
+      if (isOvertakenByReturn(notice, present))
+        return notice.about?.kind === 'request'
+          ? withoutAdvice(notice)
+          : { ...withoutAdvice(notice), title: notice.title, about: notice.about };
       const current = isAlert(notice) && (lastRunAt ?? 0) > notice.at ? refresh(notice, present) : notice;
       return current === null ? past : withOutlook(current, present);
-    });
+    })
+    .map((notice) => withoutFalseEnds(notice, present));
+}
+
+/** A program would take `past` for the end of a condition that lasts for another reason, and gets its own all-clear. */
+function withoutFalseEnds(notice: Notice, { state: { needs, containers } }: Progress): Notice {
+  const lasts = ({ condition, subject, state }: Claim): boolean =>
+    state === 'past' &&
+    (condition === 'action-required'
+      ? getOwn(containers, subject ?? '')?.down === true
+      : condition === 'monitoring-impaired' &&
+        needs['sight'] !== undefined &&
+        needs['sight'].dormant !== true);
+  const claims = notice.claims?.map((claim) =>
+    lasts(claim) ? { ...claim, state: 'unknown' as const } : claim,
+  );
+  return notice.claims?.some(lasts) === true ? { ...notice, claims } : notice;
 }
 
 /**
@@ -49,12 +69,12 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
   if (outage?.subject == null)
     return {
       ...earlier,
-      text: `This is over, and its message was delayed.${silent.length === 0 ? '' : ` Unreachable then: ${listed(silent)}.`}`,
+      text: `This is over.${silent.length === 0 ? '' : ` Unreachable then: ${listed(silent)}.`}`,
       claims: past,
     };
   return {
     ...earlier,
-    text: `This alert was delayed, and its advice no longer applies. ${parseNodeKey(outage.subject).node} has not returned.`,
+    text: `${parseNodeKey(outage.subject).node} has not returned, but the earlier advice no longer applies.`,
     // The guests may still be down. Their failovers report when they are up.
     claims: [...(past ?? []).filter(({ subject }) => subject === null), outage],
   };
@@ -78,11 +98,15 @@ function isOvertakenByReturn(
   if (joins !== 'return' || (about?.kind !== 'cancelled' && about?.kind !== 'request')) return false;
   const current = getOwn(state.containers, container ?? '')?.current;
   const places = [...remedies.map(({ subject }) => subject), ...(current == null ? [] : [nodeKey(current)])];
-  return places.some((place) => (getOwn(state.lastSeenOnline, place) ?? 0) > at);
+  // The return may also be what has cancelled it.
+  return places.some(
+    (place) =>
+      (getOwn(state.lastSeenOnline, place) ?? 0) > (Object.hasOwn(state.silent, place) ? at : at - MINUTE_MS),
+  );
 }
 
 /** The key in `needs` of an alert or its all-clear. In every release, their own keys are `KEY [over] TIME`. */
-function needKeyOf({ topic, key, at }: Notice): string | undefined {
+export function needKeyOf({ topic, key, at }: Notice): string | undefined {
   const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)$/.exec(key) ?? [];
   return topic === 'needs-person' && Number(time) === at ? condition : undefined;
 }
@@ -124,7 +148,8 @@ function refresh(notice: Notice, { state }: Progress): Notice | null {
   const key = needKeyOf(notice);
   if (key === undefined) {
     const guest = getOwn(state.containers, notice.container ?? '');
-    return guest?.verdict?.kind === 'healthy' && !guest.down ? null : notice;
+    if (guest?.verdict?.kind === 'healthy') return guest.down ? notice : null;
+    return notice.topic === 'down' ? { ...notice, text: guest?.verdict?.reason ?? notice.text } : notice;
   }
   const need = getOwn(state.needs, key);
   if (need === undefined || need.since > notice.at || isEndedByReturn(key, state)) return null;
@@ -133,7 +158,7 @@ function refresh(notice: Notice, { state }: Progress): Notice | null {
   const { title, text, next, remedies, parts, about } = need;
   return {
     ...notice,
-    // A reminder's title ends with the duration.
+    // A reminder's title may end with the duration.
     title: notice.title.startsWith(title) ? notice.title : title,
     about: about && { ...about, since: notice.about?.since },
     text,

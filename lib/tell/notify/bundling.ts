@@ -24,6 +24,7 @@ const PLANNED = {
   maxWaitMs: 6 * HOUR_MS,
 } as const;
 const STAGES_MS = 30_000;
+const LATE_MS = 5 * MINUTE_MS;
 
 export interface Progress {
   readonly state: State;
@@ -31,6 +32,17 @@ export interface Progress {
   readonly now: number;
   /** By guest: the last decision of this process. */
   readonly decisions?: ReadonlyMap<string, Decision>;
+}
+
+/** How late a message is about `own`, which are some of `all` its notices; 0: it has only waited for the rest of its event. */
+export function delayOf(own: readonly Notice[], all: readonly Notice[], now: number): number {
+  const newest = Math.max(...all.map(({ at }) => at));
+  const delays = own.map(({ at, seenAt = at, joins, about }) => {
+    // A node that has rejoined its cluster queues its old alerts again.
+    const from = about?.state === 'past' ? seenAt : PLANNED.kinds.has(about?.kind) ? newest : at;
+    return now - from > LATE_MS + MAX_WAIT_MS[joins ?? 'outage'] ? now - from : 0;
+  });
+  return Math.max(...delays);
 }
 
 /** Whether more notices of the same event are expected soon. */
@@ -127,16 +139,21 @@ function isFenceUnreported(state: State): boolean {
   );
 }
 
+export function isProgram({ via }: NotifyTarget): boolean {
+  return via.kind === 'webhook' || via.kind === 'exec';
+}
+
 /** Divides a target's due entries. Those in neither list keep waiting. A program receives every event at once. */
 export function bundle<T extends { readonly notice: Notice }>(
-  { via, topics }: NotifyTarget,
+  target: NotifyTarget,
   due: readonly T[],
   isOpen: (notice: Notice) => boolean,
 ): { readonly send: readonly T[]; readonly drop: readonly T[] } {
-  const news = due.filter(({ notice: { follows } }) => follows === undefined || !topics.includes(follows));
+  const news = due.filter(
+    ({ notice: { follows } }) => follows === undefined || !target.topics.includes(follows),
+  );
   // Whatever waits is sent along, so that no notice overtakes an older one.
-  if (via.kind === 'webhook' || via.kind === 'exec' || news.some(({ notice }) => !isOpen(notice)))
-    return { send: due, drop: [] };
+  if (isProgram(target) || news.some(({ notice }) => !isOpen(notice))) return { send: due, drop: [] };
   const waits = (entry: T): boolean =>
     news.includes(entry) || (news.length > 0 && entry.notice.joins !== undefined);
   return { send: [], drop: due.filter((entry) => !waits(entry)) };

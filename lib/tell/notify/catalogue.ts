@@ -3,8 +3,9 @@
 import type { About } from '../../model/about.ts';
 import type { ConditionKind } from '../../model/conditions.ts';
 import { getOwn } from '../../util/lists.ts';
-import { counted, listed, plainText } from '../../util/text.ts';
-import { formatDuration, formatMoment, formatSpan } from '../../util/units.ts';
+import { counted, listed } from '../../util/text.ts';
+import { formatMoment } from '../../util/units.ts';
+import { arrivalLines, failbackLines, failoverCost } from './costs.ts';
 import { RISKS } from './risks.ts';
 
 /** A lock screen shows this much of a title. */
@@ -17,6 +18,8 @@ export const EARLIER = 'Earlier: ';
 interface Facts extends Omit<About, 'guests' | 'name'> {
   /** `hass and web`, or `5 guests` where the names do not fit. */
   readonly guests: string;
+  /** `its guest web`, or `5 guests`; empty: there are none. */
+  readonly ownGuests: string;
   readonly name: string;
   /** Chooses the singular or the plural, by the number of guests. */
   readonly n: (one: string, several: string) => string;
@@ -28,8 +31,8 @@ interface Wording {
   readonly title: (facts: Facts) => string;
   /** The step for a notice that has none of its own. Without one, a warning or an alarm points to `status`. */
   readonly todo?: (facts: Facts) => string | null;
-  /** What it costs, or what happens next: whole sentences. */
-  readonly effect?: (facts: Facts, now: number) => string;
+  /** What it costs, or what happens next: whole sentences. `each`: the facts of each guest. */
+  readonly effect?: (facts: Facts, now: number, each: readonly About[]) => string | string[];
   /** The stored title is more exact, so the details begin with it. */
   readonly quotesTitle?: true;
   /** Several nodes share one title. */
@@ -58,12 +61,13 @@ const nodesHave = ({ name }: Facts): string => `${name} ${name.includes(' ') ? '
 const needNoAction = ({ guests, n }: Facts): string => `${guests} ${n('requires', 'require')} no action`;
 const nodeNeedsNoAction = ({ name }: Facts): string => `node ${name} requires no action`;
 const inMaintenance = (facts: Facts): string => (facts.guests === '' ? `node ${facts.name} is` : are(facts));
-const withGuests = ({ guests }: Facts): string => (guests === '' ? '' : `, with ${guests}`);
+const withGuests = ({ ownGuests }: Facts): string => (ownGuests === '' ? '' : `, with ${ownGuests}`);
 const nodeIsDown = (facts: Facts): string => `${facts.name} ${facts.is} down${withGuests(facts)}`;
 const onNode = ({ to }: Facts): string => (to === undefined ? '' : ` on ${to}`);
 
 function namedRisk(facts: Facts): string | undefined {
-  return getOwn(RISKS, facts.obstacle ?? '')?.(facts.guests || 'your guests');
+  const [id = '', subject] = facts.obstacle?.split(' ') ?? [];
+  return getOwn(RISKS, id)?.(facts.guests || 'your guests', subject);
 }
 
 /** One for each kind of condition. */
@@ -180,23 +184,31 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
 
 /** More exact wordings of a condition. The all-clear is that of the condition, unless it has its own. */
 const CAUSES = {
-  'node-down': { title: nodeIsDown, effect: failoverCost },
+  'node-down': { title: nodeIsDown, effect: (facts, now, each) => failoverCost(each, now, facts.others) },
   'node-shut-down': {
     title: (facts) => `${facts.name} was shut down${withGuests(facts)}`,
-    effect: (facts) =>
-      `${failoverCost(facts)} Before a reboot or shutdown, run \`proxwarden maintenance --node ${facts.name} --for 9h\` to avoid this alert.`,
+    effect: ({ name, others }, now, each) => [
+      failoverCost(each, now, others),
+      `Before a reboot or shutdown, run \`proxwarden maintenance --node ${name} --for 9h\` to avoid this alert.`,
+    ],
   },
   'awaits-confirmation': { title: ({ name }) => `guests on ${name} wait for your confirmation` },
   'awaits-node': { title: ({ guests, name }) => `${guests} cannot start without ${name}` },
   'still-down': { title: (facts) => `${are(facts)} still down` },
   'maybe-down': { title: ({ guests }) => `${guests} may be down` },
+  unproven: {
+    title: ({ guests }) => `a check of ${guests} has never passed`,
+    effect: () => 'The check may be wrong, so ProxWarden restarts and moves nothing for it.',
+  },
   stopped: { title: (facts) => `${are(facts)} stopped` },
   unprotected: { title: (facts) => `${are(facts)} not protected` },
   'no-failover': {
     ...OF_DAILY_CHECK,
     title: (facts) => namedRisk(facts) ?? `${facts.guests} would not survive a node failure`,
     effect: (facts) =>
-      namedRisk(facts) === undefined ? '' : `Until then, ${facts.guests} would not survive a node failure.`,
+      namedRisk(facts) === undefined
+        ? ''
+        : `Until then, ${facts.n('it', 'they')} would not survive a node failure.`,
   },
   'no-quorum': {
     title: (facts) => `${facts.state === 'past' ? `${facts.name} had` : nodesHave(facts)} no quorum`,
@@ -227,21 +239,25 @@ const EVENTS = {
   'without-node': { title: ({ name }) => `the cluster works again, without ${name}` },
   'node-back': {
     title: ({ name }) => `${name} is back online`,
-    effect: ({ guests, name }) =>
-      guests === '' ? '' : `Do not start the old ${guests} on ${name} yourself.`,
+    effect: ({ guests, name, n }, _, each) => {
+      const copies =
+        listed(
+          each.flatMap(({ copy }) => copy ?? []),
+          Infinity,
+        ) || guests;
+      return guests === ''
+        ? ''
+        : `Do not start the old ${copies} on ${name}. ProxWarden keeps ${n('it', 'them')} stopped.`;
+    },
   },
-  'failover-started': {
-    title: (facts) => `${are(facts)} being failed over`,
-    todo: NOTHING,
-    effect: (facts, now) => `${cause(facts)}${outlook({ ...facts, name: '' }, now)}`,
-  },
+  'failover-started': { title: (facts) => `${are(facts)} being failed over`, todo: NOTHING, effect: cause },
   'up-again': {
     title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
     effect: arrival,
   },
   'failed-back': {
     title: (facts) => `${are(facts)} back${onNode(facts) || ' home'}`,
-    effect: stillToCome,
+    effect: (facts, now, each) => [stillToCome(facts, now), ...failbackLines(each, now)],
   },
   moved: {
     title: ({ guests, n, to }) => `${guests} ${n('has', 'have')} moved${to === undefined ? '' : ` to ${to}`}`,
@@ -261,6 +277,11 @@ const EVENTS = {
     title: ({ guests, n }) => `the old ${n('copy', 'copies')} of ${guests} ${n('stays', 'stay')} stopped`,
   },
   'old-copies': { title: ({ guests }) => `old copies of ${guests} still take up space` },
+  'old-archives': {
+    title: ({ guests }) => `archives of ${guests} still take up space`,
+    effect: () =>
+      'They have the only copy of the changes that the failover lost, which may then be gone for good.',
+  },
   restarted: {
     title: (facts) => `${nodesHave(facts)} restarted unexpectedly`,
     effect: () => 'The cause is a power cut, or a reset by the watchdog for lack of quorum.',
@@ -283,20 +304,14 @@ export function isKnown(about: About): about is KnownAbout {
   return Object.hasOwn(WORDINGS, about.kind);
 }
 
-function failoverCost({ lostMs, obstacle, guests, n }: Facts): string {
-  if (lostMs !== undefined)
-    return `A failover loses the changes of the last ${formatSpan(lostMs)}${n('', ' at most')}.`;
-  if (obstacle !== undefined) return 'No failover is possible now.';
-  return guests === '' ? '' : 'A failover loses the changes since the last backup.';
-}
-
 /** A quick failover may be the first message about its outage. */
 function cause({ name }: Facts): string {
-  return name === '' ? '' : `Cause: ${name} went down. `;
+  return name === '' ? '' : `Cause: ${name} went down.`;
 }
 
-function arrival(facts: Facts, now: number): string {
-  return `${cause(facts)}${outageCost(facts)} ${stillToCome(facts, now)}`;
+function arrival(facts: Facts, now: number, each: readonly About[]): string[] {
+  const [loss, ...guests] = arrivalLines(each, now);
+  return [stillToCome(facts, now), `${cause(facts)} ${loss}`, ...guests];
 }
 
 function stillToCome({ pending = [], dueAt }: Facts, now: number): string {
@@ -305,25 +320,15 @@ function stillToCome({ pending = [], dueAt }: Facts, now: number): string {
   return `Still to come${when}: ${listed(pending)}.`;
 }
 
-function outageCost({ downMs, isUpTo, lostMs, n }: Facts): string {
-  const upTo = n('', 'up to ');
-  return [
-    ...(downMs === undefined
-      ? []
-      : [`Down for ${isUpTo === true ? 'up to ' : upTo}${formatDuration(downMs)}.`]),
-    ...(lostMs === undefined ? [] : [`The changes of ${upTo}the last ${formatSpan(lostMs)} are missing.`]),
-  ].join(' ');
-}
-
-function outlook({ recovery, dueAt, name, guests, n }: Facts, now: number): string {
+function outlook({ recovery, dueAt, name, n }: Facts, now: number): string {
   if (recovery === undefined) return '';
-  const [them, who] = [n('it', 'them'), name === '' ? n('it', 'them') : guests];
+  const [them, who] = [n('it', 'them'), name === '' ? n('it', 'them') : n('the guest', 'the guests')];
   const time = dueAt === undefined || dueAt < now ? null : `at about ${formatMoment(dueAt, now)}`;
   if (recovery === 'wait') {
     const when = time ?? 'after the wait that the details name';
     return name === ''
       ? `Unless ${n('it recovers', 'they recover')}, ProxWarden restarts or moves ${them} ${when}.`
-      : `Unless ${name} returns, ProxWarden fails ${guests} over ${when}.`;
+      : `Unless ${name} returns, ProxWarden fails ${who} over ${when}.`;
   }
   const doing = `ProxWarden is ${recovery === 'failover' ? `failing ${who} over` : `restarting ${who}`} now`;
   return time === null ? `${doing}, and reports the result.` : `${doing}. Expect ${them} back ${time}.`;
@@ -331,12 +336,16 @@ function outlook({ recovery, dueAt, name, guests, n }: Facts, now: number): stri
 
 /** `most`: how many guests are named. */
 function factsOf({ guests = [], name = '', ...about }: About, most?: number): Facts {
+  const all = [...guests, ...(about.others ?? [])];
+  const isCounted = most === 1 && all.length > 1;
+  const names = isCounted ? counted(all.length, 'guest') : listed(all, most);
   return {
     ...about,
-    guests: most === 1 && guests.length > 1 ? counted(guests.length, 'guest') : listed(guests, most),
+    guests: names,
+    ownGuests: isCounted || names === '' ? names : `its ${all.length > 1 ? 'guests' : 'guest'} ${names}`,
     // Only `cluster/node` and `cluster/storage on node` contain a slash.
     name: name.slice(name.indexOf('/') + 1),
-    n: (one, several) => (guests.length > 1 ? several : one),
+    n: (one, several) => (all.length > 1 ? several : one),
     is: about.state === 'past' ? 'was' : 'is',
   };
 }
@@ -349,7 +358,7 @@ export function titleOf(about: About, room = TITLE_MAX): string | undefined {
   const word = state === 'resolved' || state === 'ended' ? (wording.over ?? wording.title) : wording.title;
   const prefix = state === 'resolved' ? RESOLVED : state === 'past' ? EARLIER : '';
   const titles = [6, 4, 3, 2, 1].map((most) => `${prefix}${word(factsOf(about, most))}`);
-  return titles.find(({ length }) => length <= room) ?? plainText(titles.at(-1) ?? '', room);
+  return titles.find(({ length }) => length <= room) ?? titles.at(-1);
 }
 
 /** The step for a warning or an alarm that names none; null: ProxWarden handles it. */
@@ -359,9 +368,9 @@ export function defaultStep(about: About | undefined): string | null {
 }
 
 /** Empty unless the condition is known to be present. */
-export function effectOf(about: About, now: number): string {
+export function effectOf(about: About, now: number, each: readonly About[]): string[] {
   const effect = about.state === undefined ? getOwn(WORDINGS, about.kind)?.effect : undefined;
-  return effect?.(factsOf(about), now).trim() ?? '';
+  return [effect?.(factsOf(about), now, each) ?? []].flat().flatMap((line) => line.trim() || []);
 }
 
 /** Undefined: the title of this warning of the daily check does not name its cause. */

@@ -5,17 +5,18 @@
 
 import type { Item } from '../../model/items.ts';
 import { groupBy } from '../../util/lists.ts';
-import { capitalize, plainText } from '../../util/text.ts';
-import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
+import { capitalize, listed } from '../../util/text.ts';
+import { formatMoment, formatSince, formatSpan } from '../../util/units.ts';
 import { reasonsOf } from '../progress/group-messages.ts';
+import { delayOf } from './bundling.ts';
 import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf } from './catalogue.ts';
 import { itemsOf } from './items.ts';
 import type { Message } from './message.ts';
 import type { Notice } from './notices.ts';
-import { hasEnded, rolesIn, sectionsOf, timeOf, type Section } from './sections.ts';
+import { hasEnded, rolesIn, sectionsOf, timeOf, withoutOvertaken, type Section } from './sections.ts';
 
-/** Notices wait for the rest of their event, or for a target that is down. After this time they may be outdated. */
-const LATE_MS = 90_000;
+const NOTHING_TO_DO = 'Nothing to do.';
+const GUESTS_MAX = 30;
 /** The title of a further event need not fit a lock screen. */
 const ALSO_MAX = 80;
 
@@ -38,32 +39,27 @@ export function composeMessage(
   const all = notices.toSorted((a, b) => timeOf(a) - timeOf(b));
   const sections = sectionsOf(all);
   const shown = sections.flatMap((section) => section.notices);
-  const { top, lead, asking } = rolesIn(sections);
-  const others = sections.filter((section) => section !== lead);
-  const more = others.length === 0 ? '' : ` (+${others.length})`;
+  const current = withoutOvertaken(sections, delayOf(all, all, now) > 0);
+  const { top, lead, asking } = rolesIn(current);
+  const others = current.filter((section) => section !== lead);
+  const title = titleLine(lead, others.length);
+  const delayMs = delayOf([...lead.notices, ...(asking?.notices ?? [])], all, now);
+  const body = [
+    ...(title.endsWith('…') ? [headline(lead, TITLE_MAX)] : []),
+    ...bodyOf(lead, title, now, 'Details: '),
+  ];
   // Such a message is about the open alert itself.
   const isInHand = lead.first.urgency === 'urgent' || lead.about?.kind === 'request';
+  const start = asking === undefined ? [noStepLine(isInHand ? [] : open)] : askingLines(asking, lead, now);
+  // The guests that are still to come qualify that.
+  if (start[0] === NOTHING_TO_DO && lead.about?.pending !== undefined) start[0] += ` ${body.shift() ?? ''}`;
   return {
-    title: `${headline(lead, TITLE_MAX - more.length)}${more}`,
+    title,
     text: [
-      ...(asking === undefined
-        ? [noStepLine(isInHand ? [] : open)]
-        : stepLines(asking, asking === lead ? undefined : headline(asking, ALSO_MAX))),
-      ...(asking === undefined || asking === lead ? [] : effectLines(asking, now)),
-      ...effectLines(lead, now),
-      ...delayLines(lead.notices, now),
-      ...detailsOf(lead, TITLE_MAX - more.length).map((line, index) =>
-        index === 0 ? `Details: ${line}` : line,
-      ),
-      ...others.flatMap((section) => [
-        `Also: ${formatMoment(timeOf(section.first), now)} ${headline(section, ALSO_MAX)}`,
-        ...[
-          ...(section === asking
-            ? []
-            : [...stepLines(withoutStepsOf(asking, section)), ...effectLines(section, now)]),
-          ...detailsOf(section, ALSO_MAX),
-        ].map((line) => `  ${line}`),
-      ]),
+      ...start,
+      ...(delayMs === 0 ? [] : [`This message was delayed by ${formatSpan(delayMs)}.`]),
+      ...body,
+      ...others.flatMap((section) => (section === asking ? [] : alsoLines(section, asking, now))),
     ].join('\n'),
     topic: top.first.topic,
     urgency: top.first.urgency,
@@ -86,66 +82,91 @@ function noticeItems(notice: Notice, step: string | undefined): Item[] {
 }
 
 function headline({ about, first }: Section, room: number): string {
-  return (about && titleOf(about, room)) ?? plainText(first.title, room);
+  return (about && titleOf(about, room)) ?? first.title;
 }
 
-function withoutStepsOf(first: Section | undefined, section: Section): Section {
-  return { ...section, steps: section.steps.filter((step) => first?.steps.includes(step) !== true) };
+/** The count of further events gives way to the words. A title that is still too long ends with a whole word. */
+function titleLine(lead: Section, further: number): string {
+  const count = further === 0 ? '' : ` (+${further})`;
+  const titles = [`${headline(lead, TITLE_MAX - count.length)}${count}`, headline(lead, TITLE_MAX)];
+  const start = headline(lead, TITLE_MAX).slice(0, TITLE_MAX);
+  return titles.find(({ length }) => length <= TITLE_MAX) ?? `${start.replace(/[,:;]? \S*$/, '')}…`;
 }
 
-/** `subject`: the title that the steps belong to, unless they follow it. */
-function stepLines({ steps, about }: Section, subject?: string): string[] {
+/** A step that belongs to a further event brings that event along. */
+function askingLines(asking: Section, lead: Section, now: number): string[] {
+  if (asking === lead) return stepLines(lead.steps, lead);
+  const title = headline(asking, ALSO_MAX);
+  const [first = '', ...more] = asking.steps;
+  return [
+    `→ ${title}: ${sentence(first)}`,
+    ...indented([...stepLines(more, asking), ...bodyOf(asking, title, now)]),
+  ];
+}
+
+function alsoLines(section: Section, asking: Section | undefined, now: number): string[] {
+  const title = headline(section, ALSO_MAX);
+  const steps = section.steps.filter((step) => asking?.steps.includes(step) !== true);
+  return [
+    `Also: ${formatMoment(timeOf(section.first), now)} ${title}`,
+    ...indented([...stepLines(steps, section), ...bodyOf(section, title, now)]),
+  ];
+}
+
+function indented(lines: readonly string[]): string[] {
+  return lines.map((line) => `  ${line}`);
+}
+
+function sentence(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
+}
+
+function stepLines(steps: readonly string[], { about }: Section): string[] {
   return steps.map((step) => {
     // Names keep their case.
     const [word = ''] = step.split(/[ ,;:]/);
     const isName = !/^[a-z]+$/.test(word) || about?.guests?.includes(word) === true;
-    const text = subject === undefined ? (isName ? step : capitalize(step)) : `${subject}: ${step}`;
-    return `→ ${text}${text.endsWith('.') ? '' : '.'}`;
+    return `→ ${sentence(isName ? step : capitalize(step))}`;
   });
 }
 
 function noStepLine([first, ...more]: readonly OpenAlert[]): string {
-  if (first === undefined) return 'Nothing to do.';
+  if (first === undefined) return NOTHING_TO_DO;
   const { title, next = SEE_STATUS } = first;
   return `→ Still open${more.length === 0 ? '' : ` (1 of ${more.length + 1})`}: ${title}; ${next.replace(/\.$/, '')}.`;
 }
 
-function effectLines({ about }: Section, now: number): string[] {
-  if (about === undefined) return [];
-  const reminder =
-    about.since === undefined || about.state === 'past' ? '' : `Open for ${formatSince(about.since, now)}.`;
-  const line = `${effectOf(about, now)} ${reminder}`.trim();
-  return line === '' ? [] : [line];
+/** What the event costs, and then only what its title and steps lack. `label` starts the details. */
+function bodyOf(section: Section, title: string, now: number, label = ''): string[] {
+  const { about, each, steps } = section;
+  const since = about?.state === 'past' ? undefined : about?.since;
+  const effect = [
+    ...(about === undefined ? [] : effectOf(about, now, each)),
+    ...(since === undefined ? [] : [`Open for ${formatSince(since, now)}.`]),
+  ];
+  const details = detailsOf(section, title).map((line, index) => (index === 0 ? `${label}${line}` : line));
+  const words = new Set([title, ...steps, ...effect, ...details].join(' ').match(/[\w-]+(\.[\w-]+)*/g));
+  const guests = [...(about?.guests ?? []), ...(about?.others ?? [])];
+  const unnamed = guests.every((guest) => words.has(guest)) ? [] : [`Guests: ${listed(guests, GUESTS_MAX)}.`];
+  return [...effect, ...unnamed, ...details];
 }
 
-/** Dates a late message. */
-function delayLines(notices: readonly Notice[], now: number): string[] {
-  const from = Math.min(...notices.map(timeOf));
-  if (now - from < LATE_MS) return [];
-  const start = formatMoment(from, now);
-  const isMoment = notices.every((notice) => formatMoment(timeOf(notice), now) === start);
-  const when = isMoment ? `${start},` : `${start} or later, up to`;
-  return [`As of ${when} ${formatDuration(now - from)} before this message.`];
-}
-
-/** One line for the guests that have the same reasons. A title that was not shown in full comes first. */
-function detailsOf(section: Section, room: number): string[] {
-  const { notices, first, about } = section;
-  const all = [...groupBy(notices, ({ container }) => container)].map(([container, own]) => ({
-    container,
-    title: '',
+/** One line for the guests that have the same reasons. */
+function detailsOf({ notices, first, about }: Section, title: string): string[] {
+  const all = [...groupBy(notices, ({ container }) => container)].map(([container, own]) => {
     // The end of a move repeats the report that its guest is up.
-    text: [
-      ...new Set(
-        (first.topic === 'failover' && container !== null ? own.slice(-1) : own).map(({ text }) => text),
-      ),
-    ]
-      .filter(Boolean)
-      .join('; '),
-  }));
-  const title = headline(section, room);
-  const areNamed = all.every(({ container }) => title.includes(container ?? ''));
-  const reasons = reasonsOf({ all, subject: areNamed ? title : null });
-  const isQuoted = about === undefined ? title !== first.title : quotesTitle(about);
-  return isQuoted ? [[first.title, ...reasons.slice(0, 1)].join(': '), ...reasons.slice(1)] : reasons;
+    const newest = first.topic === 'failover' && container !== null ? own.slice(-1) : own;
+    const texts = newest.map((notice) => withoutOmitted(notice.text, notice));
+    return { container, title: '', text: [...new Set(texts)].filter(Boolean).join('; ') };
+  });
+  const areNamed = all.every(({ container, text }) => text !== '' && title.includes(container ?? ''));
+  const isShared = all.every(({ text }) => text === all[0]?.text);
+  const reasons = reasonsOf({ all, subject: areNamed || isShared ? title : null });
+  const quote = about !== undefined && quotesTitle(about) ? withoutOmitted(first.title, first) : '';
+  return quote === '' ? reasons : [[quote, ...reasons.slice(0, 1)].join(': '), ...reasons.slice(1)];
+}
+
+function withoutOmitted(text: string, { about }: Notice): string {
+  const rest = (about?.omitted ?? []).reduce((left, part) => left.replace(part, ''), text);
+  return rest === text ? text : rest.replaceAll(/^[;.] |[;.]? (?=[;.] |$)/g, '');
 }

@@ -58,9 +58,9 @@ export function withDowntime(
     if (firstFailureAt === null) return [];
     const dueAt = graceEnd(guest, current?.cluster ?? guest.cluster, firstFailureAt, state) + PATIENCE_MS;
     const isOverdue = now >= dueAt;
-    // A failover after a failure has been announced, and an operation that has to wait has its own alert.
+    // An operation that has to wait has its own alert.
     if (op !== undefined)
-      return isOverdue && op.data.detectedAt === null && !hasAlert && !isWithinPlan(op, firstFailureAt, now)
+      return isOverdue && !hasAlert && isBehindSchedule(op, firstFailureAt, now)
         ? [
             alert(
               'still-down',
@@ -96,6 +96,14 @@ export function withDowntime(
     ...own,
   ];
   return withLastingOutages(all, state, now);
+}
+
+/** An automatic failover follows an alarm. A confirmed one may not, so the operator waits for what was announced. */
+function isBehindSchedule(op: Operation, downSince: number, now: number): boolean {
+  const { detectedAt, verifiedAt, outlook } = op.data;
+  if (detectedAt === null) return !isWithinPlan(op, downSince, now);
+  const allowedMs = 2 * (outlook?.upInMs ?? 0) + 5 * MINUTE_MS;
+  return op.action?.mode === 'by-hand' && verifiedAt === null && now - op.createdAt > allowedMs;
 }
 
 /** The reboot of a node can take the quorum away, and so make the checks of its guests inconclusive. */

@@ -14,9 +14,10 @@ export function noticeOf(event: Event, at: number): Notice | null {
   switch (event.kind) {
     case 'availability': {
       const { container, down, reason, since, lastedMs, uncountedMs, failedOver } = event;
+      const kind = event.isUnproven === true ? 'unproven' : 'down';
       if (down)
         return {
-          ...createNotice(at, 'down', 'urgent', container, { kind: 'down' }, reason),
+          ...createNotice(at, 'down', 'urgent', container, { kind }, reason),
           claims: [{ condition: 'guest-down', subject: container, state: 'present' }],
           joins: 'outage',
           ...(event.isAnnounced === true ? { unless: 'failover' } : {}),
@@ -85,7 +86,7 @@ function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice 
     ...createNotice(at, urgent ? 'needs-person' : topic, urgency, container, subject, text),
     ...splitOffStep({ text, next: more?.next }),
     ...(topic === 'returned' && more?.about !== undefined
-      ? { joins: more.about.kind === 'old-copies' ? 'backups' : 'return' }
+      ? { joins: more.about.kind.startsWith('old-') ? 'backups' : 'return' }
       : {}),
     ...(more?.about?.guests === undefined
       ? {}
@@ -125,7 +126,7 @@ function reconciledNotice(
   return {
     ...(oldCopy.isReplaced === true
       ? notice('info', { ...about, guests: wasAway ? [] : undefined }, `Proxmox VE still lists ${old}`)
-      : notice('info', about, `${old} stays stopped`)),
+      : notice('info', { ...about, copy: label }, wasAway ? '' : `it is ${label} on ${node}`)),
     ...advice,
     joins: 'return',
     // Several hosts may find the old copy in the same second.

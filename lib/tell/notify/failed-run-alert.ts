@@ -62,13 +62,15 @@ export function failedRunAlert(
   };
 }
 
-function dispensableOf(error: unknown): string | undefined {
+function dispensableOf(error: unknown): StateError['dispensable'] {
   return error instanceof StateError ? error.dispensable : undefined;
 }
 
 function stepAfter(error: unknown, host: string): string | undefined {
-  const path = dispensableOf(error);
-  if (path !== undefined) return `run \`mv ${shellWord(path)} ${shellWord(`${path}.damaged`)}\` on ${host}`;
+  const { path, sha256 = '' } = dispensableOf(error) ?? {};
+  // The message may be read after the file has been repaired.
+  if (path !== undefined)
+    return `run \`sha256sum <${shellWord(path)} | grep -q ^${sha256.slice(0, 8)} && mv ${shellWord(path)} ${shellWord(`${path}.damaged`)}\` on ${host}`;
   if (!(error instanceof ProxwardenError)) return undefined;
   return errnoOf(error.cause) === 'ENOSPC' ? `free up disk space on ${host}` : error.hint;
 }

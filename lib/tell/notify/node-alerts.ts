@@ -1,6 +1,7 @@
 /** The alerts about the nodes that run ProxWarden with a shared state. Pure. */
 
 import type { RunResult } from '../../act/check-and-failover.ts';
+import { lastBackupOf } from '../../decide/backups/last-backups.ts';
 import {
   guestsAwaitingQuorum,
   hasRebooted,
@@ -75,14 +76,15 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
   const { parts = [], ...content } = describeIsolation(result, own, failing);
   const isBooting = observation.at - own.bootedAt < STARTUP_MS;
   const isExpected = views.some((view) => isOutageExpected({ state }, view));
+  const silent = failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`];
+  const { guests = [], omitted = [] } = content.about ?? {};
+  const areInTitle = failing.every((name) => guests.includes(name));
   return {
     ...content,
+    about: { ...content.about, omitted: [...omitted, ...(areInTitle ? silent : [])] },
     key: 'sight',
     container: null,
-    text: [
-      content.text,
-      ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
-    ].join('. '),
+    text: [content.text, ...silent].join('. '),
     parts: [...parts, ...failing],
     delayMs: isExpected ? ALERT_DELAY_MS : QUORUM_ALERT_DELAY_MS,
     // Its API may not have started yet, and the alert may date from before the boot.
@@ -166,7 +168,9 @@ function describeIsolation(
     const current = state.containers[name]?.current;
     return current != null && nodeKey(current) === nodeKey(peer);
   });
-  const lacks = `${title} without ${other}${guests.length === 0 ? '' : `, the node of ${listed(guests, LIST_MAX)}`}`;
+  const unnamed = guests.filter((name) => !failing.includes(name));
+  const whose = unnamed.length === 0 ? '' : `, the node of ${listed(guests, LIST_MAX)}`;
+  const lacks = `${title} without ${other}${whose}`;
   const refusal = loneRefusal({ inventory, observation, state }, nodes);
   const waiting = guestsAwaitingQuorum({ state, observation }, cluster, busy);
   const isResponding = hasResponded(observation, peer);
@@ -175,7 +179,7 @@ function describeIsolation(
   const isWorthIt = failing.length + waiting.length > 0 || (hasLasted && !isResponding);
   if (refusal !== null)
     return {
-      about,
+      about: { ...about, omitted: [lacks, ...(refusal.errors === undefined ? [] : [refusal.errors])] },
       text: `${lacks}; ${refusal.why}`,
       ...(isWorthIt || refusal.remedies === undefined
         ? nextStep({ text: refusal.next, remedies: refusal.remedies ?? [] })
@@ -194,7 +198,7 @@ function describeIsolation(
     about:
       guests.length === 0 && waiting.length > 0
         ? { kind: 'awaits-node', name: other, guests: waiting }
-        : { ...failed.about, guests },
+        : { ...failed.about, guests, omitted: [whose], ...lastBackupOf(state, guests, observation.at) },
     text: hasRebooted(state, bootedAt)
       ? `${lacks}. It has booted, and starts no guest without quorum`
       : `${lacks}${moves ? '' : '. Without quorum, it can neither start nor back up a guest'}`,

@@ -14,10 +14,11 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import { advice, nextStep, type Advice, type AdvicePart } from '../../model/remedy.ts';
 import type { Situation } from '../../model/situation.ts';
+import { sentOf } from '../../model/state/need.ts';
 import { counted, listed } from '../../util/text.ts';
 import { MINUTE_MS, formatMoment, formatSpan } from '../../util/units.ts';
 import type { KnownAbout } from './catalogue.ts';
-import { worded, type Alert } from './notices.ts';
+import { worded, type Alert, type Notice } from './notices.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
 export function nodeDownAlert(
@@ -33,12 +34,13 @@ export function nodeDownAlert(
   const steps = advice`${failOver({ inventory, observation }, { cluster, node }, { isQualified: isAmbiguous })}${effect}`;
   const { about, next } = failedNode(state, { cluster, node }, steps);
   const news =
-    state.needs[`container ${guest}`]?.about?.obstacle === 'backup' ? 'the backup storage is back, and ' : '';
+    state.needs[`container ${guest}`]?.about?.obstacle === 'backup' ? 'the backup storage is back; ' : '';
   const lostMs = Math.max(mayHaveWrittenUntil(state, inventory, from, now) - (backupAt ?? now), 0);
+  const loss = `a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`;
   return {
     title: `${node} is down (${counted(requested.length, 'guest')})`,
-    about: { ...about, lostMs },
-    text: `${news}a failover would lose ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
+    about: { ...about, lostMs, backupAt: backupAt ?? undefined, omitted: [loss] },
+    text: `${news}${loss}`,
     ...nextStep(
       advice`${next}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
     ),
@@ -90,7 +92,10 @@ export function withFailedNode<T extends Blocked>(
   return {
     ...why,
     replacesDown: true,
-    about: { ...about, ...(isAboutNode ? {} : { obstacle: stoppingGate(decision)?.gate, lostMs }) },
+    about: {
+      ...about,
+      ...(isAboutNode ? {} : { obstacle: stoppingGate(decision)?.gate, lostMs, backupAt: old?.at }),
+    },
     ...(isOff || (isAboutNode && about.kind === 'node-down') || first === null ? {} : { next: first.text }),
   };
 }
@@ -148,4 +153,19 @@ export function oldBackupButton({ cluster, node }: NodeDown, decision: Decision)
   return tooOldBackup(decision) === undefined
     ? {}
     : { action: { kind: 'failover', place: nodeKey({ cluster, node }) } };
+}
+
+/**
+ * The remaining node of two reports the guests that count as down only once it has quorum again. By then the operator
+ * has confirmed the alert that named them. A failover that fails, is blocked or is overdue has its own alert.
+ */
+export function unlessConfirmed(notice: Notice, readState: () => Situation['state'] | undefined): Notice {
+  const { topic, container } = notice;
+  if (topic !== 'down' || container === null) return notice;
+  const { containers, needs, fenceConfirmed = {} } = readState() ?? {};
+  const current = containers?.[container]?.current;
+  const { parts = [] } = sentOf(needs?.['sight']) ?? {};
+  const isConfirmed =
+    current != null && parts.includes(container) && Object.hasOwn(fenceConfirmed, nodeKey(current));
+  return isConfirmed ? { ...notice, follows: 'failover', joins: undefined } : notice;
 }

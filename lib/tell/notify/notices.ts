@@ -39,6 +39,8 @@ export const Notice = z.object({
   unless: z.literal('failover').optional(),
   /** This notice reports the guest's outage, so the same message needs no `down` notice for it. */
   replacesDown: z.literal(true).optional(),
+  /** The first warning about a condition. If that ends before the delivery, it has cost nothing and is no news. */
+  isDispensable: z.literal(true).optional(),
   /** What the operator is asked to decide: a failover from this node (`cluster/node`). */
   action: z.object({ kind: z.literal('failover'), place: z.string() }).optional(),
   /** Sent to every target, whatever its topics. */

@@ -13,12 +13,14 @@ import { MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { openAlerts } from '../views/action-required.ts';
 import { atDelivery } from './at-delivery.ts';
-import { awaitsOthers, isEventOpen, type Progress } from './bundling.ts';
+import { awaitsOthers, isEventOpen, isProgram, type Progress } from './bundling.ts';
 import { CLUSTER_LOG, logTitle } from './cluster-log.ts';
 import { composeMessage } from './compose.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
 import { unlessFlapping } from './flapping.ts';
+import { withoutEndedWarnings, withoutLogDetails } from './for-people.ts';
 import { withHost, type Button, type Message } from './message.ts';
+import { unlessConfirmed } from './node-down.ts';
 import type { Notice } from './notices.ts';
 import type { OutboxEntry, OutboxStore } from './outbox.ts';
 import { unlessAllClearFollows } from './pause-alerts.ts';
@@ -79,8 +81,7 @@ export function createNotifier({
 
   const ownHost = (): string => (runtime.runner?.self ?? thisProcess()).host;
 
-  function asOfNow(entries: readonly OutboxEntry[]): Notice[] {
-    const queued = entries.map(({ notice }) => notice);
+  function asOfNow(queued: readonly Notice[]): readonly Notice[] {
     const present = tolerate(() => progress?.());
     return present === undefined ? queued : atDelivery(queued, present).map(sanitize);
   }
@@ -100,11 +101,8 @@ export function createNotifier({
         ? notice
         : { ...notice, follows: undefined },
     );
-    const message = withHost(
-      composeMessage(own, runtime.clock.now(), open),
-      host ?? ownHost(),
-      runsOnAllNodes,
-    );
+    const whole = withHost(composeMessage(own, runtime.clock.now(), open), host ?? ownHost(), runsOnAllNodes);
+    const message = isProgram(target) ? whole : { ...whole, text: withoutLogDetails(whole.text) };
     if (target.via.kind === 'proxmox') return { ...message, severity: severityOf(notices) };
     const buttons = tolerate(() => buttonsFor(target, notices)) ?? [];
     return buttons.length === 0 ? message : { ...message, buttons };
@@ -151,15 +149,18 @@ export function createNotifier({
   ): Promise<void> {
     const [first] = entries;
     const mailedAt = entries.some(isResendDue) ? undefined : first?.mailedAt?.[ownHost()];
+    const queued = entries.map(({ notice }) => notice);
+    const news = isProgram(target) ? queued : withoutEndedWarnings(queued);
+    if (news.length === 0) return void outbox.settle(entries, null);
     try {
       if (target === CLUSTER_LOG)
         failures.push(
-          ...(await logTitle(composeMessage(asOfNow(entries), runtime.clock.now()), runtime, signal)),
+          ...(await logTitle(composeMessage(asOfNow(news), runtime.clock.now()), runtime, signal)),
         );
       else if (mailedAt === undefined)
         await waitingFor(
           `${target.name} to accept a notification`,
-          deliver(target, messageFor(target, asOfNow(entries)), runtime, signal),
+          deliver(target, messageFor(target, asOfNow(news)), runtime, signal),
         );
       else if (await isMailQueued(mailedAt, runtime, signal))
         throw new MailQueuedError(mailedAt, first?.failedBesideMail);
@@ -180,7 +181,12 @@ export function createNotifier({
     if (targets.length === 0 || notices.length === 0) return;
     const readState = (): State | undefined => tolerate(() => progress?.().state);
     const clean = notices.map((notice) =>
-      sanitize(unlessAllClearFollows(unlessFlapping(notice, readState), readState)),
+      sanitize(
+        [unlessFlapping, unlessAllClearFollows, unlessConfirmed].reduce(
+          (each, rule) => rule(each, readState),
+          notice,
+        ),
+      ),
     );
     try {
       outbox.add(clean, recipients());
@@ -208,7 +214,10 @@ export function createNotifier({
     undelivered: () => failedEntries().map(({ notice }) => notice),
     hasStuckAlert() {
       const stuck = failedEntries().filter(({ target }) => main.some(({ name }) => name === target));
-      return stuck.length > 0 && asOfNow(stuck).some(({ urgency }) => urgency === 'urgent');
+      return (
+        stuck.length > 0 &&
+        asOfNow(stuck.map(({ notice }) => notice)).some(({ urgency }) => urgency === 'urgent')
+      );
     },
     failures: () => [...new Set(failures.splice(0))],
   };

@@ -1,13 +1,12 @@
 /** Builds the notices for the start and the end of an operation. Pure. */
 
 import { arrivalOf } from '../../act/operation/end.ts';
-import { failoverCost, outageText } from '../../decide/times/cost.ts';
+import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
-import type { Event } from '../../model/events.ts';
+import type { Arrival, Event } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endingOf, type Ending } from '../../model/step-names.ts';
-import { formatDuration, formatMoment } from '../../util/units.ts';
 import type { KnownAbout } from './catalogue.ts';
 import { createNotice, splitOffStep, UP_DELAY_MS, type Notice, type Urgency } from './notices.ts';
 
@@ -67,7 +66,7 @@ export function answersNotice(event: Extract<Event, { kind: 'answers' }>, at: nu
   const { operation, container } = event;
   return {
     ...createNotice(at, 'failover', 'info', container, aboutArrival(event), ''),
-    ...resultText(event, at),
+    ...resultText(event),
     key: `${operation} answers`,
     claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
     joins: 'move',
@@ -88,7 +87,7 @@ export function endedNotice(event: Ended, at: number): Notice | null {
   const topic = of === 'failover' ? 'failover' : 'restart';
   return {
     ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
-    ...(status === 'done' ? resultText(event, at) : { text: event.text }),
+    ...(status === 'done' ? resultText(event) : { text: event.text }),
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),
@@ -96,7 +95,11 @@ export function endedNotice(event: Ended, at: number): Notice | null {
     ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
     // The usual reason is that the guest's node has returned, and then the guest is about to be up.
-    ...(status === 'cancelled' && of === 'failover' && event.since != null ? { joins: 'return' } : {}),
+    ...(status === 'cancelled' &&
+    of === 'failover' &&
+    (event.since ?? event[INTERNAL]?.failedNode) !== undefined
+      ? { joins: 'return' }
+      : {}),
     ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true
       ? { joins: 'move', next: REPEAT_MOVE }
       : {}),
@@ -122,7 +125,7 @@ type Result = Pick<
   Ended,
   'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'uncountedMs' | 'lostMs' | 'backupAt'
 > & {
-  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp' | 'warnings'>;
+  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp' | 'warnings'> & Arrival;
 };
 
 function aboutArrival({
@@ -132,6 +135,7 @@ function aboutArrival({
   outageMs,
   uncountedMs,
   lostMs,
+  backupAt,
   [INTERNAL]: ending,
 }: Result): KnownAbout {
   const hasMoved = isStopped === true || ending?.isPlanned === true;
@@ -142,14 +146,16 @@ function aboutArrival({
     downMs: outageMs == null ? undefined : outageMs + (uncountedMs ?? 0),
     ...(uncountedMs === undefined ? {} : { isUpTo: true }),
     lostMs: lostMs ?? undefined,
+    backupAt: backupAt ?? undefined,
+    copy: ending?.copy,
+    archive: ending?.archive,
   };
 }
 
-function resultText(result: Result, now: number): Pick<Notice, 'text' | 'next'> {
-  const { followUp, warnings = [] } = result[INTERNAL] ?? {};
-  const warning = warnings.length === 0 ? undefined : warnings.join('; ');
-  const { text, ...step } = splitOffStep({ text: result.text, next: warning ?? followUp });
-  return { text: `${text}${costText(result, now)}`, ...step };
+function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
+  const { followUp, warnings = [], notes = [result.text] } = result[INTERNAL] ?? {};
+  const later = followUp === undefined || warnings.length === 0 ? [] : [followUp];
+  return splitOffStep({ text: [...notes, ...later].join('; '), next: warnings.join('; ') || followUp });
 }
 
 function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
@@ -160,15 +166,4 @@ function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 're
       : { joins: 'move', repeats: `${event.operation} answers` };
   // The start after a boot ends no outage.
   return event.of === 'start' && !wasDown ? { follows: 'down' } : { joins: 'recovery' };
-}
-
-/** Describes the downtime and data loss of a failover, as a suffix for its message. */
-function costText(
-  { outageMs = null, uncountedMs, lostMs = null, backupAt = null }: Result,
-  now: number,
-): string {
-  if (outageMs === null) return '';
-  const source = backupAt === null ? '' : ` (restored from the ${formatMoment(backupAt, now)} backup)`;
-  const loss = lostMs === null ? '' : ` Data loss: ${formatDuration(lostMs)}${source}.`;
-  return `. Downtime: ${outageText(outageMs, uncountedMs)}.${loss}`;
 }

@@ -3,6 +3,7 @@
 import { decisionEntry, isQueued, stoppingGate } from '../../decide/gate.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import type { About } from '../../model/about.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { getOwn } from '../../util/lists.ts';
@@ -24,20 +25,24 @@ export function withOutlook(notice: Notice, { state, running, decisions }: Progr
       pending: pending.map(([name]) => name),
       dueAt: Math.max(...pending.map(([, at]) => at)),
     });
+  if (container !== null && (about.kind === 'node-down' || about.kind === 'node-shut-down'))
+    return adding({ others: failingGuests(state, about.name).filter((name) => !arrivals.has(name)) });
   if (topic !== 'down' && about.kind !== 'failover-started') return notice;
   // The announcement of a long recovery names all of its guests.
   if (container === null)
     return about.guests?.some((name) => arrivals.has(name)) === true ? notice : adding({ state: 'past' });
   const decision = topic === 'down' ? decisions?.get(container) : undefined;
   const name = decision?.verdict[INTERNAL]?.offlineNode;
+  // The title then names the node, and the failed checks add nothing.
+  const ofNode = name === undefined ? {} : { name, omitted: [notice.text] };
   const op = running.find((each) => each.container === container);
   if (op?.kind === 'failover' || arrivals.has(container))
-    return adding({ name, recovery: 'failover', dueAt: arrivals.get(container) });
+    return adding({ ...ofNode, recovery: 'failover', dueAt: arrivals.get(container) });
   if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
   if (topic !== 'down') return notice;
   if (decision?.kind !== 'wait' || !isStored(decision, state))
     return { ...notice, ...earlierStep(notice, state) };
-  if (isQueued(decision)) return adding({ name, recovery: 'failover' });
+  if (isQueued(decision)) return adding({ ...ofNode, recovery: 'failover' });
   const wait = stoppingGate(decision);
   // Only a guest that ProxWarden may recover passes the gate `auto`.
   if (wait === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)) return notice;
@@ -45,8 +50,17 @@ export function withOutlook(notice: Notice, { state, running, decisions }: Progr
     ...decision.gates.flatMap((gate) => (gate.ok ? [] : (gate[INTERNAL]?.dueAt ?? Infinity))),
   );
   return dueAt === Infinity
-    ? { ...adding({ name, recovery: 'wait' }), text: `${wait.evidence}; ${notice.text}` }
-    : adding({ name, recovery: 'wait', dueAt });
+    ? { ...adding({ ...ofNode, recovery: 'wait' }), text: `${wait.evidence}; ${notice.text}` }
+    : adding({ ...ofNode, recovery: 'wait', dueAt });
+}
+
+/** After a shutdown, a node's guests have grace periods that end at different times. */
+function failingGuests({ containers }: Progress['state'], place: string | undefined): string[] {
+  return Object.entries(containers).flatMap(([name, { current, verdict, stoppedByHand }]) =>
+    current !== null && nodeKey(current) === place && verdict?.kind !== 'healthy' && stoppedByHand === null
+      ? name
+      : [],
+  );
 }
 
 /** The stored decision may be a later one, of another host. */

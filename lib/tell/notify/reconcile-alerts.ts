@@ -131,22 +131,34 @@ function reconcileOpenAlert(
     ...content,
     ...(replacesDown === undefined ? {} : { replacesDown }),
     ...(action === undefined ? {} : { action }),
-    ...(toldAt === null
-      ? { follows, joins }
-      : {
-          title: `${content.title} (for ${formatSince(Math.min(since, beganAt), now)})`,
-          about: content.about && { ...content.about, since: Math.min(since, beganAt) },
-        }),
+    ...(toldAt === null ? { follows, joins } : reminderOf(content, Math.min(since, beganAt), now)),
+    // The outages of a guest that fails repeatedly have no messages of their own.
+    ...(isHarmless && sent === undefined && kindOf(key) !== 'again' ? { isDispensable: true } : {}),
     claims: claimsOf({ ...stored, key }, isUnknown === true ? 'unknown' : 'present'),
   });
   return { entry, notice };
+}
+
+function reminderOf(
+  { title, about }: Pick<Notice, 'title' | 'about'>,
+  since: number,
+  now: number,
+): Pick<Notice, 'title' | 'about'> {
+  return about === undefined
+    ? { title: `${title} (for ${formatSince(since, now)})` }
+    : { title, about: { ...about, since } };
 }
 
 function alertNotice(
   key: string,
   now: number,
   urgency: Notice['urgency'],
-  { container, title, text, ...more }: AlertContent & Pick<Notice, 'title' | 'about' | 'claims'>,
+  {
+    container,
+    title,
+    text,
+    ...more
+  }: AlertContent & Pick<Notice, 'title' | 'about' | 'claims' | 'isDispensable'>,
 ): Notice {
   return { ...createNotice(now, 'needs-person', urgency, container, title, text), ...more, key };
 }

@@ -56,11 +56,14 @@ export function resolutionOf(
   const isGeneral = container === null && subject !== 'node' && subject !== 'guest-or-node';
   const mayHaveWarnings = hasOpen(present, 'ahead') || (present.hasPeer === true && kind !== 'sight');
   const state = down.length > 0 || (isGeneral && mayHaveWarnings) ? 'ended' : 'resolved';
+  const isInTitle = state === 'ended' && riskOf({ kind, ...about }) !== undefined;
   return {
     ...rest,
     ...worded(container, { kind, name, state, ...about }),
     container,
-    text: [text, down.length === 0 ? '' : `not healthy: ${listed(down)}`].filter(Boolean).join('; '),
+    text: [isInTitle ? '' : text, down.length === 0 ? '' : `not healthy: ${listed(down)}`]
+      .filter(Boolean)
+      .join('; '),
   };
 }
 
@@ -74,7 +77,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     if (!isUp) return {};
     return need.isAboutCopies === true || need.about?.kind === 'unprotected'
       ? { about: { kind: 'fixed' }, ...bundling }
-      : { about: { kind: 'up' }, text: 'The checks pass.', ...bundling };
+      : { about: { kind: 'up' }, ...bundling };
   };
   const endings: Partial<Record<ConditionKind, () => Ending | null>> = {
     container: guest,
@@ -99,7 +102,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
       const { guests } = need.about ?? {};
       // The last all-clear for these guests covers this one.
       const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
-      const about = { guests, obstacle: name.split(' ')[0] };
+      const about = { guests, obstacle: name };
       return {
         about,
         text: `no longer applies: ${riskOf({ kind, ...about }) ?? reason}`,

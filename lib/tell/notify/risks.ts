@@ -1,10 +1,11 @@
 /** The titles of the common warnings of the daily check. Each leaves room for `Fixed: `. Pure. */
 
 /** By the first word of a warning's key: a precondition, or a finding of `doctor`. */
-export const RISKS: Readonly<Record<string, (guests: string) => string>> = {
+export const RISKS: Readonly<Record<string, (guests: string, subject?: string) => string>> = {
   proof: (guests) => `no automatic failover for ${guests}`,
   backup: (guests) => `no recent backup available for ${guests}`,
-  unverified: () => 'ProxWarden cannot verify your protection',
+  unverified: (_, node) =>
+    node === undefined ? 'ProxWarden cannot verify your protection' : `the API of ${node} does not respond`,
   'address-shared': (guests) => `another guest has the address of ${guests}`,
   'backup-job-disabled': (guests) => `the backup job of ${guests} is disabled`,
   'backup-job-elsewhere': (guests) => `new backups of ${guests} are not usable`,

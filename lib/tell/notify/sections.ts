@@ -11,6 +11,7 @@ import type { Notice } from './notices.ts';
 
 const STEP_MAX = 200;
 const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
+const SETBACKS = new Set<string | undefined>(['cancelled', 'no-help', 'failed', 'request']);
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
 /** The notices about one event, such as the failure of a node with several guests. */
@@ -20,6 +21,8 @@ export interface Section {
   readonly first: Notice;
   /** The facts of all; undefined: only the stored title words them. */
   readonly about: About | undefined;
+  /** The newest facts of each guest. */
+  readonly each: readonly About[];
   readonly steps: readonly string[];
   readonly hasEnded: boolean;
 }
@@ -29,6 +32,25 @@ export function sectionsOf(all: readonly Notice[]): Section[] {
   const shown = withoutRepeats(all).map((notice) => asRecovery(notice, all));
   const groups = groupBy(shown, (notice) => `${hasEnded(notice, all)} ${sectionKey(notice)}`);
   return [...groups.values()].flatMap((same) => sectionOf(same, all));
+}
+
+/**
+ * Leaves out what has ended, if another section tells how its guests are now. A step that came to nothing is still news,
+ * unless the message is late.
+ */
+export function withoutOvertaken(sections: readonly Section[], isLate: boolean): Section[] {
+  const present = sections.filter((section) => !section.hasEnded);
+  const reported = new Set(present.flatMap(({ about }) => about?.guests ?? []));
+  return sections.filter((section) => {
+    const { kind, guests = [] } = section.about ?? {};
+    if (!section.hasEnded || present.length === 0 || section.notices.some(isOfAbsentNode)) return true;
+    if (!isLate && SETBACKS.has(kind)) return true;
+    return guests.length === 0 ? kind !== 'request' : !guests.every((guest) => reported.has(guest));
+  });
+}
+
+function isOfAbsentNode({ about, claims = [] }: Notice): boolean {
+  return about?.state === 'past' && claims.some(({ state }) => state === 'present');
 }
 
 /** `top` gives the message its urgency, `lead` its title, and `asking` its first line. */
@@ -69,6 +91,9 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const hasNews = notices.some(({ topic, follows }) => topic === 'failover' || follows === undefined);
   const reported = guestsOf(({ replacesDown }) => replacesDown === true);
   const recovering = guestsOf(({ about }) => about?.kind === 'down' && about.recovery === 'failover');
+  for (const { about, container } of notices)
+    if (about?.kind === 'failover-started' && container === null)
+      for (const guest of about.guests ?? []) recovering.add(guest);
   const returned = new Set(notices.filter(({ topic }) => topic === 'returned').map(sectionKey));
   const returnedNodes = new Set(
     notices.flatMap(({ about }) => (about?.kind === 'node-back' ? nodeIn(about) : [])),
@@ -115,7 +140,7 @@ function asRecovery(notice: Notice, all: readonly Notice[]): Notice {
 function sectionKey({ about, title }: Notice): string {
   if (about === undefined || quotesTitle(about)) return title;
   const name = joinsNodes(about) ? '' : about.name;
-  return titleOf({ ...about, name, guests: [], to: undefined }, Infinity) ?? title;
+  return titleOf({ ...about, name, guests: [], others: [], to: undefined }, Infinity) ?? title;
 }
 
 /** Whether the notice is past, or a later one reports how its outage or its operation has ended. */
@@ -140,7 +165,11 @@ function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[
   const [first] = notices.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
   if (first === undefined) return [];
   const about = mergedAbout(notices);
-  const common = { notices, first, about, hasEnded: hasEnded(first, all) };
+  const each = [...groupBy(notices, ({ container }) => container)].flatMap(([container, own]) => {
+    const facts = own.at(-1)?.about;
+    return facts === undefined ? [] : { guests: container === null ? [] : [container], ...facts };
+  });
+  const common = { notices, first, about, each, hasEnded: hasEnded(first, all) };
   if (common.hasEnded) return [{ ...common, about: about && { ...about, state: 'past' }, steps: [] }];
   const steps = nextSteps(notices);
   const fallback = steps.length > 0 || first.urgency === 'info' ? null : defaultStep(about);
@@ -164,21 +193,22 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
   const all = notices.flatMap(({ about }) => about ?? []);
   const [first] = all;
   if (first === undefined || !isKnown(first)) return undefined;
-  const most = (field: 'downMs' | 'lostMs' | 'dueAt'): number | undefined => {
+  const most = (field: 'lostMs' | 'dueAt'): number | undefined => {
     const values = all.flatMap((about) => about[field] ?? []);
     return values.length === 0 ? undefined : Math.max(...values);
   };
   const common = <K extends keyof About>(field: K): About[K] | undefined =>
     all.every((about) => about[field] === first[field]) ? first[field] : undefined;
   const nodes = [...new Set(all.map(nodeIn))].toSorted();
+  const guests = [...new Set(notices.flatMap(({ about, container }) => about?.guests ?? container ?? []))];
   return {
     ...first,
-    guests: [...new Set(notices.flatMap(({ about, container }) => about?.guests ?? container ?? []))],
+    guests,
+    others: first.others?.filter((name) => !guests.includes(name)),
     // Guests from two failed nodes share a title that names neither.
     name: joinsNodes(first) ? listed(nodes) : first.kind === 'up-again' ? common('name') : first.name,
     to: common('to'),
     recovery: all.every(({ recovery }) => recovery !== undefined) ? first.recovery : undefined,
-    downMs: most('downMs'),
     lostMs: most('lostMs'),
     dueAt: all.every(({ dueAt }) => dueAt !== undefined) ? most('dueAt') : undefined,
   };

@@ -42,6 +42,9 @@ const RETURN_MS = 600_000;
 /** A node joins its cluster before its API responds. */
 const STARTUP_SECONDS = 180;
 
+const OUTAGES = new Set<string | undefined>(['down', 'node-down', 'node-shut-down']);
+const PAST_ALARMS_MAX = 50;
+
 interface Deps {
   readonly inventory: Inventory;
   readonly state: StateStore;
@@ -117,12 +120,24 @@ async function sendChanges(
     await state.update((s) => {
       const { ledger, notices, readAt } = compare(s);
       notifier.add(notices);
+      recordEndedAlarms(s, ledger, readAt);
       s.needs = ledger;
       if (readAt !== undefined) s.needsReadAt = readAt;
     });
   });
   if (errors.length > 0) notifier.add(expected.notices);
   return errors;
+}
+
+/** A host's event log lacks what another host has counted, and what happened while it had no quorum. */
+function recordEndedAlarms(state: State, ledger: State['needs'], until: number | undefined): void {
+  const ended = Object.entries(state.needs).flatMap(([key, { wasUrgent, container, since, about }]) => {
+    const isOutage = key === 'sight' || OUTAGES.has(about?.kind);
+    return until !== undefined && wasUrgent === true && isOutage && !Object.hasOwn(ledger, key)
+      ? { container, since, until }
+      : [];
+  });
+  if (ended.length > 0) state.pastAlarms = [...(state.pastAlarms ?? []), ...ended].slice(-PAST_ALARMS_MAX);
 }
 
 /**

@@ -115,7 +115,8 @@ export function decisionText(decision: Decision, dryRun = false): string {
   if (kind === 'none') return `${container}: nothing to do: ${why}`;
   if (kind === 'wait' || kind === 'blocked')
     return `${container} is ${kind === 'wait' ? 'waiting' : kind}: ${reasonOf(decision)}`;
-  return `${container}: ${isFailback(decision) ? 'failback' : kind}: ${dryRun ? 'would ' : ''}${why}`;
+  const label = isFailback(decision) ? 'failback' : kind;
+  return `${container}: ${why.startsWith(`${label} `) ? '' : `${label}: `}${dryRun ? 'would ' : ''}${why}`;
 }
 
 /** The gates of a decision with their evidence, one line each, as `decide --explain` shows them. */

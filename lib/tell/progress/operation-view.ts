@@ -179,7 +179,8 @@ function createSlot(name: string): Slot {
  * Matches an archive name such as `nas:backup/vzdump-lxc-101-2026_12_23-09_18_58.tar.zst`, which would fill the line.
  * `history` shows it in full.
  */
-const ARCHIVE = /\S+\/vzdump-(?:lxc|qemu)-\d+-(\d{4})_(\d\d)_(\d\d)-(\d\d)_(\d\d)_\d\d\.[\w.]*\w/g;
+const ARCHIVE =
+  /(?:backup )?\S+\/vzdump-(?:lxc|qemu)-\d+-(\d{4})_(\d\d)_(\d\d)-(\d\d)_(\d\d)_\d\d\.[\w.]*\w/g;
 
 function lineOf(text: string, { columns, ascii }: TerminalInfo): { plain: string; width: number } {
   const line = printable(redact(text).replaceAll(/\s+/g, ' '));

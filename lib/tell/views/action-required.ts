@@ -1,7 +1,7 @@
 /** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
 
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
-import { nodeOfHost, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, nodeOfHost, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { conditionOf, kindOf } from '../../model/conditions.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Claim, Item } from '../../model/items.ts';
@@ -122,7 +122,20 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[]
       next: group.all.every(isHarmless) ? nextSteps(group.all)[0] : undefined,
     })),
     ...elsewhere,
+    ...leftDown(
+      state,
+      new Set([...busy, ...atTop.flatMap(({ all }) => all.flatMap(({ container }) => container ?? []))]),
+    ),
   ];
+}
+
+/** The alarm of a lone node ends with its quorum, a moment before a guest that stays on the failed node has its own. */
+function leftDown({ needs, containers, silent }: State, handled: ReadonlySet<string>): OpenAlert[] {
+  const guests = (needs['sight']?.about?.guests ?? []).filter((name) => {
+    const { current = null, stoppedByHand } = containers[name] ?? {};
+    return !handled.has(name) && current !== null && nodeKey(current) in silent && stoppedByHand === null;
+  });
+  return guests.length === 0 ? [] : [{ title: worded(null, { kind: 'still-down', guests }).title }];
 }
 
 /** The title that the operator has seen. */

@@ -5,7 +5,7 @@ import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
 
-const MAIL = `email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }`;
+export const MAIL = `email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }`;
 export const PHONE = 'ntfy: { url: env:NTFY_URL, confirm: true }';
 
 /** Carries out scenario steps. A number stands for that many minutes of polls on all nodes. */

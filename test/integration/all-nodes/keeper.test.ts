@@ -191,7 +191,7 @@ test('if the source of a move fails in mid-copy, the failover states the data lo
     'expect said /web: .*1 h.* old; data written since then is lost/',
   );
   await play('answer yes', 'run failover --node pve1', 'expect running web on pve2', 1);
-  await play('expect mail /web is up again.*The changes of the last 1 h/');
+  await play('expect mail /web is up again.*The changes since .*[(]1 h/');
 });
 
 for (const [how, steps] of [

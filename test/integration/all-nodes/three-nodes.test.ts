@@ -112,5 +112,5 @@ test('an old copy that cannot start requires no action while its node has yet to
   const play = await clusterOf(t, 3);
   await play('kill pve1', 4, 'as pve2', 'run failover --node pve1 --confirm-off pve1', 1);
   await play('link of pve1 cut', 'revive pve1', 4, 'expect 0 mails of /is an old copy/');
-  await play('link of pve1 mended', 2, 'expect 1 mails of /old copy .* stays stopped/');
+  await play('link of pve1 mended', 2, 'expect 1 mails of /Do not start the old CT 101/');
 });

@@ -21,7 +21,7 @@ test('one alert and one answer recover the guests, also after a day, and they re
     'run failover --node pve1',
     'expect exit 0',
     ...ON_PVE2,
-    'expect mail /Downtime: (25 h|1 d)/',
+    'expect mail /was down for (25 h|1 d)/',
   );
   await play('expect onboot 101 off', 'expect 0 calls of /cluster.ha/', 'revive pve1', 4, ...ON_PVE2);
   await play('as pve1', 'run failback web --yes', 'expect running web on pve1', 'expect no data destroyed');

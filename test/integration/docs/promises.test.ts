@@ -229,5 +229,5 @@ test('the default setup repeats the daily check after a merge', async (t) => {
   });
   const git = openGit(dir, process.env, t.signal);
   await syncClone({ git, dir, service: await readService(undefined, {}), clock, dryRun: false });
-  await home.step('cron 2', 'expect 1 mails of /failed over/');
+  await home.step('cron 2', 'expect 1 mails of /would not survive a node failure/');
 });

@@ -199,7 +199,7 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
   },
   misleading: {
     'the wrong node in a title': (isWrong) =>
-      failover(news(3, `${isWrong ? 'pve2' : 'pve1'} is down, with web`, EVENT)),
+      failover(news(3, `${isWrong ? 'pve2' : 'pve1'} is down, with its guest web`, EVENT)),
     'another node than that of the items': (isWrong) =>
       failover(
         news(3, `ProxWarden has stopped on pve${isWrong ? 2 : 1}`, {
@@ -214,7 +214,7 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
     'an all-clear while a node is off': (isWrong) =>
       failover(news(isWrong ? 13 : 16, 'ProxWarden is working normally', EVENT)),
     'the report of a week during an outage': (isWrong) =>
-      failover(news(isWrong ? 5 : 16, 'ProxWarden has monitored your guests for a week', EVENT)),
+      failover(news(isWrong ? 5 : 16, 'ProxWarden has monitored your guests for a week\n1 outage', EVENT)),
     'a guest that is not up yet': (isWrong) =>
       failover(news(isWrong ? 9 : 12, 'web is up again, on pve2', EVENT)),
     'a guest that is up elsewhere': (isWrong) =>
@@ -270,6 +270,45 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
       failover(question(`web moves to pve2 in about ${isWrong ? '20 s' : '7 min'}.`), [
         deed({ kind: 'fail-over', subject: 'pve1' }),
       ]),
+  },
+  restated: {
+    'a downtime in the summary and in the details': (isWrong) =>
+      failover(
+        news(
+          12,
+          `web\nDown for 10 min. Data loss: 1 h 1 min.${isWrong ? '\nDetails: Downtime: 10 min.' : ''}`,
+        ),
+      ),
+    'one reason for each guest': (isWrong) =>
+      outage(
+        tell(
+          3,
+          {},
+          { text: `${ALARM}\nweb: node pve1 is offline${isWrong ? '\ndb: node pve1 is offline' : ''}` },
+        ),
+      ),
+  },
+  superfluous: {
+    'a short delay': (isWrong) =>
+      outage(tell(7, {}, { text: `${ALARM}\nThis message was delayed by ${isWrong ? 4 : 6} min.` })),
+    'a chain of endpoints': (isWrong) =>
+      outage(tell(3, {}, { text: `${ALARM}\nhttps://a:8006 fails${isWrong ? '; https://b:8006 too' : ''}` })),
+    'an alarm after the confirmation': (isWrong) =>
+      trace(
+        [[6, 'down web', 'off pve1'], [1]],
+        [tell(5, {}, { text: 'web is down\nNothing to do.' })],
+        isWrong ? [deed({ kind: 'fail-over', subject: 'pve1' })] : [],
+      ),
+  },
+  vague: {
+    'a guest that could be anything': (isWrong) =>
+      failover(news(3, `pve1 is down, with ${isWrong ? '' : 'its guest '}web`, EVENT)),
+    'a loss without a figure': (isWrong) =>
+      outage(tell(3, {}, { text: `${ALARM}${isWrong ? '\nIt loses all since the last backup.' : ''}` })),
+    'a week without its outage': (isWrong) =>
+      failover(
+        news(16, `ProxWarden has monitored your guests for a week\n${isWrong ? '' : '1 outage'}`, EVENT),
+      ),
   },
   disagree: {
     'a calm status during an alarm': (isWrong) =>

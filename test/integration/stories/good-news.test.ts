@@ -81,7 +81,7 @@ test('a planned move is not an outage, even if runs find the guest stopped', asy
 test('the message about a failover states downtime and data loss', async (t) => {
   await play(t, [
     ...FAILOVER,
-    String.raw`expect mail /Downtime: \d+ min[^.]*\. Data loss: 4 h[^.]* \(restored from the \d\d:\d\d backup\)/`,
+    String.raw`expect mail /The changes since \d\d:\d\d \(4 h[^.]*\) are missing\.\nweb is now CT 1000101, and was down for \d+ min\./`,
   ]);
 });
 

@@ -122,7 +122,7 @@ test('disks that are listed are archived despite the flag; those that cannot be 
   await play(
     ...NEW_DISK.slice(1),
     'run failback web --accept-loss disks',
-    'expect said /data is archived in/',
+    'expect said /failover lost are in/',
   );
   assert.equal(aside(), 0);
   const { length } = stage.lab.volumes('pve1', 201);

@@ -58,7 +58,7 @@ export const phone = new Sequence(
     await step('the alert has the Review button', async () => {
       await cluster.crash(home);
       await t.until('the alert arrives', () => ntfy.button(/Review failover/));
-      assert.equal(ntfy.received.at(-1)?.title, `${home} is down, with web`);
+      assert.equal(ntfy.received.at(-1)?.title, `${home} is down, with its guest web`);
     });
 
     await step('the first request gets the question', async () => {

@@ -6,7 +6,7 @@
 - cron
 - wait 12h
 - cron
-- expect mail /web, db and dns would not be failed over.*free/
+- expect mail /web, db and dns would not survive a node failure.*free/
 - kill pve3
 - wait 1h
 - cron

@@ -1,7 +1,7 @@
 - at 10.0.0.101:80 nothing
 - cron 5
 - expect decision of web is blocked answers
-- expect mail /check that has never passed/
+- expect mail /a check of web has never passed/
 - expect no calls
 - crash 101
 - cron 3

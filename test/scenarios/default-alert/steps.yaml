@@ -1,7 +1,7 @@
 - cron
 - kill pve1
 - cron 3
-- expect mail /^\S+ pve1 is down, with db, dns and web\n→ Check the power.*`proxwarden failover --node pve1`.*a failover would lose 4 h/
+- expect mail /^\S+ pve1 is down, with its guests db, dns and web\n→ Check the power.*`proxwarden failover --node pve1`.*A failover loses the changes since \S+ .4 h/
 - run status
 - run failover --node pve1 --yes
 - expect exit 4

@@ -17,7 +17,7 @@ const POLL_MS = 10_000;
 const GRACE_MS = 2 * MINUTE_MS;
 const REBOOT_GRACE_MS = 15 * MINUTE_MS;
 const MAX_AGE_MS = 26 * HOUR_MS;
-const UNPROTECTED = /would not be failed over|would stay down/;
+const UNPROTECTED = /would not be failed over|would not survive a node failure|would stay down/;
 const ALL_CLEAR = /\b(resolved|healthy|working normally)\b/i;
 
 /** Something that the owner must be notified of. */

@@ -5,7 +5,7 @@
 - join
 - expect running web on pve2
 - expect 1 calls of /POST .nodes.pve1.lxc.101.status.start/
-- expect 1 mails of /Downtime/
+- expect 1 mails of /was down for/
 - expect 1 mails of /pvesh set/
 - expect 2 mails of /connection refused/
 - break web

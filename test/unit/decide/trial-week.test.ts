@@ -13,6 +13,7 @@ import { World } from './world.ts';
 const QUIET: Trial = {
   events: [],
   journals: [],
+  alarms: [],
   unattended: new Set(),
   guests: [containerOf()],
   tested: new Set(['dns']),
@@ -44,6 +45,22 @@ test('counts a failover once, whether or not this node has logged the outage', (
   assert.match(
     trialText({ ...QUIET, journals, since: NOW + 10 * MINUTE }),
     /^No guest was failed over since \d{4}-\d\d-\d\d \d\d:10\./,
+  );
+});
+
+test('mentions the outages that this node has not logged, and advises nothing after an unwatched one', () => {
+  const reports = ['dns', null].map((container) =>
+    trialReport({
+      ...QUIET,
+      unattended: new Set(['home']),
+      alarms: [{ container, since: NOW, until: NOW + 9 * MINUTE }],
+    }),
+  );
+  assert.match(reports[0]?.text ?? '', /^1 outage .*: dns for about 9 min\./);
+  assert.match(reports[1]?.text ?? '', /^1 outage .*: 9 min in which ProxWarden could not watch/);
+  assert.deepEqual(
+    reports.map(({ next }) => next !== undefined),
+    [true, false],
   );
 });
 

@@ -11,6 +11,7 @@ import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
 import { withHost } from '../../../lib/tell/notify/message.ts';
 import { Notice, type Alert } from '../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
+import { HOUR_MS } from '../../../lib/util/units.ts';
 
 const NOW = Date.UTC(2026, 10, 22, 12);
 const FOLD = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
@@ -44,7 +45,7 @@ function linesOf(notices: readonly Notice[], open: readonly OpenAlert[] = []): s
 
 test('a downtime whose start was not seen is stated as an upper limit', () => {
   const uncountedMs = 3_600_000;
-  assert.match(linesOf([moved('web', { uncountedMs })]).join(), /Down for up to 1 h 3 min/);
+  assert.match(linesOf([moved('web', { uncountedMs })]).join(), /web was down for up to 1 h 4 min/);
   const up = ofEvent({
     kind: 'availability',
     container: 'web',
@@ -86,11 +87,27 @@ test('an outage and its obstacle form one event, which begins with what to do', 
   ]);
 });
 
-test('a failover reports the highest cost among its guests', () => {
-  assert.deepEqual(linesOf([moved('db', { lostMs: 7_200_000 }), moved('web')]).slice(0, 3), [
-    'db and web are up again, on pve2',
-    'Nothing to do.',
-    'Down for up to 3 min 17 s. The changes of up to the last 2 h are missing.',
+test('a failover states once what its guests share, and then what differs', () => {
+  const arrived = (name: string, lostMs: number, notes: string[] = []): Notice =>
+    moved(name, {
+      lostMs,
+      backupAt: NOW - lostMs,
+      [INTERNAL]: { statusLabel: 'done', copy: `CT ${name.length}`, notes },
+    });
+  assert.deepEqual(
+    linesOf([arrived('db', 15 * HOUR_MS), arrived('web', 14.5 * HOUR_MS, ['the copy lacks dev0'])]),
+    [
+      'db and web are up again, on pve2',
+      'Nothing to do.',
+      'The changes since yesterday 21:00 (15 h) are missing.',
+      'db is now CT 2, and was down for 4 min.',
+      'web is now CT 3, and was down for 4 min.',
+      'Details: web: the copy lacks dev0',
+    ],
+  );
+  assert.deepEqual(linesOf([arrived('db', 15 * HOUR_MS), arrived('web', HOUR_MS)]).slice(2), [
+    'db is now CT 2, was down for 4 min, and lacks the changes since yesterday 21:00 (15 h).',
+    'web is now CT 3, was down for 4 min, and lacks the changes since 11:00 (1 h).',
   ]);
   assert.equal(linesOf([moved('db', { node: 'pve3' }), moved('web')])[0], 'db and web are up again');
 });
@@ -101,12 +118,12 @@ test('a copy that is not running is not called up', () => {
 
 test('an outage that has ended neither leads a message nor sets its urgency', () => {
   const { title, urgency, items = [] } = composeMessage([down('web'), moved('web')], NOW);
-  assert.deepEqual([title, urgency], ['web is up again, on pve2 (+1)', 'info']);
+  assert.deepEqual([title, urgency], ['web is up again, on pve2', 'info']);
   assert.deepEqual(
     items.map(({ condition }) => condition),
     ['guest-down', 'failover-done'],
   );
-  assert.equal(linesOf([down('db'), down('web'), moved('web')])[0], 'db is down (+2)');
+  assert.equal(linesOf([down('db'), down('web'), moved('web')])[0], 'db is down (+1)');
 });
 
 test('good news does not say that there is nothing to do while another alert needs an action', () => {
@@ -140,8 +157,11 @@ test('an alarm without advice still begins with a step, which its items list', (
 test('a notice of another release is shown with its stored title', () => {
   const title = 'web has a title that is too long for the lock screen of a phone';
   for (const about of [undefined, { kind: 'of-a-later-release' }, { kind: 'down', state: 'new' }]) {
-    const [shown, , details] = linesOf([Notice.parse({ ...down('web'), title, about })]);
-    assert.deepEqual([shown, details], [`${title.slice(0, 49)}…`, `Details: ${title}: refused`]);
+    const [shown, , ...rest] = linesOf([Notice.parse({ ...down('web'), title, about })]);
+    assert.deepEqual(
+      [shown, ...rest],
+      ['web has a title that is too long for the lock…', title, 'Details: refused'],
+    );
   }
 });
 

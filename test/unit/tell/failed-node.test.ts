@@ -42,7 +42,7 @@ const outage = (auto = false): World =>
 for (const auto of [false, true])
   test(`without a backup, the alert still begins with the node (auto: ${auto})`, () => {
     const { title, text, items = [] } = sent(outage(auto).but((w) => void w.observation.backups.splice(0)));
-    assert.equal(title, 'pve1 is down, with dns');
+    assert.equal(title, 'pve1 is down, with its guest dns');
     assert.match(text, /^→ Check the (power and )?network cable of pve1/);
     assert.ok(items.some(({ condition, subject }) => condition === 'node-down' && subject === 'home/pve1'));
   });
@@ -64,12 +64,12 @@ test('a clean shutdown is called that, unless a fence has caused it', () => {
       state.nodeStops['home/pve1'] = { startedAt: at, endedAt: at, seenAt: at, downAt: at, backAt: null };
     });
   const { title, text } = sent(shutDown());
-  assert.equal(title, 'pve1 was shut down, with dns');
+  assert.equal(title, 'pve1 was shut down, with its guest dns');
   assert.match(text, /^→ Power on pve1\.[^]*`proxwarden maintenance --node pve1 /);
   const fenced = shutDown().but(({ state, now }) => {
     state.fenced['home/pve1'] = { at: now - 3_600_000, othersOnline: [] };
   });
-  assert.equal(sent(fenced).title, 'pve1 is down, with dns');
+  assert.equal(sent(fenced).title, 'pve1 is down, with its guest dns');
 });
 
 test('with automatic failover, the alarm says what happens next, and when', () => {
@@ -101,7 +101,7 @@ test('with automatic failover, the alarm says what happens next, and when', () =
     'dns',
     stopAt(w.decides(), 'wait', until(now + 120_000, waitGate('proof', 'evidence', 'wait'))),
   );
-  assert.match(textWith({ decisions }), /ProxWarden fails dns over at about \d\d:02\.\nDetails: silent$/);
+  assert.match(textWith({ decisions }), /ProxWarden fails the guest over at about \d\d:02\.$/);
 });
 
 test('a command that accepts an old backup comes with its data loss', () => {
@@ -110,7 +110,7 @@ test('a command that accepts an old backup comes with its data loss', () => {
       for (const backup of observation.backups) backup.at -= 72 * 3_600_000;
     }),
   );
-  assert.match(text, /--accept-data-loss.*\nA failover loses the changes of the last 3 d/);
+  assert.match(text, /--accept-data-loss.*\nA failover loses the changes since [\d-]+ [\d:]+ \(3 d/);
 });
 
 test('a reminder counts from the start of the outage', () => {

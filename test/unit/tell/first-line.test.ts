@@ -67,8 +67,8 @@ const risk = (key: string, guests: string[]): Alert => ({
 
 for (const [error, step] of [
   [
-    new StateError('it is corrupt', { dispensable: '/state/a b' }),
-    "Run `mv '/state/a b' '/state/a b.damaged'` on pve1",
+    new StateError('it is corrupt', { dispensable: { path: '/a b', sha256: 'c0ffee' } }),
+    "Run `sha256sum <'/a b' | grep -q ^c0ffee && mv '/a b' '/a b.damaged'` on pve1",
   ],
   [
     new StateError('cannot write', { cause: Object.assign(new Error('full'), { code: 'ENOSPC' }) }),
@@ -136,8 +136,8 @@ test('a data loss is stated before the details, although its node has returned s
   assert.deepEqual(lines.slice(0, 4), [
     'web is up again, on pve2 (+1)',
     '→ pve1 is back online: move back.',
-    'Do not start the old web on pve1 yourself.',
-    'Down for 1 min. The changes of the last 15 min are missing.',
+    '  Do not start the old web on pve1. ProxWarden keeps it stopped.',
+    'The changes of the last 15 min are missing.',
   ]);
 });
 
@@ -149,7 +149,7 @@ test('a failed failover leads its message, unless the guest has recovered long a
   const titles = [MINUTE_MS, DAY_MS].map(
     (ms) => linesOf([ended({ status: 'failed' }), up(NOW + ms)], NOW + ms)[0],
   );
-  assert.deepEqual(titles, ['the failover of web has FAILED (+1)', 'Resolved: web is up (+1)']);
+  assert.deepEqual(titles, ['the failover of web has FAILED (+1)', 'Resolved: web is up']);
 });
 
 test('a warning waits briefly for others, if the service is about to send it', () => {

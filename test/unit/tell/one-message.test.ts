@@ -12,6 +12,7 @@ import { atDelivery } from '../../../lib/tell/notify/at-delivery.ts';
 import { bundle, isEventOpen, type Progress } from '../../../lib/tell/notify/bundling.ts';
 import { composeMessage } from '../../../lib/tell/notify/compose.ts';
 import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
+import { withoutEndedWarnings, withoutLogDetails } from '../../../lib/tell/notify/for-people.ts';
 import type { Notice } from '../../../lib/tell/notify/notices.ts';
 import { unlessAllClearFollows } from '../../../lib/tell/notify/pause-alerts.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
@@ -72,16 +73,37 @@ for (const [what, failback, isPlanned, title] of [
     assert.equal(sent(arrived, { ...progress, running: [] })[0], title);
   });
 
-test('what is left after a failback is its step, with one command for all guests', () => {
+test('a failback asks for nothing, and names the archives with the lost changes', () => {
   const arrived = ['dns', 'web'].map((name) => {
-    const followUp = `later, run \`proxwarden cleanup ${name} --now\``;
-    const ending = { statusLabel: 'done', warnings: [], followUp };
-    return ended(name, { failback: true, text: `it runs; ${followUp}`, [INTERNAL]: ending });
+    const ending = { statusLabel: 'done', warnings: [], notes: [], archive: `nas:backup/${name}.tar` };
+    return ended(name, { failback: true, [INTERNAL]: ending });
   });
   assert.deepEqual(sent(arrived, { state: world().state, running: [], now: NOW }).slice(1), [
-    '→ Later, run `proxwarden cleanup dns web --now`.',
-    'Details: it runs',
+    'Nothing to do.',
+    'The changes that the failover lost are in these archives, which stay until you run `cleanup`:',
+    'dns: nas:backup/dns.tar',
+    'web: nas:backup/web.tar',
   ]);
+});
+
+test('a person gets neither a warning that has ended unsent nor its all-clear', () => {
+  const alert = { key: 'space home/nas', container: null, text: '', reminderMs: HOUR_MS } as const;
+  const fold = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
+  const first = reconcileAlerts({}, [alert], fold);
+  const reminder = reconcileAlerts(first.ledger, [alert], { ...fold, now: NOW + HOUR_MS });
+  const end = reconcileAlerts(reminder.ledger, [], { ...fold, now: NOW + 2 * HOUR_MS });
+  const counts = [[first], [first, reminder, end], [reminder, end]].map(
+    (polls) => withoutEndedWarnings(polls.flatMap(({ notices }) => notices)).length,
+  );
+  assert.deepEqual(counts, [1, 0, 2]);
+});
+
+test('the failure of each endpoint stays in the log', () => {
+  const failures = ['11', '12'].map(
+    (host) => `no complete response from https://10.0.0.${host}:8006 of cluster home: no response within 3 s`,
+  );
+  const error = 'reading the uptime of pve2: no endpoint of cluster home responds';
+  assert.equal(withoutLogDetails(`${error} — ${failures.join('; ')}; web waits`), `${error}; web waits`);
 });
 
 test('a failover that the return of its node has cancelled is reported with the recovery of the guest', () => {
@@ -187,6 +209,7 @@ test('a cancellation that has waited does not advise powering off a node that ha
     ] as const) {
       const { state } = dueWorld();
       state.lastSeenOnline['home/pve1'] = seenAt;
+      state.silent['home/pve1'] = { since: NOW, at: NOW };
       const { text, items } = composeMessage(atDelivery([report], { state, running: [], now: NOW }), NOW);
       assert.equal(text.split('\n')[0], first);
       assert.deepEqual(

@@ -2,6 +2,7 @@
 
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import type { Session } from '../../../cli/session.ts';
+import { changedLastBackups } from '../../../decide/backups/last-backups.ts';
 import { ownUptimeMs } from '../../../decide/instances.ts';
 import { recheckTime } from '../../../decide/nodes/recheck-after-return.ts';
 import { setupMarks } from '../../../decide/setup-marks.ts';
@@ -79,6 +80,8 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     s.dailyCheck =
       isComplete && all.length === 0 ? undefined : { recheckMs: restMs, incompleteSince, copyingSince };
     if (!isComplete) return;
+    const changed = changedLastBackups(s, examined.facts.observation.backups, at);
+    if (Object.keys(changed).length > 0) s.lastBackups = { ...s.lastBackups, ...changed };
     const frequentJobs = frequentJobIntervals(examined.facts);
     s.frequentJobs = Object.keys(frequentJobs).length === 0 ? undefined : frequentJobs;
   });

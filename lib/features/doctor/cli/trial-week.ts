@@ -77,6 +77,7 @@ export async function reportTrialWeek(
   const { text, next } = trialReport({
     events: recordedEvents(state.local).events,
     journals: facts.journals ?? [],
+    alarms: (before.pastAlarms ?? []).filter(({ until }) => until >= Number(since)),
     unattended: new Set(unattended.map(({ name }) => name)),
     guests,
     tested: eligibleForAuto(guests, state.dir),

@@ -23,6 +23,8 @@ interface ReviewInput {
   readonly state: State;
   /** Reads have been failing for so long that they would obstruct a failover too. */
   readonly haveGapsLasted: boolean;
+  /** An online node whose API does not respond, which explains the failed reads. */
+  readonly silentNode?: string | undefined;
 }
 
 /** The warnings that apply now, including the earlier ones that could not be checked. */
@@ -40,7 +42,10 @@ export function reviewWarnings(input: ReviewInput, { facts, diagnosis }: Examina
   const present = earlyWarnings(inventory, state, { ...diagnosis, consequences }, unreachable).filter(
     (warning) => !mayComeFromGap(warning),
   );
-  if (gap !== undefined) return withUnverified(input, gap, present);
+  const silentNode = Object.values(facts.observation.clusters)
+    .flatMap(({ nodes }) => nodes)
+    .find(({ online, apiAnswers }) => online && apiAnswers === false)?.name;
+  if (gap !== undefined) return withUnverified({ ...input, silentNode }, gap, present);
   // No prediction is possible for a guest that is down, or whose cluster does not respond.
   const unchecked = Object.keys(facts.observation.probes).filter((name) => {
     const { verdict, current } = state.containers[name] ?? {};
@@ -62,7 +67,7 @@ export function reviewWarnings(input: ReviewInput, { facts, diagnosis }: Examina
 
 /** The result of an incomplete check, which ends no warning. */
 export function withUnverified(
-  { inventory, state, haveGapsLasted }: ReviewInput,
+  { inventory, state, haveGapsLasted, silentNode: node }: ReviewInput,
   gap: ReadGap,
   present: readonly EarlyWarning[] = [],
 ): EarlyWarning[] {
@@ -74,11 +79,19 @@ export function withUnverified(
   );
   if (!haveGapsLasted || guests.length === 0) return [...present, ...unknown];
   const title = `the protection of ${listed(guests)} is not verified`;
-  return [...present, ...unknown, { key: UNVERIFIED, title, ...withFix(gap.text, gapAdvice(gap)), guests }];
+  const warning =
+    node === undefined || (gap.storage !== undefined && gap.node !== node)
+      ? { key: UNVERIFIED, title, ...withFix(gap.text, gapAdvice(gap)) }
+      : {
+          key: `${UNVERIFIED} ${node}`,
+          title: `the API of ${node} does not respond`,
+          ...withFix(title, `run \`systemctl restart pveproxy pvedaemon\` on ${node}`),
+        };
+  return [...present, ...unknown, { ...warning, guests }];
 }
 
 function earlierWarnings({ ahead }: State): EarlyWarning[] {
-  return (ahead?.found ?? []).filter(({ key }) => key !== UNVERIFIED);
+  return (ahead?.found ?? []).filter(({ key }) => !key.startsWith(UNVERIFIED));
 }
 
 /** The outcome for each guest if its node fails. A failed read makes no guest count as blocked. */

@@ -3,12 +3,15 @@
 import { failoverCost, outageText } from '../../../decide/times/cost.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { EventRecord, Operation } from '../../../model/operation.ts';
+import type { State } from '../../../model/state/state.ts';
 import { counted, listed } from '../../../util/text.ts';
-import { formatStamp } from '../../../util/units.ts';
+import { formatSpan, formatStamp } from '../../../util/units.ts';
 
 export interface Trial {
   readonly events: readonly EventRecord[];
   readonly journals: readonly Operation[];
+  /** Those of this period. */
+  readonly alarms: NonNullable<State['pastAlarms']>;
   /** The clusters in which a failover can work without a confirmation. */
   readonly unattended: ReadonlySet<string>;
   /** Protected guests that are not failed over automatically. */
@@ -26,19 +29,18 @@ export function trialReport(trial: Trial): { readonly text: string; readonly nex
   const outages = outagesOf(trial);
   // The report may be late, and the trial begins again when the state is lost.
   const period = `since ${formatStamp(trial.since).slice(0, -3)}`;
-  // A node's event log lacks the outages during which that node was down, or had no quorum.
   const summary =
     outages.length === 0
       ? `No guest was failed over ${period}.`
-      : `${counted(outages.length, 'outage')} ${period}: ${listed(outages)}.`;
-  const next = adviceOf(trial);
+      : `${counted(outages.length, 'outage')} ${period}: ${listed(outages, Infinity)}.`;
+  const next = trial.alarms.some(({ container }) => container === null) ? undefined : adviceOf(trial);
   return {
     text: `${summary} ${next ?? 'If a node fails, ProxWarden alerts you, and you confirm the failover.'}`,
     next,
   };
 }
 
-function outagesOf({ events, journals, guests, ifNodeDies, since }: Trial): string[] {
+function outagesOf({ events, journals, alarms, guests, ifNodeDies, since }: Trial): string[] {
   const failovers = journals.flatMap((op) => {
     const { outageMs, uncountedMs } = failoverCost(op);
     const { container, createdAt } = op;
@@ -53,9 +55,25 @@ function outagesOf({ events, journals, guests, ifNodeDies, since }: Trial): stri
     if (from === undefined || until === undefined || from < since) return [];
     if (failovers.some((op) => op.container === container && from <= op.createdAt && op.createdAt <= until))
       return [];
-    return `${guest.name} for ${outageText(until - from, uncountedMs)} (${wouldBe(guest, until - from, ifNodeDies[guest.name])})`;
+    const text = `${guest.name} for ${outageText(until - from, uncountedMs)} (${wouldBe(guest, until - from, ifNodeDies[guest.name])})`;
+    return { container, at: until, text };
   });
-  return [...failovers.map(({ container, lasted }) => `${container} for ${lasted} (failed over)`), ...others];
+  const known = [
+    ...failovers.map(({ container, createdAt, lasted }) => ({
+      container,
+      at: createdAt,
+      text: `${container} for ${lasted} (failed over)`,
+    })),
+    ...others,
+  ];
+  const unlogged = alarms.flatMap(({ container, since: from, until }) => {
+    const span = formatSpan(until - from);
+    if (container === null) return `${span} in which ProxWarden could not watch your guests`;
+    return known.some((one) => one.container === container && from <= one.at && one.at <= until)
+      ? []
+      : `${container} for about ${span}`;
+  });
+  return [...known.map(({ text }) => text), ...unlogged];
 }
 
 function adviceOf({ guests, tested, unattended }: Trial): string | undefined {

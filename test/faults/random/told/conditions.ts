@@ -1,7 +1,7 @@
 /** What each condition in `items` means in the lab. The rules reject one that is missing here. */
 
 import type { Item } from '../../../../lib/model/items.ts';
-import { ABSENT, has, nameOf, notifications, type Trace, type Truth } from './trace.ts';
+import { ABSENT, has, nameOf, notifications, type Told, type Trace, type Truth } from './trace.ts';
 
 type Test = (truth: Truth, subject: string) => boolean;
 
@@ -72,6 +72,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   restore: { holds: any('mount') },
   'restore-blocked': { holds: any('mount targets') },
   ha: { holds: any('ha') },
+  'ha-managed': { holds: any('ha') },
   return: { holds: any('endpoints') },
   'endpoint-moved': { holds: any('endpoints') },
   'node-unlisted': { holds: any('unlisted') },
@@ -114,9 +115,16 @@ export function labelOf({ condition, subject }: Item): string {
 /** The alarms that the owner still believes at that time. */
 export function openAlarms(trace: Trace, at = Infinity): Item[] {
   let open: Item[] = [];
-  for (const item of notifications(trace).flatMap((told) => (told.at <= at ? told.items : [])))
+  for (const item of notifications(trace).flatMap((told) => (told.at <= at ? itemsOf(told) : [])))
     open = [...open.filter((alarm) => !replaces(item, alarm)), ...(isAlarm(item) ? [item] : [])];
   return open;
+}
+
+/** A guest that is up on another node may be reported before its failover has ended, and then only once. */
+function itemsOf({ items, text }: Told): Item[] {
+  const hasArrived = ({ condition, state }: Item): boolean =>
+    condition === 'guest-down' && state === 'resolved' && /up again, on /.test(text);
+  return items.map((item) => (hasArrived(item) ? { ...item, condition: 'failover-done' } : item));
 }
 
 function replaces(news: Item, alarm: Item): boolean {

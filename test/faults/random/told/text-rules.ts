@@ -1,5 +1,6 @@
 /** Judges the words that the phone shows, which may contradict the `items` beside them. Pure. */
 
+import type { Item } from '../../../../lib/model/items.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
 import { isAlarm, meaningOf, openAlarms } from './conditions.ts';
 import { figuresIn, guestsIn, sectionsOf, type Figure } from './headlines.ts';
@@ -27,9 +28,10 @@ const NO_ACTION = /^Nothing to do\./;
 
 /** The title fits a lock screen, and the first line says what to do. A question's answers are its buttons. */
 export function* shape(trace: Trace): Found {
-  for (const { at, text, urgency, buttons } of notifications(trace)) {
+  for (const { at, text, urgency, buttons, items } of notifications(trace)) {
     const [title = '', first = ''] = text.split('\n');
     if (title.length > TITLE_MAX) yield [at, `the title has ${title.length} characters`];
+    if (title.endsWith('…') && !text.includes(`\n${title.slice(0, -1)} `)) yield [at, 'the title is cut'];
     const isQuestion = title.endsWith('?') && buttons.length > 0;
     if (urgency !== 'info' && !isQuestion && !first.startsWith('→ ') && !NO_ACTION.test(first))
       yield [at, 'the first line is no instruction'];
@@ -38,7 +40,13 @@ export function* shape(trace: Trace): Found {
     // An alarm that has been answered ends without another step.
     const nextAt = Math.min(trace.deeds.find((deed) => deed.at > at)?.at ?? Infinity, at + HOUR_MS);
     const open = openAlarms(trace, nextAt).filter((alarm) => openAlarms(trace, at).includes(alarm));
-    if (open.some((alarm) => meaningOf(alarm)?.isUrgent === true && alarm.remedies.length > 0))
+    const isAnnounced = ({ subject }: Item): boolean =>
+      items.some((item) => item.condition === 'failover-started' && item.subject === subject);
+    if (
+      open.some(
+        (alarm) => !isAnnounced(alarm) && meaningOf(alarm)?.isUrgent === true && alarm.remedies.length > 0,
+      )
+    )
       yield [at, 'nothing to do, while an alarm asks for an action'];
   }
 }
@@ -197,7 +205,9 @@ function rangesOf(
   const outages = outagesOf(trace, guest).filter(({ from }) => from <= told.at);
   const ended = outages.filter(({ to }) => to <= told.at + TICK_MS);
   const last =
-    kind.startsWith('predicted') || kind === 'age' ? outages.find(({ to }) => to > told.at) : ended.at(-1);
+    kind.startsWith('predicted') || kind.endsWith('age')
+      ? outages.find(({ to }) => to > told.at)
+      : ended.at(-1);
   if (last === undefined) return null;
   const during = between(trace, last.from, told.at);
   // A planned move loses nothing, and may be over between two truths.
@@ -221,6 +231,7 @@ function rangesOf(
   }
   const backupAt = last.before.copies?.[guest]?.backupAt;
   if (backupAt === undefined) return null;
+  if (kind === 'backup age') return [[told.at - backupAt, told.at - backupAt]];
   // Without power, a guest writes no more.
   const isOff = has(during[0] ?? last.before, 'off', last.before.copies?.[guest]?.node);
   return [[last.from - backupAt, (isOff ? last.from : told.at) - backupAt]];

@@ -50,5 +50,5 @@ test('guests that count as down in different polls share a message, unless that 
     [true, false],
   );
   const second = { ...first, container: 'db', at: NOW + 10_000, title: 'pve1 is down (2 guests)' };
-  assert.equal(composeMessage([first, second], NOW).title, 'pve1 is down, with web and db');
+  assert.equal(composeMessage([first, second], NOW).title, 'pve1 is down, with its guests web and db');
 });

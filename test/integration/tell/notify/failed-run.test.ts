@@ -1,7 +1,8 @@
 /** Faults of ProxWarden's own files, and alerts that wait, on two nodes as `init` leaves them. */
 
 import assert from 'node:assert/strict';
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Home } from '../../../faults/random/default-setup/home.ts';
@@ -75,13 +76,17 @@ test('a damaged shared state is alerted by one node, each time, and obeying ends
   damage(shared('state.json.gz'));
   const alerts = await poll(4);
   assert.deepEqual(titles(alerts), [stopped]);
-  const [, from = '', to = ''] = /^→ Run `mv (\S+) (\S+)` on pve\d/.exec(alerts[0]?.text ?? '') ?? [];
-  renameSync(shared(basename(from)), shared(basename(to)));
+  const [, command = '', path = ''] =
+    /^→ Run `(sha256sum <(\S+) .*)` on pve\d/.exec(alerts[0]?.text ?? '') ?? [];
+  const obey = (): number | null =>
+    spawnSync('sh', ['-c', command.replaceAll(path, shared(basename(path)))]).status;
+  assert.equal(obey(), 0);
   const paused = await poll(2);
   assert.deepEqual(titles(paused), ['ProxWarden is paused, no guest is protected (+1)']);
   assert.match(paused[0]?.text ?? '', /^→ .*`proxwarden unpause`[^]*ProxWarden is working again/);
   await home.step('run unpause');
   await poll(2);
+  assert.equal(obey(), 1, 'the repaired state stays');
   await home.step('run status', 'expect exit 0');
 });
 

@@ -8,7 +8,7 @@ import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
 import { noticeOf } from '../../../../lib/tell/notify/event-notices.ts';
 import type { Alert, Notice } from '../../../../lib/tell/notify/notices.ts';
 import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
-import { DAY_MS, formatMoment, MINUTE_MS } from '../../../../lib/util/units.ts';
+import { DAY_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
 import { about, NOW } from './about.ts';
 
 const WEB = { container: 'web', text: 'web is running on pve1' } as const;
@@ -56,16 +56,17 @@ for (const [urgency, kinds] of Object.entries(KINDS))
   for (const [kind, notice] of Object.entries(kinds))
     test(`${kind} has the priority ${urgency}, and is dated only if it is late`, () => {
       assert.equal(notice.urgency, urgency);
-      assert.doesNotMatch(composeMessage([notice], NOW + MINUTE_MS).text, /As of/);
-      assert.match(composeMessage([notice], NOW + 2 * MINUTE_MS).text, /^As of \d\d:\d\d, 2 min before/m);
+      assert.doesNotMatch(composeMessage([notice], NOW + 5 * MINUTE_MS).text, /delayed/);
+      assert.match(
+        composeMessage([notice], NOW + 30 * MINUTE_MS).text,
+        /^This message was delayed by 30 min\.$/m,
+      );
     });
 
-test('the end of a failover is dated by its last check, not by the backup that followed', () => {
-  const upForMs = 2 * MINUTE_MS;
+test('the backup that ends a failover does not make its message late', () => {
+  const upForMs = 30 * MINUTE_MS;
   const notice = ofEvent({ ...ENDED, status: 'done', [INTERNAL]: { statusLabel: 'done', upForMs } });
-  const { text, at } = composeMessage([notice], NOW);
-  assert.equal(text.split('\n')[1], `As of ${formatMoment(NOW - upForMs, NOW)}, 2 min before this message.`);
-  assert.equal(at, NOW);
+  assert.doesNotMatch(composeMessage([notice], NOW).text, /delayed/);
 });
 
 test('good news does not end a failure that came after its last check', () => {
@@ -81,5 +82,5 @@ test('good news does not end a failure that came after its last check', () => {
 
 test('events of another day have their date', () => {
   const { text } = composeMessage([about('web is down'), about('web: failover started')], NOW + DAY_MS);
-  assert.match(text, /^As of 2026-11-2\d \d\d:\d\d.*\nAlso: 2026/m);
+  assert.match(text, /delayed by 1 d\.\nAlso: 2026/);
 });

@@ -24,7 +24,7 @@ test('notifies of transitions, and never of single checks or steps', () => {
     'availability: down urgent: dns is down | no answer',
     'operation-started: failover warning: dns is being failed over | move it',
     'operation-ended: failover urgent: the failover of dns has FAILED | disk full',
-    'answers: failover info: dns is up again | it runs on pve2 as CT 1000101. Downtime: 28 s.',
+    'answers: failover info: dns is up again | it runs on pve2 as CT 1000101',
     'reconciled: returned info: ProxWarden has made a change for dns | done: kept down',
     'brake: brake info: in maintenance | ',
   ]);
@@ -47,7 +47,9 @@ function runs(needs: readonly (readonly Alert[])[], unsettled: readonly string[]
       unsettled: new Set(unsettled),
     });
     known = ledger;
-    return notices.map((notice) => `${minute} ${notice.title}`);
+    return notices.map(
+      ({ title, about: facts }) => `${minute} ${title}${facts?.since === undefined ? '' : ' again'}`,
+    );
   });
 }
 
@@ -62,7 +64,7 @@ test('an alert is sent at once, repeated on a schedule, and resolved', () => {
   const day = Array.from({ length: 300 }, (_, minute) => (minute >= 1 && minute < 290 ? [blocked] : []));
   assert.deepEqual(runs(day), [
     '1 web requires action',
-    '241 web requires action (for 4 h, since 12:01)',
+    '241 web requires action again',
     '290 Resolved: web requires no action',
   ]);
 });
@@ -94,10 +96,7 @@ test('reports a gap of days between runs, but not a nightly break or a daily sch
 
 test('a restarted failure count does not resolve an alert', () => {
   const day = Array.from({ length: 300 }, (_, minute) => (minute % 60 < 3 ? [] : [blocked]));
-  assert.deepEqual(runs(day, ['web']), [
-    '3 web requires action',
-    '243 web requires action (for 4 h, since 12:03)',
-  ]);
+  assert.deepEqual(runs(day, ['web']), ['3 web requires action', '243 web requires action again']);
 });
 
 test('a delayed alert is sent only if it lasts, and is not resolved if it was never sent', () => {
