@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { editInventory } from '../../../lib/cli/edit-inventory.ts';
 import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
+import { nodeHome, PHONE } from './init-node-stage.ts';
 
 process.umask(0o077);
 
@@ -148,4 +149,10 @@ test('a job stays if one of its guests would be left without backups', async (t)
   });
   assert.match((await home.init()).text, /stays enabled, because .*media would get no other backups/);
   assert.equal(await isEnabled(home), true);
+});
+
+test('a guest with a backup on a NAS is not ready while no job creates new ones', async (t) => {
+  const { run } = await nodeHome(t, { jobs: [{ id: 'nightly', storage: 'nas', vmids: [102] }] });
+  const { text } = await run('init', [[/the job/, 'no'], ...PHONE]);
+  assert.match(text, /1 of 2 guests is ready.*web: no job creates new backups/);
 });

@@ -90,8 +90,7 @@ export function budgetInput(
       node: at.node,
       targets: targetsOf(each, space),
       keep: guest.backup.copy?.keep || usualKeep,
-      // The last archive says nothing about a guest that has outgrown its space since.
-      archive: Math.max(last ?? data * ARCHIVE_SHARE, unsaved?.bytes ?? 0),
+      archive: archiveBytes(last, unsaved?.bytes ?? 0, data),
       temporary: isSuspended(each, volumes, space) ? data : 0,
       restore: isThick ? sum(volumes.map(({ bytes }) => bytes ?? 0)) : data,
       memory: listed?.memUsed || (listed?.memMax ?? 0),
@@ -124,6 +123,11 @@ export function budgetInput(
     };
   });
   return { nodes, guests: guests.filter(({ targets }) => targets.length > 0) };
+}
+
+/** The last archive says nothing about a guest whose backup has since been stopped at a larger size. */
+function archiveBytes(last: number | undefined, refused: number, data: number): number {
+  return last !== undefined && last >= refused ? last : Math.max(refused, data * ARCHIVE_SHARE);
 }
 
 function archivesOf({ measured }: SpaceFacts): BackupView[] {

@@ -1,6 +1,8 @@
 /** The closing lines of the setup: which guests are ready, and why the others are not. Pure. */
 
+import { jobsCovering, writesToBackupStorage } from '../../../../../decide/backups/job-coverage.ts';
 import { copyProblemOf } from '../../../../../decide/backups/keepers.ts';
+import { isNightly } from '../../../../../decide/backups/nightly.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { groupBy } from '../../../../../util/lists.ts';
 import { counted, listed } from '../../../../../util/text.ts';
@@ -8,14 +10,22 @@ import type { FindingId } from '../../../../doctor/decide/facts.ts';
 import { auditOf, type AuditedGuest, lossTexts } from '../../../../doctor/tell/audit/model.ts';
 import { testableGuests, type SetupDiagnosis } from './setup.ts';
 
-/** With one of these, a guest that would recover today would not for long. */
-const NOT_LASTING: readonly FindingId[] = [
-  'archives-no-space',
-  'archives-tight',
-  'backup-job-missing',
-  'backup-job-disabled',
-  'backup-job-elsewhere',
-];
+const SPACE_FINDINGS: readonly FindingId[] = ['archives-no-space', 'archives-tight'];
+
+/** Why a guest that may recover today would not for long; undefined: new backups keep arriving. */
+function whyNotLasting({ diagnosis, facts }: SetupDiagnosis, guest: ProtectedGuest): string | undefined {
+  const lack = diagnosis.findings.find(({ id, name }) => name === guest.name && SPACE_FINDINGS.includes(id));
+  const problem = copyProblemOf(facts.state, guest);
+  if (lack !== undefined || problem?.isAlerted === true) return (lack ?? problem)?.text;
+  const from = diagnosis.consequences.find(
+    ({ container, action }) => container === guest.name && action !== null,
+  )?.action?.from;
+  const jobs = from === undefined ? null : (facts.clusters[from.cluster]?.jobs ?? null);
+  if (from === undefined || jobs === null || isNightly(guest)) return undefined;
+  return jobsCovering(from, jobs).some((job) => writesToBackupStorage(job, guest, from.cluster))
+    ? undefined
+    : 'no job creates new backups on its backup storage';
+}
 
 /** `init` tests one guest at most, and "ready" must not be read as "tested". */
 export function untestedLines(diagnosed: SetupDiagnosis): string[] {
@@ -27,26 +37,21 @@ export function untestedLines(diagnosed: SetupDiagnosis): string[] {
     : [`No test restore has passed yet for ${listed(untested)}. Run \`proxwarden drill --all\`.`];
 }
 
-export function readinessLines(
-  { diagnosis, facts, inventory }: SetupDiagnosis,
-  standalone: boolean,
-): string[] {
+export function readinessLines(diagnosed: SetupDiagnosis, standalone: boolean): string[] {
+  const { diagnosis, facts, inventory } = diagnosed;
   const audit = auditOf({ ...diagnosis, observation: facts.observation, now: facts.at });
   const audited = new Map<string, AuditedGuest>(
     audit.flatMap(({ containers }) => containers.map((guest) => [guest.container, guest] as const)),
   );
   const all = Object.values(inventory.guests);
-  const whyNotLasting = (guest: ProtectedGuest): string | undefined => {
-    const found = diagnosis.findings.find(({ id, name }) => name === guest.name && NOT_LASTING.includes(id));
-    const problem = copyProblemOf(facts.state, guest);
-    return found?.text ?? (problem?.isAlerted === true ? problem.text : undefined);
-  };
   const staysDown = ({ name }: ProtectedGuest): boolean =>
     (audited.get(name)?.outcome ?? 'stays-down') === 'stays-down';
-  const others = all.filter((guest) => staysDown(guest) || whyNotLasting(guest) !== undefined);
+  const others = all.filter((guest) => staysDown(guest) || whyNotLasting(diagnosed, guest) !== undefined);
   // A guest without space has no backup either.
   const whyNotReady = (guest: ProtectedGuest): string | null | undefined =>
-    staysDown(guest) && guest.backup.copy?.keep !== 0 ? audited.get(guest.name)?.why : whyNotLasting(guest);
+    staysDown(guest) && guest.backup.copy?.keep !== 0
+      ? audited.get(guest.name)?.why
+      : whyNotLasting(diagnosed, guest);
   const recovering = all.filter((guest) => !others.includes(guest));
   const doubts = diagnosis.notVerified.filter(({ container }) =>
     recovering.some(({ name }) => name === container),
