@@ -7,6 +7,7 @@ import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
 import { startDueDrill } from './drill/cli/due-drill.ts';
 import { keepBackups } from './keeper/cli/each-run.ts';
 import { startNightlyBackups } from './keeper/cli/nightly.ts';
+import { explainTightDisks } from './keeper/cli/system-disks.ts';
 import { servePhone } from './phone/cli/each-run.ts';
 import { endInterruptedRehearsals } from './rehearsal/act/teardown.ts';
 import { updateNotes } from './report/cli/update-notes.ts';
@@ -30,6 +31,7 @@ export const HOUSEKEEPING: readonly HousekeepingTask[] = [
   ...CORE_TASKS,
   { name: 'copy the backups', needs: ['all guests'], run: keepBackups },
   { name: 'start the nightly backups', needs: ['all guests'], run: startNightlyBackups },
+  { name: 'find out what fills a disk', needs: ['all guests'], run: explainTightDisks },
   { name: 'run the daily check', needs: ['all guests', 'valid inventory'], run: runDailyCheck },
   {
     name: 'report the inventory sync',

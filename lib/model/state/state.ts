@@ -124,6 +124,8 @@ export const StoredState = z.object({
   lastBackups: z.record(z.string(), z.object({ at: z.number(), readAt: z.number() })).optional(),
   /** By `cluster/storage`, for `backup.copy`. */
   keepers: z.record(z.string(), KeeperRecord).optional(),
+  /** By the key of its alert: how to free space on a disk that has neared its reserve, and when that was found out. */
+  diskAdvice: z.record(z.string(), z.object({ at: z.number(), next: z.string() })).optional(),
   /** By canary: when its UPS last reported that it is on battery. */
   batteries: z.record(z.string(), z.number()).optional(),
   /**

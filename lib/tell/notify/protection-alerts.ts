@@ -2,7 +2,9 @@
 
 import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
+import { freeingAdvice } from '../../decide/backups/archive-space.ts';
 import { copyProblemOf } from '../../decide/backups/keepers.ts';
+import { tightDisks } from '../../decide/backups/tight-disks.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { kindOf } from '../../model/conditions.ts';
@@ -10,7 +12,8 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import { otherMembers } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
 import { sentOf } from '../../model/state/need.ts';
-import { DAY_MS, HOUR_MS } from '../../util/units.ts';
+import { getOwn } from '../../util/lists.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { isMoving } from './bundling.ts';
 import { riskOf } from './catalogue.ts';
 import { splitOffStep, type Alert } from './notices.ts';
@@ -85,4 +88,27 @@ export function copyAlerts({ state }: RunResult, { guests }: Inventory): Alert[]
       reminderMs: DAY_MS,
     };
   });
+}
+
+/** Alerts for system disks that near their reserve. */
+export function tightDiskAlerts(
+  { state, observation }: RunResult,
+  inventory: Inventory,
+  now: number,
+): Alert[] {
+  return Object.values(observation.clusters).flatMap((view) =>
+    tightDisks(inventory, view, state).map(({ key, node, text, missing }) => {
+      const advice = getOwn(state.diskAdvice ?? {}, key);
+      const isRecent = advice !== undefined && Math.abs(now - advice.at) < 2 * HOUR_MS;
+      return {
+        key,
+        container: null,
+        text,
+        next: isRecent ? advice.next : freeingAdvice(node, missing, []),
+        // The end of this run finds the jobs and the archives.
+        delayMs: isRecent ? 0 : 2 * MINUTE_MS,
+        reminderMs: DAY_MS,
+      };
+    }),
+  );
 }

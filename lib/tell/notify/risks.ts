@@ -7,6 +7,9 @@ export const RISKS: Readonly<Record<string, (guests: string, subject?: string) =
   unverified: (_, node) =>
     node === undefined ? 'ProxWarden cannot verify your protection' : `the API of ${node} does not respond`,
   'address-shared': (guests) => `another guest has the address of ${guests}`,
+  'archives-no-space': (guests) => `no space for the backups of ${guests}`,
+  'archives-tight': (guests) => `little space for the backups of ${guests}`,
+  'backup-job-unguarded': () => 'a backup job can fill a system disk',
   'backup-job-disabled': (guests) => `the backup job of ${guests} is disabled`,
   'backup-job-elsewhere': (guests) => `new backups of ${guests} are not usable`,
   'backup-job-rare': (guests) => `too few backups of ${guests}`,

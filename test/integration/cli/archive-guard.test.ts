@@ -97,3 +97,22 @@ test('a failback may use the reserve, and one that cannot fit is refused in its 
   );
   assert.ok(home.lowest('pve2') > 3.5);
 });
+
+test('a job that takes a system disk near its reserve is named, with the archives that can go', async (t) => {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'cloud', 'pve1', 5)],
+    jobs: [{ id: 'mine', storage: 'local', schedule: '21:00', prune: { 'keep-last': 3 } }],
+    backups: [{ vmid: 101, storage: 'local', age: '3h', count: 3, every: '24h' }],
+  });
+  await home.init();
+  home.squeeze('pve1', RESERVE + 0.2);
+  await home.polls(3);
+  const [alert = '', ...others] = home.inbox;
+  assert.match(alert, /^local on pve1 is almost full.*Free 2 GiB on pve1.*job mine writes to that disk/);
+  assert.deepEqual(others, []);
+  const [, volid = ''] = /`pvesm free (\S+)`/.exec(alert) ?? [];
+  await home.steps(`api DELETE /nodes/pve1/storage/local/content/${encodeURIComponent(volid)}`);
+  await home.polls(3);
+  assert.match(home.inbox.at(-1) ?? '', /local on pve1 has free space again/);
+  assert.deepEqual(home.keepers('cloud'), ['pve2']);
+});
