@@ -103,11 +103,12 @@ export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
       };
 }
 
-/** Names a guest that its responding node has not reported on, and that may therefore be running. */
+/** Names a guest that its online node has not reported on, and that may therefore be running. */
 function unreadGuest({ guest, observation }: AdoptionInput, places: readonly Place[]): string | undefined {
   const unread = places.find((place) => {
     const view = observation.clusters[place.cluster];
-    const isThere = apiResponds(view, place.node) && listedAt(view, place) !== undefined;
+    const isOnline = view?.nodes.some(({ name, online }) => name === place.node && online) === true;
+    const isThere = (isOnline || apiResponds(view, place.node)) && listedAt(view, place) !== undefined;
     return isThere && detailOfCopy(observation, place)?.status == null;
   });
   return unread && `the state of ${copyName(unread, guest.cluster)} cannot be read`;

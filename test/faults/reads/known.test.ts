@@ -162,12 +162,25 @@ for (const failure of FAILURES)
         'expect running web on pve3',
       ]));
 
-    test('hides no running copy from an adoption', () =>
-      play('node-dies', [
-        ...MOVED,
-        fail('lxc.1000101.status'),
-        'run adopt web 101',
+    test('does not make an old standby count as up to date', () =>
+      play('standby-refresh', [
+        'cron 2',
+        'run backup web',
+        (stage) => carryOut(stage, fail(`extractconfig.*${encodeURIComponent(stage.backup(101, 1))}`)),
+        'run standby refresh web',
         'expect exit 4',
-        'expect onboot 101 off',
+        'no faults',
+        'run standby refresh web',
+        'expect restored BACKUP(101,1)',
       ]));
+
+    for (const read of ['lxc.1000101.status', 'nodes.pve2.'])
+      test(`of ${read} hides no running copy from an adoption`, () =>
+        play('node-dies', [
+          ...MOVED,
+          fail(read),
+          'run adopt web 101',
+          'expect exit 4',
+          'expect onboot 101 off',
+        ]));
   });

@@ -1,6 +1,7 @@
 /** Plans a guest's standby: from which backup, and where. */
 
 import type { ActContext } from '../../../act/operation/context.ts';
+import { unreadBackupText, unreadNewestBackup } from '../../../decide/backups/unread.ts';
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { standbyModification } from '../../../decide/standby/modified.ts';
 import { refreshBytes } from '../../../decide/standby/write-limit.ts';
@@ -48,6 +49,13 @@ export async function planStandby(
   const volid = volidInCluster(given, target.cluster, backup.volid);
   const there = own.filter(({ node, lock }) => node === target.node && lock !== 'create');
   const fresh = there.find(({ source, backupAt }) => source === volid || backupAt > backup.at);
+  const unread = unreadNewestBackup(observation.backups, current);
+  if (fresh !== undefined && unread !== undefined && unread.at > fresh.backupAt)
+    throw new BlockedError(
+      ...withSubject(`the standby of ${name} was not refreshed`, unreadBackupText(unread), {
+        hint: 'repeat the refresh later',
+      }),
+    );
   if (fresh !== undefined) return { make: null, old: own.filter((standby) => standby !== fresh), none: null };
   // The host that starts a standby sets its tags, by which other hosts find it.
   const obstacle = await readTagObstacle(context, target.cluster);
