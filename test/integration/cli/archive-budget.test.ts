@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { editInventory } from '../../../lib/cli/edit-inventory.ts';
+import { carryOut } from '../../scenarios/harness/steps.ts';
 import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
 import { nodeHome, PHONE } from './init-node-stage.ts';
 
@@ -100,7 +101,9 @@ test('a guest that is added later and does not fit is named, and gets no backups
   editInventory([
     { file: home.inventory().guests['video']?.file ?? '', path: ['guests', 'video'], unset: true },
   ]);
-  assert.match((await home.run('init --add 103')).text, /no space for video.*0 of 1 guest is ready/);
+  const { text } = await home.run('init --add 103');
+  assert.match(text, /no space for video.*0 of 1 guest is ready/);
+  assert.equal(text.match(/There is no space/g)?.length, 1);
   await home.nights(1);
   assert.deepEqual([home.keepers('web'), home.backups(103)], [['pve2'], 0]);
 });
@@ -155,4 +158,18 @@ test('a guest with a backup on a NAS is not ready while no job creates new ones'
   const { run } = await nodeHome(t, { jobs: [{ id: 'nightly', storage: 'nas', vmids: [102] }] });
   const { text } = await run('init', [[/the job/, 'no'], ...PHONE]);
   assert.match(text, /1 of 2 guests is ready.*web: no job creates new backups/);
+});
+
+test('an archive that is being written or copied does not count as lost space', async (t) => {
+  const home = await archiveHome(t, { containers: [ct(101, 'cloud', 'pve1', 18)] });
+  await home.init();
+  await home.steps('expect no finding archives-tight');
+  for (const wait of ['wait 20s', 'wait 3m']) {
+    home.stage.who = 'pve1';
+    home.stage.background(['backup', 'cloud']);
+    await carryOut(home.stage, wait);
+    await carryOut(home.stage, 'expect no finding archives-tight');
+    await home.steps('join');
+    await home.polls(2);
+  }
 });

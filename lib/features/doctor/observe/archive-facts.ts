@@ -1,9 +1,9 @@
 /** Reads the sizes for the budget of `backup.copy`: the archives on the nodes, and the data in thin volumes. Read-only. */
 
-import { nodeStoragesOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
+import { copyProblemOf, nodeStoragesOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
-import type { Inventory, ShellConfig } from '../../../model/inventory/inventory.ts';
+import type { Inventory, ProtectedGuest, ShellConfig } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { State } from '../../../model/state/state.ts';
 import type { PveReads } from '../../../pve/api.ts';
@@ -11,7 +11,11 @@ import { parseVolumeUse } from '../../../shell/volume-use.ts';
 import { orUnknown, PveError } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { plainText } from '../../../util/text.ts';
+import { HOUR_MS } from '../../../util/units.ts';
 import type { ArchiveFacts, NodeFacts } from '../decide/facts.ts';
+
+/** An archive that is older than this is not waiting for its copy. */
+const COPYING_MS = 6 * HOUR_MS;
 
 interface ArchiveFactsInput {
   readonly api: PveReads;
@@ -19,7 +23,7 @@ interface ArchiveFactsInput {
   readonly nodes: readonly Pick<NodeFacts, 'name' | 'ip'>[];
   /** The storages to list. */
   readonly places: readonly NodeStorage[];
-  readonly runtime: Pick<Runtime, 'shell'>;
+  readonly runtime: Pick<Runtime, 'shell' | 'clock'>;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -46,7 +50,7 @@ export async function readArchiveFacts(input: ArchiveFactsInput): Promise<Archiv
   return new Map(await Promise.all(each));
 }
 
-/** As `ClusterFacts.archives`. From an outage until its cleanup, the sizes say nothing about the usual state. */
+/** As `ClusterFacts.archives`. While an archive is written, and from an outage until its cleanup, the sizes are not the usual ones. */
 export async function readUsualArchiveFacts(
   { inventory, state }: { readonly inventory: Inventory; readonly state: State },
   view: ClusterView,
@@ -70,5 +74,33 @@ export async function readUsualArchiveFacts(
   const places = [...groupBy(all, ({ node, storage }) => `${node}/${storage}`).values()].flatMap((same) =>
     same.slice(0, 1),
   );
-  return (await orUnknown(readArchiveFacts({ ...input, shell, places }), input.signal)) ?? null;
+  const { api, signal } = input;
+  const [measured, tasks] =
+    (await orUnknown(
+      Promise.all([
+        readArchiveFacts({ ...input, shell, places }),
+        Promise.all(view.nodes.map(({ name }) => api.runningTasks(name, 'vzdump', { signal }))),
+      ]),
+      signal,
+    )) ?? [];
+  if (measured === undefined || tasks?.flat().length !== 0) return null;
+  return guests.some((guest) => isBeingCopied(guest, state, measured, input.runtime.clock.now()))
+    ? null
+    : measured;
+}
+
+/** Whether the guest's newest archive is recent, and only on its own node although no copying has failed. */
+function isBeingCopied(guest: ProtectedGuest, state: State, measured: ArchiveFacts, now: number): boolean {
+  const current = state.containers[guest.name]?.current ?? null;
+  if (current === null || guest.backup.copy?.keep === 0 || copyProblemOf(state, guest) !== undefined)
+    return false;
+  const newestOn = (isOwn: boolean): number =>
+    Math.max(
+      ...[...measured].flatMap(([node, { archives }]) =>
+        (node === current.node) === isOwn
+          ? archives.flatMap(({ vmid, at }) => (vmid === current.vmid ? at : []))
+          : [],
+      ),
+    );
+  return newestOn(true) > Math.max(newestOn(false), now - COPYING_MS);
 }

@@ -8,6 +8,8 @@ import { listed, shellWord } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
 import type { NodePlace } from '../decide/layout.ts';
 
+/** The thin volume for a node's storage. */
+export const VOLUME = 'proxwarden';
 const GIB = 1024 ** 3;
 /** At the default rate, a move keeps a guest with a larger archive stopped for about ten more minutes. */
 const LARGE_BYTES = 10 * 60 * DEFAULT_COPY.bytesPerSecond;
@@ -42,11 +44,11 @@ export function volumeCommands(
   pool: string,
   gib: number,
 ): string[] {
-  const device = `/dev/${pool.replace(/\/.*/, '')}/proxwarden`;
+  const device = deviceIn(pool);
   const [dir, old] = [shellWord(path), shellWord(`${path}.old`)];
   const entry = `${device} ${path.replaceAll(' ', '\\040')} ext4 defaults,discard,nofail 0 2`;
   return [
-    `lvcreate -n proxwarden -V ${gib}G -T ${pool}`,
+    `lvcreate -n ${VOLUME} -V ${gib}G -T ${pool}`,
     `mkfs.ext4 -q -m 0 ${device}`,
     `pvesm set ${storage} --disable 1`,
     `mv -T ${dir} ${old}`,
@@ -58,4 +60,13 @@ export function volumeCommands(
     `pvesm set ${storage} --is_mountpoint yes --disable 0`,
     `rm -r ${old}`,
   ].map((command, index, all) => (index < all.length - 1 ? `${command} &&` : command));
+}
+
+/** This works while the volume is mounted. */
+export function enlargeCommand(pool: string, gib: number): string {
+  return `lvextend -r -L ${gib}G ${deviceIn(pool)}`;
+}
+
+function deviceIn(pool: string): string {
+  return `/dev/${pool.replace(/\/.*/, '')}/${VOLUME}`;
 }

@@ -166,10 +166,7 @@ export function planCopies(survey: CopiesSurvey, disabled: readonly BackupJob[])
     free: node.free + (node.hasJobs ? obsoleteBytes(node.name) : 0),
   }));
   const best = bestBudget(nodes, input.guests);
-  const mayGetVolume = (node: string): boolean => {
-    const { pools = [], volumes } = measured.get(node) ?? {};
-    return pools.length === 1 && volumes?.has('proxwarden') !== true;
-  };
+  const mayGetVolume = (node: string): boolean => measured.get(node)?.pools.length === 1;
   const withVolumes = bestBudget(
     nodes.map((node) => ({ ...node, mayGetVolume: mayGetVolume(node.name) })),
     input.guests,

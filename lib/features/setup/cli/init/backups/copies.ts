@@ -15,8 +15,10 @@ import {
   type DoctorContext,
 } from '../../../../doctor/decide/context.ts';
 import {
+  enlargeCommand,
   largeGuestsText,
   sizingLines,
+  VOLUME,
   volumeCommands,
   volumeGiB,
 } from '../../../../keeper/tell/layout-text.ts';
@@ -129,6 +131,11 @@ function planLines(plan: CopiesPlan, usesNewKeys: boolean): string[] {
 function tellWhatDoesNotFit(plan: CopiesPlan, hasWork: boolean, { invocation, log }: InitContext): void {
   for (const [name, shortages] of plan.shortages)
     log(`There is no space for ${name}: ${shortageText(shortages)}.`);
+  const leftOver = namesWithOldCopies(plan);
+  if (plan.shortages.size > 0 && leftOver.length > 0)
+    return log(
+      `The old copies of ${listed(leftOver)} and their archives still take space. After the failback, run \`proxwarden cleanup ${leftOver.join(' ')}\`, and then \`proxwarden init\`.`,
+    );
   const large = hasWork ? largeGuestsText(plan, plan.guests) : null;
   // A volume is the smaller change.
   if (large === null && plan.withVolumes.shortages.size === 0) return;
@@ -137,22 +144,31 @@ function tellWhatDoesNotFit(plan: CopiesPlan, hasWork: boolean, { invocation, lo
   for (const command of commands) invocation.io.err(`  ${command}`);
 }
 
+function namesWithOldCopies({ survey }: CopiesPlan): string[] {
+  return survey.exposed.flatMap(({ guest, copies }) =>
+    copies.superseded.length + copies.kept.length > 0 ? guest.name : [],
+  );
+}
+
 /** The storages exist by now. A mount elsewhere would not be used. */
 function tellHowToAddSpace(plan: CopiesPlan, { invocation, log }: InitContext): void {
   const { survey, shortages, withVolumes, withDisks } = plan;
   const helped = [...shortages.keys()].filter((name) => withVolumes.keepers.has(name));
-  for (const site of survey.sites) {
+  for (const site of namesWithOldCopies(plan).length > 0 ? [] : survey.sites) {
     const { node, storage, params } = site;
     const path =
       params?.['path'] ?? survey.definitions.find((each) => each.storage === storage)?.location.path ?? '';
-    const [pool] = survey.measured.get(node)?.pools ?? [];
+    const { pools: [pool] = [], volumes } = survey.measured.get(node) ?? {};
+    const hasVolume = volumes?.has(VOLUME) === true;
     const { need = 0, available = 0 } = withVolumes.loads.get(node) ?? {};
     const wanted = withDisks.loads.get(node)?.need ?? 0;
     if (helped.length > 0 && pool !== undefined && need > Math.max(available, 0)) {
       log(
-        `To make space for ${listed(helped, Infinity)}, give ${storage} a volume in the thin pool. While no backup runs, run this on ${node}, and then \`proxwarden init\`:`,
+        `To make space for ${listed(helped, Infinity)}, give ${storage} a ${hasVolume ? 'larger ' : ''}volume in the thin pool. While no backup runs, run this on ${node}, and then \`proxwarden init\`:`,
       );
-      for (const line of volumeCommands({ ...site, path }, pool, volumeGiB(need)))
+      for (const line of hasVolume
+        ? [enlargeCommand(pool, volumeGiB(need))]
+        : volumeCommands({ ...site, path }, pool, volumeGiB(need)))
         invocation.io.err(`  ${line}`);
     } else if (helped.length === 0 && withDisks.keepers.size > plan.keepers.size && wanted > available) {
       log(

@@ -51,8 +51,14 @@ export async function offerWhatGuestsLack({ draft }: InitResult, context: InitCo
   } finally {
     await api.close();
   }
+  // The setup of new guests follows, and plans the space then.
+  const isPlannedNext =
+    entries.some(({ backup }) => backup.copy !== undefined) &&
+    draft.containers.some(({ mode }) => mode !== 'off') &&
+    context.invocation.io.json !== true;
   const hasNewCopies =
     cluster.shell?.kind === 'local' &&
+    !isPlannedNext &&
     (await offerBackupCopies(await diagnoseSetup(context, undefined), context));
   const hasNewTarget =
     whyNobodyIsAlerted(inventory, state) !== null && (await askAgainForTarget(cluster, inventory, context));
