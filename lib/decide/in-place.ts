@@ -87,17 +87,13 @@ export function withInPlaceAdvice(
   gates: readonly Gate[],
   futileMove: Gate | null,
 ): readonly Gate[] {
-  const {
-    guest,
-    copies: { current },
-    observation,
-  } = guestCase;
+  const { observation } = guestCase;
+  const { current } = guestCase.copies;
   const auto = blockingGate(gates);
   const view = observation.clusters[current?.cluster ?? ''];
   if (auto?.gate !== 'auto' || current === null || !apiResponds(view, current.node)) return gates;
   const others = gates.filter((gate) => gate !== auto);
-  if (others.some((gate) => !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true))
-    return [...others, auto];
+  if (others.some(forbidsManualFailover)) return [...others, auto];
   const detail = detailOf(view, current);
   const advise = (cause: string | null, flip: string | Advice, more: Partial<Gate> = {}): Gate[] =>
     gates.map((gate) =>
@@ -123,15 +119,36 @@ export function withInPlaceAdvice(
     const steps = manualStartAdvice(guestCase, next) ?? (mayStart ? next : undefined);
     return steps === undefined ? gates : advise(text, steps);
   }
-  const command = guestCommand(current, mayStart ? 'start' : 'reboot');
-  const error = mayStart ? startError(detail) : null;
-  const futile = mayStart ? null : futileMove;
-  const otherwise = futile?.flip ?? `run \`proxwarden failover ${guest.name}\``;
-  return advise(
-    error ?? futile?.evidence ?? null,
-    `${error === null ? '' : 'fix that, then '}run \`${command}\` on ${current.node}; if that does not help, ${otherwise}`,
-    { [INTERNAL]: { ...auto[INTERNAL], mayStart } },
-  );
+  const { cause, steps } = mayStart
+    ? startAdvice(guestCase, current, detail)
+    : rebootAdvice(guestCase, current, futileMove);
+  return advise(cause, steps, { [INTERNAL]: { ...auto[INTERNAL], mayStart } });
+}
+
+interface InPlaceAdvice {
+  readonly cause: string | null;
+  readonly steps: string;
+}
+
+function startAdvice({ guest }: GuestCase, copy: Copy, detail: GuestDetail): InPlaceAdvice {
+  const cause = startError(detail);
+  const start = `run \`${guestCommand(copy, 'start')}\` on ${copy.node}`;
+  return {
+    cause,
+    steps: `${cause === null ? '' : 'fix that, then '}${start}; if that does not help, run \`proxwarden failover ${guest.name}\``,
+  };
+}
+
+function rebootAdvice({ guest }: GuestCase, copy: Copy, futileMove: Gate | null): InPlaceAdvice {
+  const otherwise = futileMove?.flip ?? `run \`proxwarden failover ${guest.name}\``;
+  return {
+    cause: futileMove?.evidence ?? null,
+    steps: `run \`${guestCommand(copy, 'reboot')}\` on ${copy.node}; if that does not help, ${otherwise}`,
+  };
+}
+
+function forbidsManualFailover(gate: Gate): boolean {
+  return !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true;
 }
 
 function startError({ lastTask }: GuestDetail): string | null {

@@ -9,7 +9,7 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { type Operation, dataOf } from '../../model/operation.ts';
+import { type Operation, type OperationData, dataOf } from '../../model/operation.ts';
 import {
   beginRollback,
   countDoneSteps,
@@ -83,9 +83,8 @@ export async function beginOperation(
   const requestedBy = decision[INTERNAL]?.requestedBy ?? context.requestedBy;
   const times = action === null ? null : forecastOf(context, [decision, ...behind]);
   const autostart = decision[INTERNAL]?.autostart;
-  const vmidObstacle = decision.gates.find(({ gate }) => gate === 'vmid')?.[INTERNAL]?.vmidObstacle;
   const data = {
-    ...(vmidObstacle === undefined ? {} : { vmidObstacle }),
+    ...reasonsToJournal(decision),
     ...(autostart === undefined ? {} : { autostart }),
     detectedAt: record.firstFailureAt,
     ...(record.downSince === null ? {} : { downSince: record.downSince }),
@@ -93,7 +92,6 @@ export async function beginOperation(
     inPlace: kind === 'failover' ? null : decision.current,
     turn: action === null || !acquiresSlotLater(action),
     ...(action === null || times === null ? {} : expectationsOf(times, action, behind)),
-    ...(isFailback(decision) ? ({ failback: true } as const) : {}),
   };
   const op = createOperation(
     { ...context, requestedBy },
@@ -116,18 +114,32 @@ export async function beginOperation(
     byHand: action !== null && action.mode !== 'automatic',
     [INTERNAL]: { failback: dataOf(op, 'failover')?.failback === true },
   });
-  if (kind !== 'failover')
-    await state.update((s) => {
-      const current = s.containers[guest.name] ?? emptyGuestState();
-      s.containers[guest.name] = {
-        ...current,
-        ...(current.restartedAt === null ? { calledOff: undefined } : {}),
-        restartedAt: runtime.clock.now(),
-        failures: 0,
-        firstFailureAt: current.firstFailureAt,
-      };
-    });
+  if (kind !== 'failover') await recordRestart(context, guest.name);
   return op;
+}
+
+/** What later steps and messages need to know of the decision. */
+function reasonsToJournal(
+  decision: Decision,
+): Partial<Pick<OperationData<'failover'>, 'vmidObstacle' | 'failback'>> {
+  const vmidObstacle = decision.gates.find(({ gate }) => gate === 'vmid')?.[INTERNAL]?.vmidObstacle;
+  return {
+    ...(vmidObstacle === undefined ? {} : { vmidObstacle }),
+    ...(isFailback(decision) ? { failback: true } : {}),
+  };
+}
+
+/** A start or restart in place counts as tried from now on, and its failures are counted again. */
+async function recordRestart({ state, runtime }: ActContext, name: string): Promise<void> {
+  await state.update((s) => {
+    const record = s.containers[name] ?? emptyGuestState();
+    s.containers[name] = {
+      ...record,
+      ...(record.restartedAt === null ? { calledOff: undefined } : {}),
+      restartedAt: runtime.clock.now(),
+      failures: 0,
+    };
+  });
 }
 
 /** Claims an operation whose owner has exited, or one of our own. Throws LockedError if the owner is still running. */

@@ -5,7 +5,7 @@ import { copyName, copyKey } from '../../decide/copies/names.ts';
 import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -60,7 +60,6 @@ export function unstartedCopyFinding(
       ),
       later: true,
     };
-  const manual = `keep ${guestLabel(pending)} or destroy it manually`;
   if (detail !== undefined && isRetired(detail))
     return toFinding(
       `was being replaced by the restore of ${pending.operation ?? '?'}, which was interrupted`,
@@ -69,21 +68,13 @@ export function unstartedCopyFinding(
   if (detail !== undefined && parseLineage(detail.description) === null)
     return partialRestoreFinding(context, guest, { remains: attempt ?? pending, detail, op });
   if (op === undefined) return unknown;
-  // Anyone can edit the lineage line in the GUI, and a manual start does not update it.
-  if (op.steps.some(({ task }) => isTask(task, 'start') && task.vmid === pending.vmid))
-    return toFinding(`was started by ${op.id}, but its lineage says that it was never started`, manual);
-  if (detail?.status === 'running')
-    return toFinding(`is left over from ${op.id}, and was started outside ProxWarden`, manual);
+  const use = signOfUse(op, pending, detail);
+  if (use !== null) return toFinding(use, `keep ${guestLabel(pending)} or destroy it manually`);
   if (detail?.status == null || detail.unreadTasks !== undefined)
     return {
       ...toFinding(`is left over from ${op.id}, and ${node} does not report whether it has been used since`),
       later: true,
     };
-  if (detail.lastTask !== null && detail.lastTask.endedAt >= pending.since)
-    return toFinding(
-      `is left over from ${op.id}, and ${detail.lastTask.user} has used it since (${detail.lastTask.type})`,
-      manual,
-    );
   const { moved } = op.data;
   const remove: Step = { name: 'remove copy', run: (o, r) => removeUnstarted(o, r, pending, op.id) };
   return {
@@ -96,6 +87,19 @@ export function unstartedCopyFinding(
       { ...TIDYING, data: { moved } },
     ),
   };
+}
+
+/** What shows that a leftover copy has been used, and so may contain data; null: nothing that could be read. */
+function signOfUse(op: Operation, copy: Copy, detail: GuestDetail | undefined): string | null {
+  // Anyone can edit the lineage line in the GUI, and a manual start does not update it.
+  if (op.steps.some(({ task }) => isTask(task, 'start') && task.vmid === copy.vmid))
+    return `was started by ${op.id}, but its lineage says that it was never started`;
+  if (detail?.status === 'running') return `is left over from ${op.id}, and was started outside ProxWarden`;
+  if (detail?.status == null || detail.unreadTasks !== undefined) return null;
+  const { lastTask } = detail;
+  return lastTask !== null && lastTask.endedAt >= copy.since
+    ? `is left over from ${op.id}, and ${lastTask.user} has used it since (${lastTask.type})`
+    : null;
 }
 
 /** A config that an operation moved aside and could not move back during its rollback. */

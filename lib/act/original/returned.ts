@@ -17,7 +17,7 @@ import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { OldCopy } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
@@ -87,39 +87,11 @@ export function returnedCopyFinding(
   const todo = requiredActions(detail, guard);
   if (todo.length === 0 || canAwaitRejoin(view, detail, guard)) return null;
   const what = `${copyName(old, guest.cluster)} is an old copy (superseded by ${copyName(current, guest.cluster)})`;
-  const isSaved = view.backupLocks?.some(
-    ({ node, vmid, cut }) => node === old.node && vmid === old.vmid && !cut,
-  );
-  if (isSaved === true)
-    return {
-      container: guest.name,
-      text: `${what} and is being backed up; ProxWarden will keep it stopped once the backup has finished`,
-      act: null,
-      ...(detail.status === 'stopped' && !isHaStartRequested(guard?.entry) ? { later: true } : {}),
-    };
-  // The API can neither stop nor change a locked guest, nor remove the lock.
-  if (detail.lock !== null && !unlock)
-    return {
-      container: guest.name,
-      ...withStep(
-        `${what} and is locked (${detail.lock}, status ${detail.status ?? 'unknown'})`,
-        `run \`${guestCommand(old, 'unlock')}\` on ${old.node} so that ProxWarden can keep it stopped`,
-      ),
-      act: null,
-    };
-  const home = homeOf(guest, copies, observation);
-  const oldCopy: OldCopy = {
-    label: guestLabel(old),
-    node: old.node,
-    epoch: old.epoch,
-    // An old copy is marked as retired as soon as its node responds. Only a rollback leaves one unmarked otherwise.
-    wasAway:
-      !isRetired(detail) &&
-      (old.cluster !== current.cluster || old.node !== current.node) &&
-      (old.operation === null || old.operation !== current.operation),
-    wasRunning: detail.status === 'running',
-    isAtHome: home?.cluster === old.cluster && home.node === old.node,
-  };
+  const lockedFinding =
+    backupInProgressFinding(guest, what, view, detail, guard) ??
+    (unlock ? null : lockFinding(guest, what, old, detail));
+  if (lockedFinding !== null) return lockedFinding;
+  const oldCopy = describeOldCopy(old, current, detail, homeOf(guest, copies, observation));
   const runsTwice = oldCopy.wasRunning && detailOfCopy(observation, current)?.status === 'running';
   return {
     container: guest.name,
@@ -143,6 +115,56 @@ export function returnedCopyFinding(
       return isDone || (staysStopped && rejectedNodes(view).includes(old.node));
     },
     neverTwo: true,
+  };
+}
+
+function backupInProgressFinding(
+  { name }: ProtectedGuest,
+  what: string,
+  { backupLocks = [] }: ClusterView,
+  detail: GuestDetail,
+  guard: GuardParts | null,
+): ReconcileFinding | null {
+  if (!backupLocks.some(({ node, vmid, cut }) => node === detail.node && vmid === detail.vmid && !cut))
+    return null;
+  return {
+    container: name,
+    text: `${what} and is being backed up; ProxWarden will keep it stopped once the backup has finished`,
+    act: null,
+    ...(detail.status === 'stopped' && !isHaStartRequested(guard?.entry) ? { later: true } : {}),
+  };
+}
+
+/** The API can neither stop nor change a locked guest, nor remove the lock. */
+function lockFinding(
+  { name }: ProtectedGuest,
+  what: string,
+  old: Copy,
+  { lock, status }: GuestDetail,
+): ReconcileFinding | null {
+  if (lock === null) return null;
+  return {
+    container: name,
+    ...withStep(
+      `${what} and is locked (${lock}, status ${status ?? 'unknown'})`,
+      `run \`${guestCommand(old, 'unlock')}\` on ${old.node} so that ProxWarden can keep it stopped`,
+    ),
+    act: null,
+  };
+}
+
+function describeOldCopy(old: Copy, current: Copy, detail: GuestDetail, home: Target | null): OldCopy {
+  return {
+    label: guestLabel(old),
+    node: old.node,
+    epoch: old.epoch,
+    // An old copy is marked as retired as soon as its node responds. Only a rollback leaves one unmarked otherwise.
+    wasAway:
+      !isRetired(detail) &&
+      (old.cluster !== current.cluster || old.node !== current.node) &&
+      (old.operation === null || old.operation !== current.operation),
+    wasRunning: detail.status === 'running',
+    isAtHome: home?.cluster === old.cluster && home.node === old.node,
   };
 }
 

@@ -6,6 +6,7 @@ import { fullStorageText } from '../../decide/health/stalled-vm.ts';
 import { seenStoppedBy } from '../../decide/proof/journaled.ts';
 import { checkApiAdvice } from '../../decide/proof/proof.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { prestartChecks } from '../../observe/checks/check-timeouts.ts';
@@ -87,22 +88,12 @@ export async function stopSource(
     // "CT 101 not running": someone stopped it first. Only the status that the node reports next counts.
     rethrowUnlessRequestFailed(error, context.signal);
     const now = await api.guestDetail(node, vmid, { signal });
-    const ignoresShutdown = from.type === 'qemu' && /powerdown failed/.test(error.message);
-    if (now.status !== 'stopped' && !hard && ignoresShutdown) {
-      if (
-        now.standstill === 'silent' &&
-        // A planned move can wait: a busy QEMU is briefly unresponsive, and so is a service during updates.
-        (hangs ||
-          (before.standstill === 'silent' &&
-            anyServiceResponse(context.guest, await probeOnce(context)) === null))
-      )
-        return switchedOff('its QEMU process does not respond');
-      if (hangs) {
-        await waitUntilVmIdle(context, cluster, before);
-        return switchedOff('its operating system does not shut down');
-      }
+    if (now.status !== 'stopped') {
+      const ignoresShutdown = from.type === 'qemu' && !hard && /powerdown failed/.test(error.message);
+      const why = ignoresShutdown ? await whyPowerOff(context, cluster, { before, now, hangs }) : null;
+      if (why === null) throw error;
+      return switchedOff(why);
     }
-    if (now.status !== 'stopped') throw error;
   }
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.status !== 'stopped')
@@ -112,6 +103,22 @@ export async function stopSource(
   // Start the checks now, so that they run during the backup and the restore.
   if (context.timeouts !== undefined) prestartChecks(context.guest, context.runtime, context.timeouts);
   return `${guestLabel(from)} on ${node} is stopped`;
+}
+
+/** Why a VM that has ignored its shutdown is stopped hard; null: it must keep running. */
+async function whyPowerOff(
+  context: OperationContext,
+  cluster: string,
+  { before, now, hangs }: { before: GuestDetail; now: GuestDetail; hangs: boolean },
+): Promise<string | null> {
+  // A planned move can wait: a busy QEMU is briefly unresponsive, and so is a service during updates.
+  const isLastinglySilent = async (): Promise<boolean> =>
+    before.standstill === 'silent' && anyServiceResponse(context.guest, await probeOnce(context)) === null;
+  if (now.standstill === 'silent' && (hangs || (await isLastinglySilent())))
+    return 'its QEMU process does not respond';
+  if (!hangs) return null;
+  await waitUntilVmIdle(context, cluster, before);
+  return 'its operating system does not shut down';
 }
 
 /**

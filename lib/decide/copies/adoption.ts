@@ -42,61 +42,98 @@ interface Obstacle {
 
 /** Why the guest cannot be adopted, and what to do; null: it can. */
 export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
-  const { guest, inventory, observation, copies, place, record } = input;
-  const what = copyName(place, guest.cluster);
-  const detail = detailOfCopy(observation, place);
-  const line = detail === undefined ? null : parseLineage(detail.description);
+  const { copies, place } = input;
   const others = allCopies(copies).filter(
     (copy) => !isSameVmid(copy, place) && !mistakenCopies(input).includes(copy),
   );
+  return (
+    otherOwner(input) ??
+    forbiddingMode(input) ??
+    unfitGuest(input) ??
+    otherKind(input, others) ??
+    unreadCopy(input, others) ??
+    runningCopy(input, others) ??
+    addressConflict(input, others)
+  );
+}
+
+function otherOwner({ guest, inventory, observation, place }: AdoptionInput): Obstacle | null {
+  const detail = detailOfCopy(observation, place);
+  const line = detail === undefined ? null : parseLineage(detail.description);
   const owner =
     line !== null && lineageMatchesGuest(line, place)
       ? line.container
       : Object.values(inventory.guests).find(
           (entry) => entry.cluster === place.cluster && isVmidOfGuest(entry, place.cluster, place.vmid),
         )?.name;
-  if (owner !== undefined && owner !== guest.name) return { why: `${what} belongs to ${owner}` };
-  if (guest.mode === 'off' || (guest.mode === 'observe' && needsLine(input)))
+  return owner === undefined || owner === guest.name
+    ? null
+    : { why: `${copyName(place, guest.cluster)} belongs to ${owner}` };
+}
+
+function forbiddingMode(input: AdoptionInput): Obstacle | null {
+  const { name, mode, file } = input.guest;
+  return mode === 'off' || (mode === 'observe' && needsLine(input))
+    ? {
+        why: `${name} has mode: ${mode}, so ProxWarden does not change it`,
+        hint: `remove its mode in ${file}`,
+      }
+    : null;
+}
+
+/** What in the guest's own config rules it out. */
+function unfitGuest(input: AdoptionInput): Obstacle | null {
+  const { guest, observation, place } = input;
+  const what = copyName(place, guest.cluster);
+  const detail = detailOfCopy(observation, place);
+  if (detail === undefined)
+    return needsLine(input)
+      ? { why: `${what} cannot be read`, hint: `repeat this command when ${place.node} responds` }
+      : null;
+  if (detail.standby !== undefined)
     return {
-      why: `${guest.name} has mode: ${guest.mode}, so ProxWarden does not change it`,
-      hint: `remove its mode in ${guest.file}`,
+      why: `${what} is a standby`,
+      hint: `run \`proxwarden failover ${guest.name}\` to put it in service`,
     };
-  if (detail === undefined && needsLine(input))
-    return { why: `${what} cannot be read`, hint: `repeat this command when ${place.node} responds` };
-  if (detail !== undefined) {
-    if (detail.standby !== undefined)
-      return {
-        why: `${what} is a standby`,
-        hint: `run \`proxwarden failover ${guest.name}\` to put it in service`,
-      };
-    if (detail.template || hasDrillLine(detail.description))
-      return { why: `${what} is ${detail.template ? 'a template' : 'a test restore'}` };
-    if (isHalfRestored(detail)) return { why: `${what} is not completely restored` };
-    if (detail.lock !== null && needsLine(input))
-      return {
-        why: `${what} is locked (${detail.lock})`,
-        hint: 'repeat this command when its task has ended',
-      };
-    if (detail.macs.length === 0 && guest.macs.length > 0)
-      return {
-        why: `${what} has no network interface`,
-        hint: `remove macs: of ${guest.name} from the inventory`,
-      };
-  }
-  const isOtherKind = !isSameKind(place, copies.current ?? record?.current ?? place);
-  if (isOtherKind && (others.length > 0 || !isSameVmid(place, guest)))
+  if (detail.template) return { why: `${what} is a template` };
+  if (hasDrillLine(detail.description)) return { why: `${what} is a test restore` };
+  if (isHalfRestored(detail)) return { why: `${what} is not completely restored` };
+  if (detail.lock !== null && needsLine(input))
+    return { why: `${what} is locked (${detail.lock})`, hint: 'repeat this command when its task has ended' };
+  if (detail.macs.length === 0 && guest.macs.length > 0)
     return {
-      why: `${what} is not the same kind of guest as ${guest.name}`,
-      hint: 'add it to the inventory under another name',
+      why: `${what} has no network interface`,
+      hint: `remove macs: of ${guest.name} from the inventory`,
     };
-  const unread = copies.unread[0] ?? unreadGuest(input, [place, ...others]);
-  if (unread !== undefined) return { why: unread, hint: 'repeat this command when that node responds' };
+  return null;
+}
+
+/** A VM may replace a container, or the reverse, only on the original's vmid and if there is no other copy. */
+function otherKind(
+  { guest, copies, place, record }: AdoptionInput,
+  others: readonly Copy[],
+): Obstacle | null {
+  if (isSameKind(place, copies.current ?? record?.current ?? place)) return null;
+  if (others.length === 0 && isSameVmid(place, guest)) return null;
+  return {
+    why: `${copyName(place, guest.cluster)} is not the same kind of guest as ${guest.name}`,
+    hint: 'add it to the inventory under another name',
+  };
+}
+
+function unreadCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle | null {
+  const why = input.copies.unread[0] ?? unreadGuest(input, [input.place, ...others]);
+  return why === undefined ? null : { why, hint: 'repeat this command when that node responds' };
+}
+
+function runningCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle | null {
+  const { guest, observation, place } = input;
   const running = others.find(
     (copy) =>
       identifyGuest(input, copy, true) === 'copy' && detailOfCopy(observation, copy)?.status === 'running',
   );
   return running === undefined
-    ? addressConflict(input, others)
+    ? null
     : {
         why: `${copyName(running, guest.cluster)} is another copy of ${guest.name}, and is running`,
         hint: `run \`${guestCommand(running, 'shutdown')}\` on ${running.node} first, if ${guestLabel(place)} is to replace it`,

@@ -2,12 +2,14 @@
 
 import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { isGuardInPlace, hasGuardComment } from '../copies/ha-guard.ts';
 import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
+
+type LastTask = NonNullable<ReturnType<typeof lastListedTask>>;
 
 /** The clocks of the nodes and this host may differ, and a service still responds while it shuts down. */
 const SHUTDOWN_SLACK_MS = 5 * MINUTE_MS;
@@ -47,37 +49,44 @@ export function manualStopReason(
 ): string | null {
   const { cluster, node, vmid } = current;
   const view = observation.clusters[cluster];
-  if (view === undefined) return null;
+  if (view === undefined || mayBeRunning(view, current)) return null;
   const detail = detailOf(view, current);
-  const listed = listedAt(view, current)?.status;
-  if (detail?.status == null ? listed === 'running' : detail.status !== 'stopped') return null;
   const task = detail?.lastTask ?? lastListedTask(view, node, vmid);
   if (detail?.lock === 'suspended')
     return isTask(task, 'suspend') ? `hibernated by ${task.user}` : 'hibernated';
-  // A copy that ProxWarden itself stopped (its checks never passed) counts as down, whatever the task log shows.
-  if (task !== null && (!isStopTask(task) || task.ours === true)) return null;
-  if (task?.forBackup === true) return null;
-  // A backup in mode "stop" shuts a virtual machine down by such a task, and starts it again without one.
-  if (
-    current.type === 'qemu' &&
-    task !== null &&
-    lastHealthyAt !== null &&
-    lastHealthyAt > task.endedAt + SHUTDOWN_SLACK_MS
-  )
-    return null;
+  if (task !== null && rulesOutManualStop(task, current, lastHealthyAt)) return null;
   // A manual stop is recorded, and there has been no start since.
   if (remembered !== null)
     return detail === undefined ? `${remembered}; ${node} cannot be queried now` : remembered;
-  const entry = isGuardInPlace(view, node, vmid)
-    ? undefined
-    : view.ha.find((e) => isHaSidOf(e.sid, current.vmid));
-  const wanted = entry === undefined || hasGuardComment(entry) ? undefined : entry.state;
-  if (wanted === 'stopped' || wanted === 'disabled') return `its requested HA state is ${wanted}`;
+  const requested = requestedHaStop(view, current);
+  if (requested !== null) return requested;
   if (task === null) return stopBeforeMove(observation, current);
   // Without the node's tasks, the stop may be part of a shutdown.
   if (!task.ok || view.unreadTasks?.[node] !== undefined) return null;
   if (stoppedWithNode(task, { kept, view, node, now: observation.at })) return null;
   return `stopped by ${task.user} (${task.type})${detail === undefined ? ` before ${node} stopped responding` : ''}`;
+}
+
+function mayBeRunning(view: ClusterView, copy: Copy): boolean {
+  const detail = detailOf(view, copy);
+  return detail?.status == null ? listedAt(view, copy)?.status === 'running' : detail.status !== 'stopped';
+}
+
+/** Whether the guest's last task shows that no operator has left it stopped. */
+function rulesOutManualStop(task: LastTask, { type }: Copy, lastHealthyAt: number | null): boolean {
+  // A copy that ProxWarden itself stopped (its checks never passed) counts as down.
+  if (!isStopTask(task) || task.ours === true || task.forBackup === true) return true;
+  // A backup in mode "stop" shuts a virtual machine down by such a task, and starts it again without one.
+  return type === 'qemu' && lastHealthyAt !== null && lastHealthyAt > task.endedAt + SHUTDOWN_SLACK_MS;
+}
+
+/** An operator's request to the HA manager. An autostart block is ProxWarden's own entry, and does not count. */
+function requestedHaStop(view: ClusterView, { node, vmid }: Copy): string | null {
+  const entry = view.ha.find((e) => isHaSidOf(e.sid, vmid));
+  if (entry === undefined || isGuardInPlace(view, node, vmid) || hasGuardComment(entry)) return null;
+  return entry.state === 'stopped' || entry.state === 'disabled'
+    ? `its requested HA state is ${entry.state}`
+    : null;
 }
 
 /** Who stopped the guest before it was moved, for a copy that was never started here. */

@@ -61,7 +61,9 @@ export function choosePlacement(input: PlacementInput): Placement {
       (isHome(target, input) ? input.home?.bar : null) ??
       antiAffinityBlocker(target, input) ??
       issues.find((issue) => issue.severity === 'blocks') ??
-      (input.isMade === true ? null : (input.unreadable?.get(what) ?? backupOrVmidBlocker(target, input)));
+      (input.isMade === true
+        ? null
+        : (input.unreadable?.get(what) ?? backupBlocker(target, input) ?? vmidBlocker(target, input)));
     if (barred === null) found.push({ target, issues, free: memoryFree(target, input) });
     else {
       const { what: why, fix, waits, cause } = barred;
@@ -247,18 +249,10 @@ function antiAffinityBlocker(target: Target, { apart }: PlacementInput): Blocker
       };
 }
 
-/** Why the backup or the vmid is not available there; null: both are. */
-function backupOrVmidBlocker(
+/** Why the backup is not available there; null: it is. */
+function backupBlocker(
   { cluster, node }: Target,
-  {
-    guest,
-    current,
-    observation,
-    backup,
-    backupStorage = guest.backup.storage,
-    vmidIn,
-    over = null,
-  }: PlacementInput,
+  { guest, current, observation, backup, backupStorage = guest.backup.storage }: PlacementInput,
 ): Blocker | null {
   const view = observation.clusters[cluster];
   const written = storageInCluster(guest, cluster, backup?.storage ?? backupStorage);
@@ -280,25 +274,34 @@ function backupOrVmidBlocker(
       what: `its storage ${storage} does not list ${archive}`,
       fix: `give cluster ${cluster} access to the same backups, and set that storage in backup.storageIn`,
     };
+  return null;
+}
+
+/** Why the copy cannot have its vmid there; null: it can. */
+function vmidBlocker(
+  { cluster, node }: Target,
+  { guest, current, observation, vmidIn, over = null }: PlacementInput,
+): Blocker | null {
+  const view = observation.clusters[cluster];
   const vmid = vmidIn(cluster);
   if (vmid === null)
     return {
       what: 'all vmids for copies are in use in that cluster',
       fix: `run \`proxwarden cleanup ${guest.name}\` to delete older copies, or add vmids that are free in cluster ${cluster} to failover.vmids`,
     };
-  const there = view.guests.find((g) => g.vmid === vmid);
-  const { lower = 0, upper = Infinity } = view.vmidRange ?? {};
-  if (there === undefined && (vmid < lower || vmid >= upper))
+  const occupant = view?.guests.find((g) => g.vmid === vmid);
+  const { lower = 0, upper = Infinity } = view?.vmidRange ?? {};
+  if (occupant === undefined && (vmid < lower || vmid >= upper))
     return {
       what: `vmid ${vmid} is outside the range that the datacenter option next-id enforces`,
       fix: `run \`pvesh set /cluster/options --next-id lower=${lower},upper=${upper}\` on a node to end the enforcement`,
     };
   // With `same-vmid` the current copy frees the vmid, and in a failback so does a retired copy on the target node.
   const freesVmid =
-    there !== undefined &&
-    (isSameLocation({ ...there, cluster }, current) ||
-      (over !== null && over.node === node && isSameLocation({ ...there, cluster }, over)));
-  return there === undefined || freesVmid
+    occupant !== undefined &&
+    (isSameLocation({ ...occupant, cluster }, current) ||
+      (over !== null && over.node === node && isSameLocation({ ...occupant, cluster }, over)));
+  return occupant === undefined || freesVmid
     ? null
-    : blocker(`vmid ${vmid} is in use by ${there.name || 'a guest'} on ${there.node}`, 'vmid-taken');
+    : blocker(`vmid ${vmid} is in use by ${occupant.name || 'a guest'} on ${occupant.node}`, 'vmid-taken');
 }
