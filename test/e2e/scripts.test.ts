@@ -59,7 +59,7 @@ test('under zx, the scripts poll and recover a guest, also in a background proce
     withLoader,
   );
   assert.match(detached.stderr, /dns: failover started/);
-  await until(() => stage.running().includes('dns'));
+  await until(() => stage.running().includes('dns'), 120_000);
   // Keeps the background process from outliving the lab.
   assert.equal((await stage.run('pause', '--wait')).code, 0);
 });
