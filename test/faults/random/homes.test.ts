@@ -1,0 +1,46 @@
+/**
+ * Plays drawn homes with the disks of real nodes through `init`, some nights, a new and a growing guest, an outage of three
+ * days, the failback and the cleanup. `HOME_RUNS=40 npm test -- random/homes` plays that many new ones, and `HOME_SEED=7`
+ * replays one, or several that are separated by commas. `MESSAGES=1` shows what the owner has read.
+ */
+
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { test } from 'node:test';
+import { sum } from '../../../lib/util/lists.ts';
+import { Home } from './homes/home.ts';
+import { drawLayout, titleOf } from './homes/layout.ts';
+import { live, type Result } from './homes/life.ts';
+
+process.umask(0o077);
+const SAMPLE = [2, 8, 18];
+const { HOME_SEED, HOME_RUNS, MESSAGES } = process.env;
+const seeds =
+  HOME_SEED?.split(',').map(Number) ??
+  (HOME_RUNS === undefined ? SAMPLE : Array.from({ length: Number(HOME_RUNS) }, () => randomInt(2 ** 31)));
+const results: Result[] = [];
+
+function summaryOf(some: readonly Result[]): string {
+  const total = (key: 'protected' | 'fitting' | 'guests'): number => sum(some.map((result) => result[key]));
+  return `${total('protected')} of ${total('guests')} guests are protected, and ${total('fitting')} would physically fit`;
+}
+
+for (const seed of seeds) {
+  const layout = drawLayout(seed);
+  test(`HOME_SEED=${seed}: ${titleOf(layout)}`, async (t) => {
+    const home = await Home.build(t, layout);
+    const result = await live(home).finally(() => {
+      for (const { at, text } of MESSAGES === '1' ? home.messages : [])
+        console.log(new Date(at).toISOString(), text);
+    });
+    results.push(result);
+    t.diagnostic(summaryOf([result]));
+    assert.deepEqual(result.faults, []);
+  });
+}
+
+// Refusing every guest would break no invariant. A single home may have bad luck.
+test('60% of the guests that would fit are protected', { skip: HOME_SEED !== undefined }, (t) => {
+  t.diagnostic(summaryOf(results));
+  assert.ok(sum(results.map((result) => result.protected - 0.6 * result.fitting)) >= 0);
+});

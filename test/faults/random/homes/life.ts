@@ -1,0 +1,237 @@
+/** The life of a home, and its invariants by the lab's true state. A fault starts with the number of its invariant. */
+
+import * as z from 'zod';
+import { DAY_MS } from '../../../../lib/util/units.ts';
+import { physicallyFitting, reserveOf } from './capacity.ts';
+import type { Home } from './home.ts';
+import { poolOf, type Guest } from './layout.ts';
+
+const Audit = z.object({
+  nodes: z.array(z.object({ containers: z.array(z.object({ container: z.string(), outcome: z.string() })) })),
+});
+const Jobs = z.object({ data: z.array(z.record(z.string(), z.unknown())) });
+
+/** The last summary of `init`, and what follows it. */
+const READY = /.*\b(\d+) of \d+ guests? (?:is|are) ready(.*)/;
+
+export interface Result {
+  readonly faults: readonly string[];
+  readonly guests: number;
+  /** The guests that would survive their node at the end, and how many the hardware would allow. */
+  readonly protected: number;
+  readonly fitting: number;
+}
+
+export async function live(home: Home): Promise<Result> {
+  const life = new Life(home);
+  const { layout } = home;
+  await life.setUp();
+  await life.nights(1);
+  await life.change();
+  await life.nights(2);
+  const [jobs, recovering] = [await life.jobs(), await life.predicted()];
+  await life.outage(recovering);
+  await life.nights(3);
+  await life.failBack();
+  await life.nights(2);
+  await life.checkLeftovers(jobs);
+  home.stage.check();
+  const last = await life.predicted();
+  return {
+    faults: [...life.faults],
+    guests: life.guests.length,
+    protected: life.guests.filter(({ name }) => last.has(name) && home.hasSafeBackup(name)).length,
+    fitting: physicallyFitting(layout, life.guests),
+  };
+}
+
+class Life {
+  readonly faults = new Set<string>();
+  guests: readonly Guest[];
+  readonly #home: Home;
+  /** The guests that `init` has called ready, and whose conditions have not changed since. */
+  #promised: readonly string[] = [];
+  /** By guest: since when it has had no backup of the last two days that would survive its node. */
+  readonly #exposedSince = new Map<string, number>();
+
+  constructor(home: Home) {
+    this.#home = home;
+    this.guests = home.layout.guests;
+  }
+
+  async setUp(): Promise<void> {
+    await this.#notePromise(await this.#home.init(), this.guests);
+  }
+
+  async #notePromise(text: string, guests: readonly Guest[]): Promise<void> {
+    const [, count, others = ''] = READY.exec(text) ?? [];
+    const ready = guests.filter(({ name }) => !others.replace(/No test restore.*/, '').includes(name));
+    if (ready.length > Number(count ?? -1))
+      this.faults.add('13: init does not name each guest that is not ready');
+    this.#promised = ready.map(({ name }) => name);
+    const recovering = await this.predicted();
+    for (const name of this.#promised)
+      if (!recovering.has(name)) this.faults.add(`13: init calls ${name} ready, but audit does not`);
+  }
+
+  /** One guest grows, which may take the space of others, and the owner adds another. */
+  async change(): Promise<void> {
+    const home = this.#home;
+    const { added, grown } = home.layout;
+    home.grow(grown);
+    await home.create(added);
+    this.guests = [...this.guests.map((guest) => (guest.vmid === grown.vmid ? grown : guest)), added];
+    this.#promised = [];
+    await home.work();
+    const text = await home.init();
+    // A later `init` reports only on the guests that it adds.
+    if (READY.test(text)) await this.#notePromise(text, [added]);
+  }
+
+  async nights(count: number): Promise<void> {
+    const home = this.#home;
+    for (let night = 0; night < count; night += 1) {
+      await home.night();
+      for (const name of this.#promised)
+        if (!home.hasSafeBackup(name))
+          this.faults.add(`23: ${name} was called ready, but has no new backup elsewhere`);
+      await this.#checkDisks(1);
+      if (home.nodesOn().length === home.layout.nodes.length) this.#checkSilence();
+      await home.obey();
+    }
+  }
+
+  /** The guests that `audit` expects to recover if their node fails. */
+  async predicted(): Promise<Set<string>> {
+    const { stage } = this.#home;
+    stage.who = 'pve2';
+    const all = Audit.parse(await stage.json(['audit'])).nodes.flatMap(({ containers }) => containers);
+    return new Set(all.flatMap(({ container, outcome }) => (outcome === 'stays-down' ? [] : container)));
+  }
+
+  async outage(recovering: ReadonlySet<string>): Promise<void> {
+    const home = this.#home;
+    const { failing } = home.layout;
+    const since = home.now;
+    this.#promised = [];
+    await home.steps(`kill ${failing}`);
+    for (let minute = 0; minute < 4; minute += 1) await home.poll();
+    const alerts = this.#toldSince(since);
+    if (
+      !alerts.includes(`failover --node ${failing}`) &&
+      this.#ofFailing().some(({ name }) => recovering.has(name))
+    )
+      this.faults.add('17: no alert names the command that recovers the node');
+    await home.type(`failover --node ${failing}`);
+    await home.work();
+    for (const { name } of this.#ofFailing()) {
+      const isUp = home.running(name) !== undefined;
+      if (isUp !== recovering.has(name))
+        this.faults.add(`13: ${name} ${isUp ? 'recovers' : 'stays down'}, against the prediction of audit`);
+      if (!isUp && !this.#toldSince(since).includes(name))
+        this.faults.add(`17: ${name} is down, and no alert names it`);
+    }
+  }
+
+  async failBack(): Promise<void> {
+    const home = this.#home;
+    const { failing } = home.layout;
+    await home.steps(`revive ${failing}`, 'wait 2m');
+    await home.poll();
+    await home.work();
+    const away = (): string[] =>
+      this.#ofFailing().flatMap(({ name }) => (home.running(name)?.node === failing ? [] : name));
+    const moved = away();
+    // A refusal names the archives that can go, and each failback makes space for the next.
+    for (let attempt = 0; attempt < 3 && away().length > 0; attempt += 1) {
+      await home.type(`failback --node ${failing}`);
+      await home.work();
+      await home.obey();
+    }
+    for (const name of away()) this.faults.add(`15: ${name} does not return to ${failing}`);
+    // A failback may use half of the reserve.
+    await this.#checkDisks(0.5);
+    for (const name of moved.filter((each) => !away().includes(each)))
+      await home.type(`cleanup ${name} --now --yes ${name}`);
+    await home.obey();
+    if (home.messages.some(({ text }) => /`proxwarden cleanup [^`]+`, and then `proxwarden init`/.test(text)))
+      await home.init();
+    await home.work();
+    home.lowest.clear();
+    this.#exposedSince.clear();
+  }
+
+  async jobs(): Promise<string> {
+    const { stage } = this.#home;
+    const { data } = Jobs.parse(JSON.parse(await stage.run(stage.lab.admin('GET', '/cluster/backup', []))));
+    return JSON.stringify(data.map(({ id, vmid, all, storage }) => ({ id, vmid, all, storage })));
+  }
+
+  async checkLeftovers(jobsBefore: string): Promise<void> {
+    const home = this.#home;
+    const told = home.messages.map(({ text }) => text).join('\n');
+    if ((await this.jobs()) !== jobsBefore) this.faults.add('15: the backup jobs have changed');
+    for (const { name, vmid, node } of this.guests) {
+      const copy = home.running(name);
+      if (copy?.node !== node) continue;
+      if (copy.vmid !== vmid && !told.includes(`failback ${name} --original-vmid`))
+        this.faults.add(`15: ${name} has the vmid ${copy.vmid}, and no message offers its own`);
+      const copies = home.stage.labs.containers().filter(({ hostname }) => hostname === name);
+      if (copies.length > 1 && copy.vmid === vmid)
+        this.faults.add(`15: ${name} has ${copies.length} copies after the cleanup`);
+      // On a shared storage, they are the owner's history.
+      for (const { volid, vmid: of, node: at, notes } of home.archivesOf(name))
+        if (
+          at !== null &&
+          (!copies.some((each) => each.vmid === of) || notes.includes('kept archive')) &&
+          !told.includes(volid)
+        )
+          this.faults.add(`15: ${volid} stays on ${at} without being named`);
+    }
+  }
+
+  #ofFailing(): Guest[] {
+    return this.guests.filter(({ node }) => node === this.#home.layout.failing);
+  }
+
+  /** The notifications since then. */
+  #toldSince(since: number): string {
+    return this.#home.messages
+      .flatMap(({ at, title, text }) => (at >= since && !title.startsWith('$') ? text : []))
+      .join('\n');
+  }
+
+  /** `share`: how much of the reserve must have stayed free. */
+  async #checkDisks(share: number): Promise<void> {
+    const home = this.#home;
+    const { nodes, isZfs, backupsOn, jobKeeps } = home.layout;
+    for (const { name, system } of nodes) {
+      const [free = Infinity, pool = Infinity] = ['local', poolOf(home.layout)].map((id) =>
+        home.lowest.get(`${name}/${id}`),
+      );
+      const reserve = share * reserveOf(isZfs ? 0 : system);
+      // Nothing can stop the owner's job, so an alert must name it.
+      const isOwnersFault =
+        backupsOn === 'local' && jobKeeps !== null && /\bjob nightly\b/.test(this.#toldSince(0));
+      if (free < reserve && !isOwnersFault)
+        this.faults.add(`23: the system disk of ${name} falls below its reserve`);
+      if (pool <= 0 && !(isZfs && isOwnersFault)) this.faults.add(`23: the pool of ${name} runs full`);
+    }
+  }
+
+  /** A guest that could not be recovered is named within a day, and its last mention is no all-clear. */
+  #checkSilence(): void {
+    const home = this.#home;
+    for (const { name } of this.guests) {
+      if (home.hasSafeBackup(name, 2)) this.#exposedSince.delete(name);
+      else if (!this.#exposedSince.has(name)) this.#exposedSince.set(name, home.now);
+      const since = this.#exposedSince.get(name);
+      if (since === undefined || home.now - since < 0.9 * DAY_MS) continue;
+      const last = home.messages.findLast(({ title, text }) => !title.startsWith('$') && text.includes(name));
+      if (last === undefined || (/^(Resolved|Fixed)/.test(last.title) && last.title.includes(name)))
+        this.faults.add(
+          `17: ${name} has no backup elsewhere, and ${last === undefined ? 'no alert names it' : `the phone shows "${last.title}"`}`,
+        );
+    }
+  }
+}
