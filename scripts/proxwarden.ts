@@ -2,6 +2,7 @@
 
 import '../lib/system/small-heap.ts';
 import { setMaxListeners } from 'node:events';
+import { fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
 import { systemRuntime } from '../lib/cli/system-runtime.ts';
@@ -65,6 +66,11 @@ const tty = process.stdout.isTTY && process.stderr.isTTY;
 const waitLine = tty && process.env['TERM'] !== 'dumb' ? openWaitLine(process.stderr) : null;
 process.on('exit', () => waitLine?.end());
 
+function isOneLog(): boolean {
+  const [out, err] = [fstatSync(1), fstatSync(2)];
+  return out.dev === err.dev && out.ino === err.ino;
+}
+
 function print(stream: NodeJS.WriteStream, text: string): void {
   waitLine?.clear();
   stream.write(`${written(stream, text)}\n`);
@@ -82,6 +88,7 @@ void run(process.argv.slice(2), COMMANDS, {
     out: (text) => print(process.stdout, text),
     err: (text) => print(process.stderr, text),
     tty,
+    isOneLog: isOneLog(),
     // A width of 0 means unknown. A file or a pipe has no width, so nothing is truncated there.
     ascii: process.stdout.isTTY && !isUtf8(process.env),
     get columns() {

@@ -213,6 +213,8 @@ function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, 
     inActions && !/^[{[]/.test(text) ? escapeWorkflowCommands(text) : text;
   const clean = (text: string): string => printable(redact(text), '\n\t');
   const has = (flag: string): boolean => argv.some((word) => word === flag || word === `${flag}=true`);
+  // A lower level hides the progress, and a CI job folds it away.
+  const isOneLog = io.isOneLog === true && !inActions && !argv.some((word) => word.startsWith('--log-level'));
   return {
     out: (text) => io.out(escapeCommands(clean(text))),
     err: (text) => io.err(escapeCommands(clean(text))),
@@ -221,7 +223,8 @@ function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, 
     tty: io.tty,
     ascii: io.ascii,
     json: has('--json'),
-    shownFailures: io.tty ? [] : undefined,
+    isOneLog,
+    shownFailures: io.tty || isOneLog ? [] : undefined,
     verbose:
       io.verbose === true || ['--verbose', '--explain', '--json'].some((flag) => has(flag)) || isDebug(argv),
     get columns() {

@@ -115,8 +115,8 @@ describe('the API', { concurrency: 2 }, () => {
   for (const [line, ending] of [
     ['failover dns --planned --yes', /\nproxwarden: dns: \S+ cancelled\n {2}→ .*\n$/],
     ['failover dns web --planned --yes', /\nproxwarden: \w+ and \w+ were not moved\n$/],
-    ['backup dns', /dns: backup failed: see above\n$/],
-    ['restore dns --vmid 901', /dns: restore failed: see above\n$/],
+    ['backup dns', /^(?![^]*(see above|\nproxwarden:))/],
+    ['restore dns --vmid 901', /^(?![^]*(see above|\nproxwarden:))/],
   ] as const)
     test(`a terminal shows why \`${line}\` failed only at the step`, { skip: !haveTerminal }, async (t) => {
       const storage = line.startsWith('backup') ? 'nas' : 'local';

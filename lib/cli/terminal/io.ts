@@ -11,6 +11,8 @@ export interface Io {
   /** The output is the log of a CI job. */
   readonly isCiJob?: boolean | undefined;
   readonly tty: boolean;
+  /** Results and progress go to one file or pipe, so that neither needs to repeat the other. */
+  readonly isOneLog?: boolean | undefined;
   /** The terminal's current width; it may be resized. */
   readonly columns: number;
   /** The terminal does not support UTF-8. */
@@ -19,7 +21,7 @@ export interface Io {
   readonly json?: boolean | undefined;
   /** The output is the log of repeated polls, which omits what has not changed. */
   readonly changesOnly?: boolean | undefined;
-  /** Why operations have failed, as far as a terminal shows it. The command's error does not repeat that. */
+  /** Why operations have failed, as far as a terminal or that log shows it. The command's error does not repeat that. */
   readonly shownFailures?: string[] | undefined;
   /** Also shows what went as expected: passed preconditions and checks, and operation ids. */
   readonly verbose?: boolean | undefined;

@@ -35,9 +35,9 @@ export function printPreviews(
   printResult(io, { json: previews, text: previews.map(({ text }) => text) });
 }
 
-/** Prints an operation's result for pipes and programs. A terminal has already shown it. */
+/** Prints an operation's result for pipes and programs. A terminal or a common log has already shown it. */
 export function printOutcome(io: Io, text: string): void {
-  if (!io.tty || io.json === true) io.out(text);
+  if ((!io.tty && io.isOneLog !== true) || io.json === true) io.out(text);
 }
 
 /** Announces a dry run on stderr, so that its result can still be redirected to a file. */

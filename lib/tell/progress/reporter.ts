@@ -35,6 +35,7 @@ export interface ReporterOptions {
   readonly brief?: boolean;
 }
 
+const SEE_ABOVE = 'see above';
 const RANK = { error: 0, warn: 1, info: 2, debug: 3 } as const;
 /** In a log, a step's progress is first shown after this time. The interval then doubles. */
 const PROGRESS_FIRST_MS = 10_000;
@@ -112,13 +113,21 @@ function plainReporter({ io, clock, level, json, brief }: ReporterOptions): Plai
         ];
         io.shownFailures?.push(...causes.map(oneLine).filter((cause) => cause !== ''));
       }
-      const text = formatEvent(withoutRepeats(event, failed), brief);
+      const rest = withoutRepeats(event, failed);
+      const text = brief === true && isSaidByStep(rest) ? null : formatEvent(rest, brief);
       if (text === null) return;
       const line = redact(`${formatStamp(now)} ${text}`);
       io.err(io.tty ? wrapLines(line, io.columns, true) : line);
     },
     end: () => Promise.resolve(),
   };
+}
+
+/** The failed step of these operations has their name, so its line reports their end. */
+function isSaidByStep(event: Event): boolean {
+  return (
+    event.kind === 'operation-ended' && ['backup', 'restore'].includes(event.of) && event.text === SEE_ABOVE
+  );
 }
 
 /** Removes from a message the errors that steps, including those of a rollback, have already reported. */
@@ -132,7 +141,7 @@ function withoutRepeats(event: Event, failed: PlainReporter['failed']): Event {
   if (event.kind !== 'operation-ended') return event;
   const notes = (failed.get(event.operation) ?? []).filter((note) => note !== '');
   const cause = notes.find((note) => event.text.startsWith(note));
-  const text = cause === undefined ? event.text : `see above${event.text.slice(cause.length)}`;
+  const text = cause === undefined ? event.text : `${SEE_ABOVE}${event.text.slice(cause.length)}`;
   return { ...event, text: notes.reduce((rest, note) => rest.replaceAll(`: ${note}`, ''), text) };
 }
 
