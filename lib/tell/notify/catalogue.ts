@@ -335,14 +335,14 @@ function outlook({ recovery, dueAt, name, n }: Facts, now: number): string {
 }
 
 /** `most`: how many guests are named. */
-function factsOf({ guests = [], name = '', ...about }: About, most?: number): Facts {
+function factsOf({ guests = [], name = '', ...about }: About, most = 6): Facts {
   const all = [...guests, ...(about.others ?? [])];
-  const isCounted = most === 1 && all.length > 1;
-  const names = isCounted ? counted(all.length, 'guest') : listed(all, most);
+  const count = counted(all.length, 'guest');
+  const own = `its ${all.length > 1 ? 'guests' : 'guest'} ${listed(all)}`;
   return {
     ...about,
-    guests: names,
-    ownGuests: isCounted || names === '' ? names : `its ${all.length > 1 ? 'guests' : 'guest'} ${names}`,
+    guests: most === 1 && all.length > 1 ? count : listed(all, most),
+    ownGuests: all.length === 0 ? '' : all.length > most ? count : own,
     // Only `cluster/node` and `cluster/storage on node` contain a slash.
     name: name.slice(name.indexOf('/') + 1),
     n: (one, several) => (all.length > 1 ? several : one),

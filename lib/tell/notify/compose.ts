@@ -168,5 +168,5 @@ function detailsOf({ notices, first, about }: Section, title: string): string[] 
 
 function withoutOmitted(text: string, { about }: Notice): string {
   const rest = (about?.omitted ?? []).reduce((left, part) => left.replace(part, ''), text);
-  return rest === text ? text : rest.replaceAll(/^[;.] |[;.]? (?=[;.] |$)/g, '');
+  return rest === text ? text : rest.replaceAll(/^[;.] |[;.] (?=[;.] )|;? $/g, '');
 }

@@ -70,7 +70,7 @@ export function failbackLines(each: readonly About[], now: number): string[] {
 }
 
 /** A job backs its guests up one after another, so their losses differ a little. */
-function isClose(mostMs: number, ms: number): boolean {
+export function isClose(mostMs: number, ms: number): boolean {
   return mostMs - ms <= mostMs / 10 + MINUTE_MS;
 }
 

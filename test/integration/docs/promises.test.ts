@@ -109,7 +109,7 @@ const NOTIFIED: Readonly<Record<string, readonly [readonly Step[], RegExp, Setup
   ],
   'a check that has never passed': [
     [edit(/10\.0\.0\.101/g, '10.0.0.201'), 'cron 4', 'expect running web on pve1'],
-    /web is down\n→ Correct its check.*never passed/s,
+    /a check of web has never passed\n→ Correct its check/,
   ],
   'a failed guest whose own instance does not run': [
     ['break web', 'as pve2', 'cron 17', 'expect copies web 1'],

@@ -9,9 +9,10 @@ import type { DurationEstimator } from '../../../decide/times/estimates.ts';
 import { forecast, timeText, totalText, type Forecast } from '../../../decide/times/forecast.ts';
 import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
-import type { Decision } from '../../../model/decision.ts';
+import type { Decision, FailoverAction } from '../../../model/decision.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
 import type { Situation } from '../../../model/situation.ts';
+import { isClose } from '../../../tell/notify/costs.ts';
 import type { Message } from '../../../tell/notify/message.ts';
 import { worded, type Notice } from '../../../tell/notify/notices.ts';
 import { redact } from '../../../util/redact.ts';
@@ -71,10 +72,11 @@ export function questionOf(
   const times = forecast({ ...situation, estimator, running: [] }, moves);
   const placeOf = ({ container }: Decision): number =>
     times.guests.findIndex((guest) => guest.container === container);
+  const sharedMs = sharedLossMs(situation, moves);
   // Blocked guests have no place in the queue, and so come first.
   const guests = decisions
     .toSorted((a, b) => placeOf(a) - placeOf(b))
-    .map((decision) => guestLine(situation, decision, times));
+    .map((decision) => guestLine(situation, decision, times, sharedMs === null));
   const starts = choices.find((choice) => choice.kind === 'failover')?.starts ?? [];
   const maintenance = nodeInMaintenance(situation, at);
   const more = guests.length - MAX_GUEST_LINES;
@@ -89,6 +91,7 @@ export function questionOf(
         ]),
     ...guests.slice(0, MAX_GUEST_LINES),
     ...(more > 0 ? [`And ${counted(more, 'other guest')}.`] : []),
+    ...(sharedMs === null ? [] : [`Each loses up to ${formatSpan(sharedMs)} of data.`]),
     ...(moves.length === 0 ? [] : [totalText(times)]),
     ...(choices.length === 0
       ? ['ProxWarden asks again when a failover is possible.']
@@ -168,17 +171,34 @@ function adviceOf(choices: readonly Choice[], node: string): string[] {
   ];
 }
 
-function guestLine({ inventory, state, now }: Situation, decision: Decision, times: Forecast): string {
+function lossOf(
+  { inventory, state, now }: Situation,
+  { container, from, backupAt }: FailoverAction,
+): { lostMs: number; isOld: boolean } {
+  const lostMs = mayHaveWrittenUntil(state, inventory, from, now) - (backupAt ?? now);
+  return { lostMs, isOld: lostMs > (inventory.guests[container]?.backup.maxAgeMs ?? Infinity) };
+}
+
+/** Null: each guest's line states its own loss. */
+function sharedLossMs(situation: Situation, moves: readonly FailoverAction[]): number | null {
+  const losses = moves.map((move) => lossOf(situation, move));
+  const mostMs = Math.max(...losses.map(({ lostMs }) => lostMs));
+  return moves.length > 1 && losses.every(({ lostMs, isOld }) => !isOld && isClose(mostMs, lostMs))
+    ? mostMs
+    : null;
+}
+
+function guestLine(situation: Situation, decision: Decision, times: Forecast, statesLoss: boolean): string {
   const { container, action, gates, why } = decision;
   if (action === null) {
     const gate = blockingGate(gates);
     return `${container} is blocked: ${plainText(gate === undefined ? why : gate.evidence, 200)}.`;
   }
-  const lostMs = mayHaveWrittenUntil(state, inventory, action.from, now) - (action.backupAt ?? now);
-  const isOld = lostMs > (inventory.guests[container]?.backup.maxAgeMs ?? Infinity);
+  const { lostMs, isOld } = lossOf(situation, action);
+  const loss = `, and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}`;
   const { lacks = [] } = action;
   const lack = lacks.length === 0 ? '' : ` Its copy will lack ${listed(lacks, Infinity)}.`;
-  return `${container} moves to ${action.target.node} in ${timeText(times, container, 'upInMs')}, and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}.${lack}`;
+  return `${container} moves to ${action.target.node} in ${timeText(times, container, 'upInMs')}${statesLoss ? loss : ''}.${lack}`;
 }
 
 /** A message for all targets. With `asksAgain`, it has a new Review button wherever buttons are enabled. */

@@ -110,7 +110,7 @@ const VAGUE: readonly Fault[] = [
   [
     'the node whose API is dead is not named',
     ({ at, text }, trace) =>
-      /^ProxWarden cannot verify your/.test(text) &&
+      text.startsWith('ProxWarden cannot verify your') &&
       trace.nodes.some((node) =>
         between(trace, at - HOUR_MS, at).every(
           (truth) => has(truth, 'silent', node) && !has(truth, 'off cut', node),

@@ -240,7 +240,7 @@ function rangesOf(
 /** Each downtime, data loss and waiting time is the lab's, and a failover's report states its loss. */
 export function* figures(trace: Trace): Found {
   for (const told of notifications(trace)) {
-    const subjects = guestsIn(told.items.map(({ subject }) => subject).join());
+    const subjects = guestsIn(told.items.map(({ subject }) => subject).join() || told.text);
     const all = sectionsOf(told).flatMap((section) => figuresIn(section, subjects));
     for (const { kind, ms, guests } of all) {
       const ranges = guests.map((guest) => rangesOf(trace, told, kind, guest));
