@@ -86,6 +86,7 @@ test('JSON output has one event per line, with its time', () => {
     at: NOW,
     atIso: new Date(NOW).toISOString(),
     ...EVENTS.verdict,
+    guest: EVENTS.verdict.container,
   });
 });
 
