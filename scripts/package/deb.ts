@@ -31,7 +31,7 @@ function manual(version: string, help: string): string {
   const text = help.replaceAll('\\', '\\e').replaceAll('-', '\\-').replaceAll(/^[.']/gm, '\\&$&');
   return `.TH PROXWARDEN 1 "" "proxwarden ${version}"
 .SH NAME
-proxwarden \\- automatic failover of Proxmox VE guests by backup and restore
+proxwarden \\- failover of Proxmox VE guests by backup and restore
 .SH DESCRIPTION
 .nf
 ${text}.fi
@@ -51,7 +51,7 @@ Recommends: iputils-ping
 Suggests: fping, openssh-client, rsync, fence-agents
 Section: admin
 Priority: optional
-Description: safe automatic failover of Proxmox VE guests
+Description: failover of Proxmox VE guests by backup and restore
  When a Proxmox VE node fails, ProxWarden restores its containers and virtual
  machines on another node from their newest backups. The guests can use local
  disks. To prevent split-brain, the original is proven off before a copy starts.

@@ -13,7 +13,7 @@ export function commonFlags<T>(yargs: Argv<T>) {
       type: 'string',
       requiresArg: true,
       describe:
-        'inventory directory or file [$PROXWARDEN_INVENTORY, else ./inventory, else /etc/proxwarden/inventory]',
+        'inventory directory or file [$PROXWARDEN_INVENTORY, else ./inventory, else that of the installed service]',
     })
     .option('state', {
       type: 'string',

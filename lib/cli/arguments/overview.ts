@@ -49,7 +49,7 @@ Try it without Proxmox: proxwarden demo, or proxwarden lab up`;
 type CommandSummaries = Readonly<Record<string, { readonly group: CommandGroup; readonly describe: string }>>;
 
 const TITLE =
-  'proxwarden <command> [flags]\n\nSafe automatic failover of Proxmox VE guests by backup and restore.';
+  'proxwarden <command> [flags]\n\nFailover of Proxmox VE guests by backup and restore, confirmed or automatic.';
 
 /** The main commands, wrapped at `columns` where the words allow it. */
 export function shortHelp(commands: CommandSummaries, columns: number): string {

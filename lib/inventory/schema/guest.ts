@@ -127,7 +127,7 @@ const backup = f.strict({
     })
     .optional()
     .describe(
-      'Copies the newest backup to another node. Needs shell: local, and in backup.storage a directory for each node that only that node has.',
+      'Copies the newest backup to another node. Needs `shell: local`. For each node, `backup.storage` must list a directory storage that exists only on that node.',
     ),
 });
 

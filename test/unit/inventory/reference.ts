@@ -84,7 +84,7 @@ export function reference(root: Node): string {
     if (place === 'defaults') return inherited(node, root);
     const [outer] =
       sections.find(([at, other]) => place.startsWith(`${at}.`) && hasKeysOf(other, node)) ?? [];
-    if (outer === undefined) return table(node, places);
+    if (outer === undefined) return tableBeside(place, node, sections, places);
     const keys = Object.keys(node.properties ?? {}).map((key) => `\`${key}\``);
     return `Accepts ${keys.join(', ')}, as described under [\`${outer}\`](#${anchor(outer)}).`;
   };
@@ -95,6 +95,36 @@ export function reference(root: Node): string {
       return `${isNested ? '###' : '##'} \`${place}\`\n\n${body(place, node)}`;
     }),
   ].join('\n\n');
+}
+
+/** The table of a mapping. Keys that it shares with an earlier mapping under the same key stand only there. */
+function tableBeside(
+  place: string,
+  node: Node,
+  sections: readonly (readonly [place: string, node: Node])[],
+  places: Places,
+): string {
+  const parentOf = (path: string): string => path.replace(/\.?[^.]+$/, '');
+  const properties = Object.entries(node.properties ?? {});
+  const earlier = sections.slice(
+    0,
+    sections.findIndex(([at]) => at === place),
+  );
+  for (const [at, other] of earlier.filter(([path]) => parentOf(path) === parentOf(place))) {
+    const shared = properties.filter(
+      ([key, child]) =>
+        isDeepStrictEqual(other.properties?.[key], child) &&
+        other.required?.includes(key) === node.required?.includes(key),
+    );
+    if (shared.length < 2) continue;
+    const own = {
+      ...node,
+      properties: Object.fromEntries(properties.filter((one) => !shared.includes(one))),
+    };
+    const keys = shared.map(([key]) => `\`${key}\``).join(', ');
+    return `Accepts ${keys}, as described under [\`${at}\`](#${anchor(at)}), and:\n\n${table(own, places)}`;
+  }
+  return table(node, places);
 }
 
 /** Whether `outer` has every key of `inner`, with the same definition. */
