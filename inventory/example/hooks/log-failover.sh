@@ -4,7 +4,7 @@
 #
 # A hook is an executable in the inventory directory. It runs without a shell and does not inherit ProxWarden's
 # environment. The details are in PROXWARDEN_* variables, and as JSON on standard input. After an interruption, the
-# hook may run again with the same PROXWARDEN_OPERATION. See docs/reference/hooks.md.
+# hook may run again with the same PROXWARDEN_OPERATION. See docs/reference/inventory.md.
 set -eu
 
 cd "$(dirname "$0")/.."

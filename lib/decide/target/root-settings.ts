@@ -1,6 +1,6 @@
 /**
  * Compares the root-only settings of a backup or a new copy with those that the live guest has had. Whoever can write a
- * backup could otherwise add a hook or a bind mount, and get root on the target (docs/dev/threats.md). Pure.
+ * backup could otherwise add a hook or a bind mount, and get root on the target (docs/reference/security.md). Pure.
  */
 
 import { createHash } from 'node:crypto';

@@ -16,6 +16,7 @@ import { getOwn } from '../../../lib/util/lists.ts';
 import { password } from '../../secrets.ts';
 import { fc } from '../../seeded.ts';
 import { client, json, serve, UPID, type TestServer } from '../../unit/pve/harness.ts';
+import { assertGenerated, markdownTable } from '../docs/generated.ts';
 import { complaints, described, loadSchema, type SchemaEntry, type Sent } from './api-schema.ts';
 import { count } from './count.ts';
 import { DRIVES, VOLID } from './drives.ts';
@@ -78,7 +79,20 @@ function neverSent(sent: readonly Sent[]): void {
   }
 }
 
-test('PVE’s schema allows every request of the client', async (t) => {
+/** The manual's list of API calls: each path of the schema that was requested, with its methods. */
+function tableOfCalls(sent: readonly Sent[]): string {
+  const schema = loadSchema();
+  const entries = [...new Set(sent.flatMap((request) => described(schema, request)?.entry ?? []))];
+  const methodsOf = (path: string): string[] =>
+    entries.filter((entry) => entry.path === path).map(({ method }) => method);
+  const paths = [...new Set(entries.map(({ path }) => path))].toSorted();
+  return markdownTable(
+    ['path', 'methods'],
+    paths.map((path) => [`\`${path}\``, methodsOf(path).toSorted().join(', ')]),
+  );
+}
+
+test('PVE’s schema allows every request of the client, and the manual lists them', async (t) => {
   const sent: Sent[] = [];
   const server = await listener(sent);
   t.after(() => server.close());
@@ -124,6 +138,7 @@ test('PVE’s schema allows every request of the client', async (t) => {
   assert(sent.some(({ url }) => url.includes('/tasks?')));
   assert.deepEqual(wrongWith(sent), []);
   neverSent(sent);
+  assertGenerated('docs/dev/proxmox.md', 'calls', tableOfCalls(sent));
   const different = new Set(sent.map(({ method, url }) => `${method} ${url.split('?')[0] ?? ''}`));
   count(
     t,

@@ -10,13 +10,13 @@ const TABLE = /(?<=<!-- combinations -->\n\n)(?:\|.*\n)*/;
 
 const NAMES: Readonly<Record<Combination[keyof Combination], string>> = {
   cluster: 'a node of the same cluster',
-  separate: '[another cluster or stand-alone node](../standalone.md)',
-  pair: 'the other node of an [automatic pair](../standalone.md#automatic-pair)',
-  mutual: 'the other node of a [mutual pair](how-it-works.md#mutual-pair)',
+  separate: '[another cluster or stand-alone node](../two-nodes.md#stand-alone-nodes)',
+  pair: 'the other node of an [automatic pair](../two-nodes.md#automatic-pair)',
+  mutual: 'the other node of a [mutual pair](../two-nodes.md#rules-of-a-mutual-pair)',
   lxc: 'container',
   qemu: 'VM',
   'new-vmid': '`new-vmid`',
-  'same-vmid': '[`same-vmid`](failback.md#keep-the-vmid)',
+  'same-vmid': '[`same-vmid`](../maintenance.md#keep-the-vmid)',
   backup: 'backup',
   standby: '[standby](../backups.md#standbys)',
 };

@@ -1,10 +1,10 @@
-/** docs/reference/hooks.md lists exactly the environment variables that the code passes to each kind of program. */
+/** docs/reference/inventory.md lists exactly the environment variables that the code passes to each kind of program. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-const SECTIONS = readFileSync('docs/reference/hooks.md', 'utf8').split(/^## /m);
+const SECTIONS = readFileSync('docs/reference/inventory.md', 'utf8').split(/^###? /m);
 
 /** The heading of each section, and the file that builds that kind of program's environment. */
 const SOURCES = [

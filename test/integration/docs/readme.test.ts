@@ -1,16 +1,15 @@
 /** The pages name only commands and flags that exist, their YAML is a valid inventory, and their links lead somewhere. */
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'node:test';
 import * as z from 'zod';
 import { main } from '../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
-import { loadInventory } from '../../../lib/inventory/load.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { commandLines } from './command-lines.ts';
+import { inventoryOf } from './inventory-of.ts';
 
 /** The pages that the packages contain. */
 const MANUAL = [
@@ -21,6 +20,8 @@ const MANUAL = [
       .map((file) => `${directory}/${file}`),
   ),
 ];
+/** Messages of version 0.3.0 name these pages. Their topics have moved, so they only link to the new place. */
+const SIGNPOSTS = ['docs/standalone.md', 'docs/sync.md', 'docs/upgrade.md'];
 const DOCUMENTS = [
   ...MANUAL,
   ...['inventory', 'lib', 'scripts', 'state', 'test'].map((directory) => `${directory}/README.md`),
@@ -65,16 +66,22 @@ for (const document of DOCUMENTS) {
 test('the inventory in the README is valid, and has automatic failover off', () => {
   const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync('README.md', 'utf8'))?.[1];
   assert.ok(yaml !== undefined);
-  const dir = mkdtempSync(join(tmpdir(), 'proxwarden-readme-'));
-  try {
-    // The README abbreviates the fingerprints.
-    writeFileSync(join(dir, 'home.yaml'), yaml.replaceAll(':…', ':00'.repeat(29)));
-    const inventory = loadInventory(dir, { env: {} });
-    assert.deepEqual(Object.keys(inventory.guests), ['dns']);
-    assert.equal(inventory.guests['dns']?.failover.auto, false);
-    assert.deepEqual(inventory.warnings, []);
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
+  // The README abbreviates the fingerprints.
+  const inventory = inventoryOf([yaml.replaceAll(':…', ':00'.repeat(29))]);
+  assert.deepEqual(Object.keys(inventory.guests), ['dns']);
+  assert.equal(inventory.guests['dns']?.failover.auto, false);
+  assert.deepEqual(inventory.warnings, []);
+});
+
+test('the example of each layout is a valid inventory', () => {
+  const [, examples = ''] =
+    /^## Examples$(.*?)^## /ms.exec(readFileSync('docs/reference/inventory.md', 'utf8')) ?? [];
+  const blocks = [...examples.matchAll(/```yaml\n(.*?)```/gs)];
+  assert.equal(blocks.length, 3);
+  for (const [, yaml = ''] of blocks) {
+    // This machine does not have the CA certificates.
+    const pinned = yaml.replaceAll(/\bca: \S+/g, `fingerprint: '10${':00'.repeat(31)}'`);
+    assert.deepEqual(inventoryOf(pinned.split(/\n(?=# \w+\.yaml)/)).warnings, []);
   }
 });
 
@@ -134,7 +141,9 @@ test('every link leads to an existing file and heading, and the package contains
 test('the README links to every page, and the command reference names every command', () => {
   const readme = readFileSync('README.md', 'utf8');
   assert.deepEqual(
-    MANUAL.filter((page) => page.startsWith('docs/') && !readme.includes(`](${page}`)),
+    MANUAL.filter(
+      (page) => page.startsWith('docs/') && !SIGNPOSTS.includes(page) && !readme.includes(`](${page}`),
+    ),
     [],
   );
   const reference = readFileSync('docs/reference/commands.md', 'utf8');
@@ -156,4 +165,11 @@ test('every page that the source names exists', () => {
     [...named].filter((page) => !existsSync(page)),
     [],
   );
+});
+
+test('every page that a message of version 0.3.0 names still exists', () => {
+  const pages = ['backups', 'fencing', 'install', 'notifications', 'two-nodes', 'workflows'];
+  const references = ['how-it-works', 'inventory-keys', 'state'].map((name) => `reference/${name}`);
+  for (const page of [...SIGNPOSTS, ...[...pages, ...references].map((name) => `docs/${name}.md`)])
+    assert.ok(existsSync(page), page);
 });

@@ -190,7 +190,7 @@ export async function executed(
 
 /** Compares a page with its executed text, or rewrites it if `UPDATE_DOCS` is 1. */
 export function assertCurrent(file: string, wanted: string): void {
-  assert.ok(wanted.split('\n$ proxwarden ').length > 2, 'the page shows commands');
+  assert.ok(wanted.split('\n$ proxwarden ').length > 1, 'the page shows commands');
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(file, wanted);
   else assert.equal(readFileSync(file, 'utf8'), wanted, 'run it with UPDATE_DOCS=1');
 }

@@ -1,4 +1,4 @@
-/** Text and files that somebody other than root can write (docs/dev/threats.md). */
+/** Text and files that somebody other than root can write (docs/reference/security.md). */
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

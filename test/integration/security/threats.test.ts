@@ -5,8 +5,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-test('every entry of docs/dev/threats.md names a test that exists', () => {
-  const rows = readFileSync('docs/dev/threats.md', 'utf8').match(/^(?:- |\| (?!input |---)).*/gm) ?? [];
+test('every defense in docs/reference/security.md names a test that exists', () => {
+  const [, defenses = ''] = readFileSync('docs/reference/security.md', 'utf8').split('\n## Defenses\n');
+  const rows = defenses.match(/^(?:- |\| (?!input |---)).*/gm) ?? [];
   assert.ok(rows.length > 25);
   const sources = readdirSync('test', { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts') && !name.endsWith('threats.test.ts'))

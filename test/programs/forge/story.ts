@@ -1,4 +1,4 @@
-/** Follows docs/sync.md and workflows.md from an empty repository, with the inventory that `init` writes. SHOW=1 prints the jobs. */
+/** Follows docs/workflows.md from an empty repository, with the inventory that `init` writes. SHOW=1 prints the jobs. */
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
@@ -25,9 +25,10 @@ function chapter(title: string): void {
   console.log(`${Math.round(process.uptime())} s: ${title}`);
 }
 
-function fromManual(page: string, pattern: RegExp): string {
+function fromManual(pattern: RegExp): string {
   return (
-    pattern.exec(readFileSync(`docs/${page}.md`, 'utf8'))?.[1] ?? assert.fail(`${page}.md lacks ${pattern}`)
+    pattern.exec(readFileSync('docs/workflows.md', 'utf8'))?.[1] ??
+    assert.fail(`workflows.md lacks ${pattern}`)
   );
 }
 
@@ -78,7 +79,7 @@ const endpoints = [6, 16, 26].map((offset) => `https://127.0.0.1:${stage.portBas
 const pin = new X509Certificate(readFileSync(join(stage.dir, '.lab', 'ca.pem'))).fingerprint256;
 await $`proxwarden init --endpoint ${endpoints} --fingerprint ${pin} --password-file password --yes`;
 await $`cron`;
-const recipe = fromManual('sync', /```sh\napt install git\n([^`]*)```/).replace('REPOSITORY_URL', SSH_URL);
+const recipe = fromManual(/```sh\napt install git\n([^`]*)```/).replace('REPOSITORY_URL', SSH_URL);
 const { stderr: shown } = await $`sh -ec ${recipe}`.nothrow();
 const keys = [...shown.matchAll(/(read-only|write access):\s+(ssh-.*)/g)];
 assert.equal(keys.length, 2, shown);
@@ -98,7 +99,7 @@ await gitea.api('POST', '/actions/variables/PROXWARDEN', { value: 'on' });
 await gitea.api('POST', '/branch_protections', {
   rule_name: 'main',
   enable_status_check: true,
-  status_check_contexts: [fromManual('workflows', /require the check `(.*?)` on Gitea/)],
+  status_check_contexts: [fromManual(/require the check `(.*?)` on Gitea/)],
 });
 await $`git clone ${REMOTE} ${WORK}`;
 

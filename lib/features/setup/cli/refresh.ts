@@ -27,7 +27,7 @@ export async function runRefresh(args: InstallArgs, invocation: Invocation): Pro
   for (const path of written) printOut(io, `updated ${path}`);
   printWarnings(
     io,
-    kept.map((path) => `${path} was edited, so it was not updated (see docs/upgrade.md)`),
+    kept.map((path) => `${path} was edited, so it was not updated (see docs/install.md)`),
   );
   // An interrupted refresh may have written the files already.
   if (args.dir === undefined && isSystemdRunning()) await checkedShell(runtime)`systemctl daemon-reload`;

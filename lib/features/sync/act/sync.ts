@@ -203,7 +203,7 @@ async function applyCommit(
         'rewritten',
         EXIT.blocked,
         `the history of ${upstream.name} was rewritten or restored from a backup, and lacks the active commit ${shortCommit(base)}. This would be its effect. ${change.text.replace(/\.$/, '')}`,
-        `to restore the missing commits, pull this clone into your working copy and push (docs/sync.md); ${accept}`,
+        `to restore the missing commits, pull this clone into your working copy and push (docs/workflows.md); ${accept}`,
       );
     if (current !== null && losesAlerts(current, update.inventory))
       throw new InputError(

@@ -69,8 +69,8 @@ function pairAdvice(clusters: readonly ClusterContext[]): string | null {
   const manual =
     '`proxwarden init --pair manual` (sets failover.autostart: proxwarden; you confirm each failover)';
   return standalone === 2
-    ? `run \`proxwarden init --pair automatic\` (needs a smart plug on each node) or ${manual}; see docs/standalone.md`
-    : `run ${manual}; see docs/standalone.md`;
+    ? `run \`proxwarden init --pair automatic\` (needs a smart plug on each node) or ${manual}; see docs/two-nodes.md`
+    : `run ${manual}; see docs/two-nodes.md`;
 }
 
 /** Reports guests that fail over only because the other nodes report their node offline. */

@@ -1,0 +1,76 @@
+/** The manual's flags, timers and findings are those of the code. `UPDATE_DOCS=1 npm test -- docs/generated` rewrites them. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import yargs from 'yargs';
+import { COMMON_FLAGS } from '../../../lib/cli/arguments/help.ts';
+import type { CommandEntry } from '../../../lib/cli/main.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { FINDINGS } from '../../../lib/features/doctor/decide/facts.ts';
+import { COMMANDS } from '../../../scripts/commands.ts';
+import { assertGenerated, markdownTable } from './generated.ts';
+import { timers } from './timers.ts';
+
+const COMMANDS_PAGE = 'docs/reference/commands.md';
+
+/** The unwrapped help of a command, which has one line for each flag. */
+async function helpOf(name: string, entry: CommandEntry): Promise<string> {
+  const io = { out: () => undefined, err: () => undefined, tty: false, columns: 80 };
+  const invocation = { runtime: systemRuntime(), io, signal: new AbortController().signal, cwd: '.' };
+  const cli = yargs([]).locale('en').wrap(null).version('version', 'print the version', '0');
+  let help = '';
+  await (
+    await entry.load()
+  )
+    .register(cli.help('help', 'print this help'), entry, invocation, () => Promise.resolve())
+    .parseAsync([name, '--help'], {}, (_error, _args, output) => {
+      help = output;
+    });
+  return help;
+}
+
+/** The flags and positional arguments of a help text's blocks. A flag that takes a value ends with an ellipsis. */
+function rowsOf(blocks: readonly string[]): string[][] {
+  return blocks
+    .filter((block) => !block.startsWith('Examples:'))
+    .flatMap((block) => [...block.matchAll(/^ +(\S+) {2,}(.*)$/gm)])
+    .map(([, name = '', text = '']) => [
+      name.startsWith('--') && !text.includes('[boolean]') ? `\`${name} …\`` : `\`${name}\``,
+      text
+        .replaceAll(/ +\[(?:boolean|string|number|array|required|default: (?:false|\[\]|""))\]/g, '')
+        .replaceAll(
+          / +\[(choices|default): (.*?)\]/g,
+          (_all, key: string, values: string) => ` (${key}: ${values.replaceAll('"', '`')})`,
+        )
+        .replaceAll(/ +/g, ' '),
+    ]);
+}
+
+test('the command reference lists every flag', async () => {
+  const sections: string[] = [];
+  let common: string[][] = [];
+  for (const [name, entry] of Object.entries(COMMANDS).toSorted(([a], [b]) => a.localeCompare(b, 'en'))) {
+    const help = await helpOf(name, entry);
+    const blocks = help.split('\n\n');
+    if (name === 'check') common = rowsOf(blocks.filter((block) => block.startsWith(COMMON_FLAGS)));
+    const rows = rowsOf(blocks.filter((block) => !block.startsWith(COMMON_FLAGS))).filter(
+      ([flag]) => flag !== '`--help`' && flag !== '`--version`',
+    );
+    const table = rows.length === 0 ? [] : [markdownTable(['argument', 'meaning'], rows)];
+    sections.push(`### ${name}`, `\`${entry.usage}\`: ${entry.describe}`, ...table);
+  }
+  assert.ok(common.some(([flag]) => flag === '`--inventory …`'));
+  const shared = ['### Common flags', markdownTable(['flag', 'meaning'], common)];
+  assertGenerated(COMMANDS_PAGE, 'flags', [...shared, ...sections].join('\n\n'));
+});
+
+test('the command reference lists every finding of doctor', () => {
+  const rows = Object.entries(FINDINGS)
+    .toSorted(([a], [b]) => a.localeCompare(b, 'en'))
+    .map(([id, [level, meaning]]) => [`\`${id}\``, level, meaning]);
+  assertGenerated(COMMANDS_PAGE, 'findings', markdownTable(['ID', 'level', 'meaning'], rows));
+});
+
+test('the table of timers and limits has the values of the code', () => {
+  assertGenerated('docs/reference/how-it-works.md', 'timers', timers());
+});
