@@ -16,7 +16,7 @@ const namesIn = (file: string, lists: RegExp): string[] =>
 test('every tier has a command, a CI job and a description, and .ci/run runs it once', () => {
   assert.deepEqual(namesIn('package.json', /"test:(\w+)": ".* test\/\1\/"/g), tiers);
   assert.deepEqual(namesIn('.github/workflows/ci.yml', /part: \[checks, (.*)\]/g), tiers);
-  assert.deepEqual(namesIn('docs/dev/testing.md', /^\| `test\/(\w+)\/`/gm), tiers);
+  assert.deepEqual(namesIn('docs/dev/architecture.md', /^\| `test\/(\w+)\/`/gm), tiers);
   assert.deepEqual(namesIn('.ci/run', /^\w+_tiers=\((.*)\)$/gm), tiers);
 });
 
