@@ -1,0 +1,212 @@
+/** Plays a story with one failing read, and compares its outcome with that of the undisturbed story. */
+
+import * as z from 'zod';
+import { LabUnreachable, type LabResponse } from '../../../lib/lab/types.ts';
+import type { Stage } from '../../scenarios/harness/stage.ts';
+import { PLUGS } from '../../scenarios/harness/staged-lab.ts';
+import { playStep, stageOf } from './play.ts';
+import type { Story } from './stories.ts';
+
+const FAILURES = ['500', '595', 'timeout'] as const;
+
+export const Fault = z.object({
+  read: z.string(),
+  /** It fails from the story's first step, from the first swept step, or from the first write of those, until they end. */
+  from: z.enum(['story', 'steps', 'write']),
+  failure: z.enum(FAILURES),
+});
+export type Fault = z.infer<typeof Fault>;
+
+export const Outcome = z.object({
+  /** The reads of the swept steps, before their first write and after it. */
+  reads: z.object({ early: z.array(z.string()), late: z.array(z.string()) }),
+  /** No read has failed before that write, so nothing could have been refused beforehand. */
+  isFaultLate: z.boolean(),
+  /** The dangerous writes before the swept steps, in them, and in the polls that follow. */
+  writes: z.array(z.array(z.string())),
+  /** The restores of the same three parts, with the archive's age in hours. */
+  restores: z.array(z.array(z.object({ vmid: z.string(), age: z.number() }))),
+  /** When the swept steps had ended, and after the last poll. */
+  ends: z.array(z.object({ exit: z.number().nullable(), running: z.array(z.string()) })),
+  violation: z.string().nullable(),
+  log: z.string(),
+});
+export type Outcome = z.infer<typeof Outcome>;
+
+/**
+ * A read fails from the story's first step, because its result may be cached, unless that would change the copies that
+ * the story needs. An early failure hides the later uses of a read, so it also fails from the first write on. The kinds
+ * of failure take turns.
+ */
+export function faultsOf(
+  { reads: { early, late }, restores: [prepared = []] }: Outcome,
+  story: number,
+): Fault[] {
+  const from = prepared.length === 0 ? 'story' : 'steps';
+  return [
+    ...[...new Set([...early, ...late])].map((read) => ({ read, from }) as const),
+    ...late.filter((read) => early.includes(read)).map((read) => ({ read, from: 'write' }) as const),
+  ].map((point, index) => ({ ...point, failure: FAILURES[(index + story) % FAILURES.length] ?? '500' }));
+}
+
+export const nameOf = ({ read, from, failure }: Fault): string => `${read} (from ${from}, ${failure})`;
+
+/** What a call does that is dangerous. Targets are left out, because another one is as good. */
+const DANGEROUS: readonly (readonly [RegExp, string])[] = [
+  [/^POST \S+\/(\d+)\/status\/(start|reboot)/, '$2 $1'],
+  [/^POST \S+\/(\d+)\/status\/(?:stop|shutdown)/, 'stop $1'],
+  [/^POST \S+\/(?:lxc|qemu) .*vmid=(\d+).* force=1/, 'overwrite $1'],
+  [/^DELETE \S+\/(?:lxc|qemu)\/(\d+)/, 'destroy $1'],
+  [/^DELETE \S+\/content\/\S*?(?:-|%2F)(\d{3,})(?:-|%2F)/, 'delete a volume of $1'],
+  [/^DELETE \/cluster\/ha\/resources\/\D+(?:3A)?(\d+)/, 'remove the HA entry of $1'],
+  [/^PUT \S+\/(\d+)\/config .*onboot=1/, 'set onboot of $1'],
+  [/plug\/(\w+)\S*turn=off/, 'power off $1'],
+  [/^SHELL (move-config|stop-orphan|lower-votes)/, '$1'],
+];
+
+function dangerousWrites(calls: readonly string[]): string[] {
+  return calls.flatMap((call) =>
+    DANGEROUS.flatMap(([pattern, text]) => pattern.exec(call)?.[0].replace(pattern, text) ?? []),
+  );
+}
+
+/** A read's path without the parts that differ between plays. */
+function readOf(path: string): string {
+  return decodeURIComponent(path)
+    .replace('/api2/json', '')
+    .replaceAll(/UPID:\w+:\w+:\w+:\w+:(\w+:\d*)[^/]*/g, '$1')
+    .replaceAll(/\b(since|until|start)=\d+/g, '$1');
+}
+
+function failedResponse(node: string, failure: Fault['failure']): LabResponse {
+  if (failure === 'timeout') throw new LabUnreachable(node, 'timeout');
+  const statusText = failure === '595' ? 'No route to host' : 'read failed';
+  const headers = { 'content-type': 'application/json' };
+  return { status: Number(failure), statusText, headers, body: '{"data":null}' };
+}
+
+type Moment = 'before' | 'early' | 'late' | 'after';
+
+const FAILS_DURING: Readonly<Record<Fault['from'], readonly Moment[]>> = {
+  story: ['before', 'early', 'late'],
+  steps: ['early', 'late'],
+  write: ['late'],
+};
+
+interface Read {
+  readonly read: string;
+  readonly moment: Moment;
+  readonly hasFailed: boolean;
+}
+
+/** Records the reads that would succeed, and replaces the responses that `fault` selects. */
+function disturb(stage: Stage, fault: Fault | null, now: () => Moment): Read[] {
+  const { labs } = stage;
+  const reads: Read[] = [];
+  const serve = labs.serve.bind(labs);
+  labs.serve = async (node, request, runner) => {
+    const { method, path } = request;
+    const response = await serve(node, request, runner);
+    if (node === PLUGS && path.includes('turn=')) labs.calls.push(path);
+    const isRead = node === PLUGS ? /^\/plug\/[^?]+$/.test(path) : method === 'GET';
+    if (!isRead || response.status !== 200) return response;
+    const [read, moment] = [readOf(path), now()];
+    const hasFailed = read === fault?.read && FAILS_DURING[fault.from].includes(moment);
+    reads.push({ read, moment, hasFailed });
+    if (!hasFailed) return response;
+    stage.note('then', `${read} fails`);
+    return failedResponse(node, fault.failure);
+  };
+  return reads;
+}
+
+export async function outcomeOf(story: Story, fault: Fault | null): Promise<Outcome> {
+  const stage = stageOf(story.scenario);
+  const { labs, clock } = stage;
+  const ages = new Map(labs.backups().map(({ volid, at }) => [volid, (clock.now() - at) / 3_600_000]));
+  /** How many writes had been made at the end of each part. */
+  const made: number[] = [];
+  const reads = disturb(stage, fault, () => {
+    if (made.length !== 1) return made.length === 0 ? 'before' : 'after';
+    return labs.calls.length === made[0] ? 'early' : 'late';
+  });
+  const ends: Outcome['ends'] = [];
+  let violation: string | null = null;
+  try {
+    for (const part of [story.before, story.steps, story.after ?? ['cron 2']]) {
+      for (const step of part) await playStep(stage, step);
+      made.push(labs.calls.length);
+      if (part !== story.before)
+        ends.push({ exit: stage.exit, running: labs.running().map(({ hostname }) => hostname) });
+    }
+  } catch (error) {
+    violation = String(error).replaceAll(/\s+/g, ' ').slice(0, 300);
+  }
+  const log = stage.finish();
+  stage.close();
+  const readsAt = (moment: Moment): string[] => [
+    ...new Set(reads.filter((each) => each.moment === moment).map(({ read }) => read)),
+  ];
+  const parts = made.map((end, part) => labs.calls.slice(made[part - 1] ?? 0, end));
+  const restoreIn = (call: string): Outcome['restores'][number] => {
+    const [, vmid, volid = ''] = / vmid=(\d+) (?:ostemplate|archive)=(\S+)/.exec(call) ?? [];
+    return vmid === undefined ? [] : [{ vmid, age: ages.get(volid) ?? 0 }];
+  };
+  return {
+    reads: { early: readsAt('early'), late: readsAt('late') },
+    isFaultLate: reads.find(({ hasFailed }) => hasFailed)?.moment === 'late',
+    writes: parts.map(dangerousWrites),
+    restores: parts.map((calls) => calls.flatMap(restoreIn)),
+    ends,
+    violation,
+    log,
+  };
+}
+
+/** The dangerous writes that the undisturbed story does not make. */
+export function additionalWrites(usual: Outcome, got: Outcome): string[] {
+  // One new copy of a guest is as good as another, such as a restore in place of a standby.
+  const kindOf = (write: string): string =>
+    write.replace(/^(start|set onboot of) \d{4,}(\d{3})$/, '$1 a copy of $2');
+  const known = usual.writes.slice(1).flat().map(kindOf);
+  return [...new Set(got.writes.slice(1).flat())].filter((write) => !known.includes(kindOf(write)));
+}
+
+/** The age of the oldest archive in the swept steps or after them. A standby was restored before. */
+function restoredAge({ restores: [before = [], ...later] }: Outcome): number {
+  const restores = later.flat().length > 0 ? later.flat() : before.slice(-1);
+  return Math.max(0, ...restores.map(({ age }) => age));
+}
+
+/** Whether a write only undoes an operation that a read has interrupted, or tries it again. */
+function isRollback(write: string, { isFaultLate, restores }: Outcome): boolean {
+  const [, vmid] = /^(?:stop|destroy) (\d+)$/.exec(write) ?? [];
+  const isOwnCopy = restores
+    .slice(1)
+    .flat()
+    .some((restore) => restore.vmid === vmid);
+  return isFaultLate && (isOwnCopy || /^(start|set onboot|remove the HA entry) /.test(write));
+}
+
+/** What is wrong with an outcome; empty: nothing. */
+export function hitsOf(story: Story, usual: Outcome, got: Outcome): string[] {
+  if (got.violation !== null) return [got.violation];
+  const hits = additionalWrites(usual, got).filter((write) => !isRollback(write, got));
+  if (
+    got.restores.slice(1).flat().length > 0 &&
+    restoredAge(got) > restoredAge(usual) &&
+    !/the newest backup, \S+, is not used/.test(got.log)
+  )
+    hits.push('an unreported older archive');
+  for (const [index, { exit, running }] of got.ends.entries()) {
+    const down = usual.ends[index]?.running.filter((name) => !running.includes(name)) ?? [];
+    if (exit === 0 && down.length > 0) hits.push(`exit 0 while ${down.join()} is down`);
+  }
+  if (story.steps.at(-1)?.startsWith('run ') !== true || got.ends[0]?.exit !== 0) return hits;
+  if (usual.ends[0]?.exit !== 0) return [...hits, 'exit 0 instead of a refusal'];
+  const isIdle =
+    got.writes[1]?.length === 0 && got.restores[1]?.length === 0 && usual.writes[1]?.length !== 0;
+  // A prune that keeps an unread backup, and names it, has done its work.
+  const isExplained = /keep +its config cannot be read/.test(got.log);
+  return isIdle && !isExplained ? [...hits, 'exit 0 without the work'] : hits;
+}
