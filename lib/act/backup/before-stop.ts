@@ -10,10 +10,10 @@ import {
   messageOf,
   rethrowUnlessRequestFailed,
 } from '../../util/errors.ts';
+import { assertArchiveFits } from '../operation/reserve.ts';
 import { runStep, type OperationContext, quorateApi } from '../operation/steps.ts';
 import { assertMayPull, copyingAdvice } from './copy-archive.ts';
 import { storageOfMove } from './destination.ts';
-import { assertArchiveFits } from './keeper-space.ts';
 import { withLastBackupAdvice } from './last-backup-advice.ts';
 import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';

@@ -21,9 +21,9 @@ import { pollUntil } from '../../util/poll.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration, formatSize, HOUR_MS } from '../../util/units.ts';
 import type { GuestContext } from '../operation/current-copy.ts';
+import { assertArchiveFits } from '../operation/reserve.ts';
 import { resolveNodeAddress, runShellCommand, shellOf } from '../operation/shell.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
-import { assertArchiveFits } from './keeper-space.ts';
 
 /** A copy that receives no data for this long is ended. */
 const STALL_SECONDS = 300;

@@ -12,11 +12,11 @@ import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { createdArchive } from '../../pve/task.ts';
 import { FailedError, PveError, rethrowUnlessRequestFailed, messageOf } from '../../util/errors.ts';
+import { readBackupSpace, recordUnsaved } from '../operation/reserve.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { isBackupBusyError } from './backup-queue.ts';
 import { findDestinations, localBackupText, recordOwedBackup, storageOfMove } from './destination.ts';
-import { readBackupSpace, recordUnsaved } from './keeper-space.ts';
 import { mayUseMetadataMode, pbsAcceptsBackups } from './pbs-write-check.ts';
 
 export interface BackupRequest {

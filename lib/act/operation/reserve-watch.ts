@@ -7,7 +7,7 @@ import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { refuseBackup } from '../backup/keeper-space.ts';
+import { refuseBackup } from './reserve.ts';
 import type { OperationContext } from './steps.ts';
 
 /** The next read comes before even a very fast backup could reach the stop level. */

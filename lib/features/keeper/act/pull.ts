@@ -1,8 +1,8 @@
 /** One pass of a keeper over its guests: records how the last copy has ended, and starts the next one. */
 
 import { archiveFileName, copyingAdvice, startTransfer } from '../../../act/backup/copy-archive.ts';
-import { NoSpaceError } from '../../../act/backup/keeper-space.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
+import { NoSpaceError } from '../../../act/operation/reserve.ts';
 import { knownMacs } from '../../../decide/backups/identity.ts';
 import { nextToInspect } from '../../../decide/backups/to-inspect.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';

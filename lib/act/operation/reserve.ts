@@ -16,8 +16,8 @@ import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
 import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
-import type { GuestContext } from '../operation/current-copy.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { GuestContext } from './current-copy.ts';
+import { quorateApi, type OperationContext } from './steps.ts';
 
 export class NoSpaceError extends BlockedError {}
 
