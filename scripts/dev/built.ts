@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { refuseIfMain } from '../run-if-main.ts';
 
 /** Runs Node until it exits, and returns its exit code. */
 export async function node(args: readonly string[], env = process.env): Promise<number> {
@@ -21,3 +22,5 @@ export async function isBuilt(): Promise<boolean> {
   if (existsSync('dist/proxwarden.js') && process.env['PROXWARDEN_SKIP_BUILD'] !== undefined) return true;
   return (await node(['scripts/dev/build.mjs'])) === 0;
 }
+
+refuseIfMain(import.meta.url);

@@ -7,6 +7,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { allScenarios } from '../../test/scenarios/harness/names.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 
 /** Each directory of test/ that contains test files is a tier. */
 const DEFAULT_TIERS = ['unit', 'scenarios', 'smoke'];
@@ -86,3 +87,5 @@ function pathOf(scenario: string): string {
 function containsAny(text: string, words: readonly string[]): boolean {
   return words.some((word) => text.includes(word));
 }
+
+refuseIfMain(import.meta.url);

@@ -2,5 +2,8 @@
 
 import { $ as zx } from 'zx/core';
 import { shellQuote } from '../../lib/system/sh.ts';
+import { refuseIfMain } from '../run-if-main.ts';
 
 export const $ = zx({ shell: 'sh', prefix: '', quote: shellQuote });
+
+refuseIfMain(import.meta.url);
