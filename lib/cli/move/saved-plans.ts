@@ -20,9 +20,11 @@ import {
   requestsOf,
   type PlanScope,
 } from '../../decide/plan.ts';
+import { failOverIfFailed } from '../../decide/remedies/lost-node.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { observe } from '../../observe/observe.ts';
 import { loadPlan, readPlan, savePlan } from '../../state/plans.ts';
@@ -100,10 +102,12 @@ export async function checkPlan(session: Session, args: PlanArgs): Promise<Check
     const now = fresh.find((d) => d.container === before.container);
     if (now !== undefined && isSameAction(now, before)) return now;
     const rebooted = now === undefined ? undefined : rebootedSurvivor(now, before);
-    if (rebooted?.isHost === true)
+    if (rebooted?.isHost === true && before.action !== null) {
+      const loss = { inventory, state: state.read(), target: before.action.from, since: plan.at };
       throw new BlockedError(`plan ${plan.id} is stale because ${rebooted.node} has rebooted since`, {
-        hint: `run \`proxwarden failover --node ${rebooted.other}\` at a terminal`,
+        hint: advice`${failOverIfFailed(loss)} at a terminal` ?? undefined,
       });
+    }
     const gone = plan.failback === undefined ? 'is no longer monitored' : 'is on its home node';
     const change = now === undefined ? `${before.container} ${gone}` : decisionText(now, true);
     throw staleError(plan, `the situation has changed (${change})`);

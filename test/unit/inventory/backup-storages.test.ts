@@ -48,6 +48,7 @@ test('the copying needs a storage per node and a local shell, and survives in a 
   assert.deepEqual(copyOf('backup: { storage: [a1, a2], copy: { bandwidth: 2MiB } }'), {
     from: 'local',
     keep: 2,
+    nightly: false,
     bytesPerSecond: 2 * 1024 ** 2,
   });
   const problemsOf = (backup: string, shell = 'shell: local\n'): string => {
