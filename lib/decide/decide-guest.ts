@@ -1,6 +1,7 @@
 /** Decides what to do for one guest: nothing, wait, start, restart or fail over, or which gate prevents that. Pure. */
 
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import { outdatedAt } from '../model/cluster/outdated-view.ts';
 import { plannedSource } from '../model/copies/copy-source.ts';
 import type { Decision, FailoverAction, FailoverRequest, Gate } from '../model/decision.ts';
@@ -184,7 +185,7 @@ function decideDown(guestCase: GuestCase): Decision {
     why === null
       ? null
       : { ...noActionDecision(guestCase, 'start', why), gates: gates.filter(({ ok }) => ok) };
-  const failedGate = blockingGate(gates);
+  const failedGate = gateToReport(guestCase, gates);
   if (failedGate?.waits === true) return start ?? waiting(guestCase, gates, failedGate);
   if (failedGate !== undefined) {
     if (start !== null) return start;
@@ -200,6 +201,17 @@ function decideDown(guestCase: GuestCase): Decision {
   if (responding !== null) return blocked(guestCase, [...gates, responding], responding);
   const moved = actionDecision(guestCase, gates);
   return moved.kind === 'blocked' ? (start ?? withManualStart(guestCase, moved)) : moved;
+}
+
+/** The advice of the `auto` gate would have an operator start or move a guest that its node is still starting. */
+function gateToReport(
+  { copies: { current }, observation }: GuestCase,
+  gates: readonly Gate[],
+): Gate | undefined {
+  const blocking = blockingGate(gates);
+  const isNodeUp = current !== null && apiResponds(observation.clusters[current.cluster], current.node);
+  if (blocking?.gate !== 'auto' || !isNodeUp) return blocking;
+  return gates.find(({ gate }) => gate === 'boot') ?? blocking;
 }
 
 /** With `auto: false`, the plain `failover` that is advised for a powered-off node may be refused too, and so would `auto: true`. */

@@ -150,8 +150,10 @@ async function followTask(
 
 /** Whether this poll learned nothing about the task, and a later one may succeed. */
 function isTransient(error: unknown): error is PveError {
-  if (!(error instanceof PveError)) return false;
-  return error.outcome !== 'refused' || (error.status === 500 && !isUnknownNode(error));
+  return (
+    error instanceof PveError &&
+    (error.outcome !== 'refused' || (error.status === 500 && !isUnknownNode(error)))
+  );
 }
 
 /**

@@ -45,7 +45,7 @@ async function afterFailoverAndPowerCut(
 async function boot({ lab, clock }: Bench, leadMs: number, ...groups: readonly string[][]): Promise<void> {
   for (const [index, nodes] of groups.entries()) {
     for (const node of nodes) lab.revive(node);
-    await clock.advance(index === groups.length - 1 ? MINUTE_MS : leadMs);
+    await clock.advance(index === groups.length - 1 ? 2 * MINUTE_MS : leadMs);
   }
 }
 

@@ -196,6 +196,7 @@ test('a returning node has corosync after 7 s, its API after 9 s and its status 
   assert.equal(await status(), 'unknown');
   await bench.clock.advance(4_000);
   assert.equal(await status(), 'online');
+  await bench.clock.advance(43_000);
   assert.ok(bench.runs().includes('pve2/102'));
 });
 

@@ -128,6 +128,18 @@ test('the grace period of a boot counts from the last start, whatever the status
   }
 });
 
+test('without automatic failover, a guest that its node is still starting gets no advice', () => {
+  for (const status of ['running', 'stopped', null] as const) {
+    const kinds = [14, 15].map(
+      (minutes) =>
+        starting(status, minutes)
+          .entry('dns', { failover: { auto: false } })
+          .decides().kind,
+    );
+    assert.deepEqual(kinds, ['wait', 'blocked'], `${status}`);
+  }
+});
+
 const services: readonly (readonly [string, 'wait' | 'restart' | 'start', World])[] = [
   ['the guest runs, and has not responded since the boot', 'wait', up(5, 20)],
   ['the guest has responded since the boot', 'restart', up(5, 4)],
