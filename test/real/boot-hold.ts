@@ -5,6 +5,9 @@ import * as z from 'zod';
 import { removeHoldCommand } from '../../lib/model/cluster/boot-hold.ts';
 import type { Context } from './sequence.ts';
 
+/** After this time, a write to /etc/pve survives a power cut of all nodes. */
+export const WRITEBACK_SECONDS = 35;
+
 const Diagnosis = z.object({ findings: z.array(z.object({ id: z.string() })) });
 
 /** Installs the hold as a user does: through the root shell, or by pasting the printed command on each node. */

@@ -232,7 +232,7 @@ test('a poll sends nothing about configs that another process has repaired meanw
 for (const [name, steps] of Object.entries({ with: [], without: ['kill pve1', 'revive pve1', 'wait 2m'] }))
   test(`an uninstall ${name} quorum leaves no marker that holds the next boot`, async (t) => {
     const play = await clusterOf(t, 2);
-    await play('kill pve2', 'boot hold of pve2 removed', ...alone('pve1'), ...steps);
+    await play('kill pve2', 'boot hold of pve2 removed', ...alone('pve1'), 'sync pve1', ...steps);
     assert.deepEqual(markers(play), ['pve1']);
     // Only this part of the command, since the rest would remove the service of this machine.
     play.stage.program = (start) =>

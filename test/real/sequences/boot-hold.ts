@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { HOLD_FILE, HOLD_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
-import { expectLog, installHold, untilHeld } from '../boot-hold.ts';
+import { expectLog, installHold, untilHeld, WRITEBACK_SECONDS } from '../boot-hold.ts';
 import { CLUSTER } from '../proxwarden.ts';
 import { Sequence } from '../sequence.ts';
 
@@ -27,6 +27,7 @@ export const bootHold = new Sequence(
     };
     await step('set up', () => proxwarden.setUp());
     await step('install the boot hold', () => installHold(context));
+    await sleep(WRITEBACK_SECONDS);
     await cluster.powerOff(other);
 
     await step('the node shuts down while the hold waits', async () => {

@@ -1,7 +1,7 @@
 /** After a failover all nodes lose power, and the node that missed the failover boots first. */
 
 import assert from 'node:assert/strict';
-import { installHold, untilBooted, untilHeld } from '../boot-hold.ts';
+import { installHold, untilBooted, untilHeld, WRITEBACK_SECONDS } from '../boot-hold.ts';
 import type { Guest } from '../guest.ts';
 import { Sequence, type Context } from '../sequence.ts';
 
@@ -17,6 +17,7 @@ function onBothTopologies(name: string, script: (context: Context) => Promise<vo
 async function bootOutdated(context: Context, guests: readonly Guest[]): Promise<void> {
   const { cluster, proxwarden, topology, step } = context;
   const [home, ...others] = context.nodes;
+  await context.sleep(WRITEBACK_SECONDS);
   await step('the guests are failed over', async () => {
     await cluster.powerOff(home);
     // On two nodes, a plug that was never rehearsed proves nothing.
@@ -28,6 +29,7 @@ async function bootOutdated(context: Context, guests: readonly Guest[]): Promise
     await proxwarden.pollUntil('all guests are healthy again', ({ code }) => code === 0);
     for (const guest of guests) await guest.write('on the copy');
   });
+  await context.sleep(WRITEBACK_SECONDS);
   for (const node of others) await cluster.powerOff(node);
   await cluster.powerOn(home);
 }
@@ -77,8 +79,8 @@ export const [ignoredOnThree, ignoredOnTwo] = onBothTopologies('boot-order-ignor
     await allowTwoCopies('a node boots with outdated configs and without the boot hold', async () => {
       for (const node of others) await cluster.powerOn(node);
       await cluster.untilOnline();
-      // The HA manager starts an original that has an autostart block in its next round.
-      await sleep(30);
+      // The HA manager starts an original that has an autostart block in its next round, and its mount takes 43 s.
+      await sleep(75);
       await proxwarden.run('check-and-failover', { exit: 'any' });
       for (const guest of guests) assert.ok(guest.copies().every(({ node }) => node !== home));
     });
