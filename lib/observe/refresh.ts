@@ -10,7 +10,7 @@ import { repeatUnansweredChecks } from './checks/check-timeouts.ts';
 import { planDetailReads } from './cluster/detail-plan.ts';
 import { isPlainStart, unresponsiveNodesOf, withPlannedGuests } from './cluster/detail-reads.ts';
 import { prefetchDetails, rehearseStartReads, withReusedReads } from './cluster/prefetch.ts';
-import { readBootTimes } from './cluster/view-details.ts';
+import { readBootTimes, readTasksOfLostNodes } from './cluster/view-details.ts';
 import { mapViews, type ViewDeps } from './cluster/view.ts';
 import { withFacts } from './facts.ts';
 import { readFences, watchdogReads } from './nodes/fences.ts';
@@ -120,11 +120,14 @@ async function refresh(
   const plan = planDetailReads(input, polled);
   const [rechecked, detailed] = await Promise.all([
     recheckOnOfflineNodes(input, polled),
-    mapViews(polled, prefetched, async (view, d) =>
-      view.via === null
-        ? view
-        : withFacts(await withPlannedGuests(view, plan, d), first.clusters[view.cluster]),
-    ),
+    mapViews(polled, prefetched, async (view, d) => {
+      if (view.via === null) return view;
+      const [read, tasks] = await Promise.all([
+        withPlannedGuests(view, plan, d),
+        readTasksOfLostNodes(view, d),
+      ]);
+      return withFacts(withReadings(read, tasks), first.clusters[view.cluster]);
+    }),
   ]);
   return { ...detailed, probes: { ...probes, ...rechecked } };
 }

@@ -89,6 +89,18 @@ export async function readPowerTasks(
   return { powerTasks: lists.flat(), ...(Object.keys(unreadTasks).length === 0 ? {} : { unreadTasks }) };
 }
 
+/** A node that has failed during the poll could not list its tasks. The cluster's list now stands in for its own. */
+export async function readTasksOfLostNodes(view: ClusterView, deps: ViewDeps): Promise<Reading> {
+  const unread = Object.entries(view.unreadTasks ?? {});
+  const lost = new Set(unread.map(([name]) => name).filter((name) => !apiResponds(view, name)));
+  if (lost.size === 0) return {};
+  const { powerTasks = [], unreadTasks } = await readPowerTasks(view, lost, deps);
+  return {
+    powerTasks: [...(view.powerTasks ?? []).filter(({ node }) => !lost.has(node)), ...powerTasks],
+    unreadTasks: { ...Object.fromEntries(unread.filter(([name]) => !lost.has(name))), ...unreadTasks },
+  };
+}
+
 /**
  * Reads the token's special privileges, to write HA entries (the autostart block) and to restore privileged containers,
  * and the nodes where a root shell can be used.
