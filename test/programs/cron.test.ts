@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
@@ -14,14 +14,14 @@ const CRONTAB = /```cron\n(.*?)```/s.exec(PAGE)?.[1] ?? '';
 const UID = 54_321;
 const NEEDS =
   process.getuid?.() === 0 &&
-  ['cron', 'faketime'].every((name) => spawnSync('which', [name]).status === 0) &&
+  spawnSync('which', ['cron']).status === 0 &&
   spawnSync('unshare', ['-mpf', 'true']).status === 0
     ? {}
-    : { skip: 'needs root that may unshare mounts and processes, cron and faketime' };
+    : { skip: 'needs root that may unshare mounts and processes, and cron' };
 
 /**
- * Gives cron its own users, jobs and sendmail, and hides those of this machine. faketime sets the clock of cron alone to
- * two seconds before a minute. The arguments are the test's directory and that offset.
+ * Gives cron its own users, jobs and sendmail, and hides those of this machine. The argument is the test's directory.
+ * Cron runs on the real clock, because it sends no mail under faketime.
  */
 const CRON = `
 for directory in /etc/cron.d /var/spool/cron /run; do mount -t tmpfs -o mode=755 none $directory; done
@@ -31,7 +31,7 @@ mkdir -m 1730 /var/spool/cron/crontabs
 crontab -u anna "$1/crontab"
 cp "$(command -v cron)" "$1/sbin/"
 mount --bind "$1/sbin" /usr/sbin
-exec timeout 300 faketime -f "+$2s" /usr/sbin/cron -f`;
+exec timeout 480 /usr/sbin/cron -f`;
 
 test('the README shows the same line', () => {
   assert.ok(readFileSync('README.md', 'utf8').includes(CRONTAB.trimEnd().split('\n').at(-1) ?? '?'));
@@ -48,11 +48,12 @@ test('cron fails a guest over, and mails that once', NEEDS, async (t) => {
   const state = join(home, 'homelab', 'state');
   chmodSync(folder, 0o755);
   cpSync(dirname(COMMAND), join(home, 'proxwarden', 'dist'), { recursive: true });
-  // Without run.json, this is not a lab's inventory, so its state is in the usual place.
-  cpSync(stage.dir, join(home, 'homelab', 'inventory'), {
-    recursive: true,
-    filter: (path) => !path.endsWith('run.json'),
-  });
+  // An inventory with a directory .lab would keep its state there.
+  const inventory = join(home, 'homelab', 'inventory');
+  cpSync(stage.dir, inventory, { recursive: true });
+  renameSync(join(inventory, '.lab'), join(inventory, 'secrets'));
+  const yaml = readFileSync(join(inventory, 'home.yaml'), 'utf8');
+  writeFileSync(join(inventory, 'home.yaml'), yaml.replaceAll('.lab/', 'secrets/'));
   for (const line of PAGE.match(/^(?:mkdir -p|ln -s) .*/gm) ?? [])
     execFileSync('bash', ['-c', line], { env: { HOME: home, PATH: process.env['PATH'] } });
   mkdirSync(join(folder, 'sbin'));
@@ -67,14 +68,9 @@ test('cron fails a guest over, and mails that once', NEEDS, async (t) => {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o755 });
   execFileSync('chown', ['-hR', `${UID}:${UID}`, home]);
 
-  const ahead = String((118 - new Date().getSeconds()) % 60);
-  const cron = spawn(
-    'unshare',
-    ['-mpf', '--mount-proc', '--kill-child', 'sh', '-ec', CRON, 'sh', folder, ahead],
-    {
-      stdio: ['ignore', 'inherit', 'inherit'],
-    },
-  );
+  const cron = spawn('unshare', ['-mpf', '--mount-proc', '--kill-child', 'sh', '-ec', CRON, 'sh', folder], {
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
   const closed = once(cron, 'close');
   const lastRunAt = (): number => {
     const file = join(state, 'state.json');
@@ -83,7 +79,7 @@ test('cron fails a guest over, and mails that once', NEEDS, async (t) => {
   };
   const mails = (): string[] => readFileSync(mailbox, 'utf8').split('\f').slice(0, -1);
   try {
-    await until(() => lastRunAt() > 0, 70_000);
+    await until(() => lastRunAt() > 0, 130_000);
     await stage.nodeDies('pve2');
     await until(() => mails().some((mail) => mail.includes('db is running on pve1')), 150_000);
     assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki']);
@@ -93,6 +89,8 @@ test('cron fails a guest over, and mails that once', NEEDS, async (t) => {
     await until(() => lastRunAt() > mailedAt + 60_000, 150_000);
     assert.equal(mails().filter((mail) => mail.includes('failover started')).length, 1);
     assert.ok(mails().length <= 2, mails().join('\n'));
+  } catch (error) {
+    throw new Error(`cron has mailed:\n${mails().join('')}`, { cause: error });
   } finally {
     cron.kill('SIGKILL');
     await closed;
