@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXIT } from '../../../lib/util/errors.ts';
+import { WRITEBACK_SECONDS } from '../boot-hold.ts';
 import { Sequence } from '../sequence.ts';
 import { equip } from './standalone.ts';
 
@@ -35,6 +36,7 @@ export const hungReboot = new Sequence(
       });
       await proxwarden.run(['init', '--rights', '--cluster', other, '--yes', ...password]);
       await proxwarden.run('backup');
+      await t.sleep(WRITEBACK_SECONDS);
       await proxwarden.pollUntil('web is healthy', ({ code }) => code === EXIT.ok);
     });
 
