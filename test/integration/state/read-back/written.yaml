@@ -163,3 +163,5 @@
 'failover: unblock original': kept-copy-makes-room
 'failover: transfer backup': lib/act/backup/copy-archive.ts
 'notes: restored by hand from nas:backup/vzdump-qemu-*-*_*_*-*_*_*.vma.zst (*); it is not managed.': vm-restored-manually
+'failover: start before boot #*': interrupted-quorum-after-start
+'failover: list disks #*': vm-remains-runner-killed
