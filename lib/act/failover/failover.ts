@@ -14,6 +14,7 @@ import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun, isPastSafeRollback, hasTakenOver, phaseOf } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
@@ -163,7 +164,7 @@ export async function runFailover(
     whereabouts: string,
     facts: readonly string[],
     state: readonly string[] = [],
-  ): Pick<OperationOutcome, 'text' | 'followUp' | 'arrival'> => {
+  ): Pick<OperationOutcome, 'text' | 'followUp' | typeof INTERNAL> => {
     const { notes, usual = [], followUp, archive } = vmidAdvice(context, action, copy);
     const label = copy.vmid === action.from.vmid ? undefined : guestLabel(copy);
     return {
@@ -171,7 +172,7 @@ export async function runFailover(
         '; ',
       ),
       followUp,
-      arrival: { copy: label, archive, notes: [...state, ...facts, ...notes] },
+      [INTERNAL]: { copy: label, archive, notes: [...state, ...facts, ...notes] },
     };
   };
   if (otherwise === null && action.stopped === undefined && !wasVerified)

@@ -46,7 +46,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
     ...(outcome.isDown === true ? { isStopped: true } : {}),
     container: op.container,
     status: outcome.status,
-    [INTERNAL]: { ...endingOf(op), followUp: outcome.followUp, ...outcome.arrival },
+    [INTERNAL]: { ...endingOf(op), followUp: outcome.followUp, ...outcome[INTERNAL] },
     text: outcome.text,
     next: outcome.next,
     remedies: outcome.remedies,
@@ -59,7 +59,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
 /** Records immediately that the service is up, because the backup of its copy may take hours. */
 export async function recordServiceUp(
   { op, state, runtime, reporter }: OperationContext,
-  { text, followUp, arrival }: Pick<OperationOutcome, 'text' | 'followUp' | 'arrival'>,
+  { text, followUp, [INTERNAL]: arrival }: Pick<OperationOutcome, 'text' | 'followUp' | typeof INTERNAL>,
 ): Promise<void> {
   const now = runtime.clock.now();
   await state.update(

@@ -1,4 +1,5 @@
 import type { Arrival } from '../../model/events.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { RollbackCause, Operation } from '../../model/operation.ts';
 import type { Remedy } from '../../model/remedy.ts';
 import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';
@@ -18,7 +19,7 @@ export interface OperationOutcome {
   readonly next?: string | undefined;
   /** For `done`: the part of `text` that the operator may do later. */
   readonly followUp?: string | undefined;
-  readonly arrival?: Arrival | undefined;
+  readonly [INTERNAL]?: Arrival | undefined;
   /** The dangerous steps in `next`. */
   readonly remedies?: Remedy[] | undefined;
   /**
