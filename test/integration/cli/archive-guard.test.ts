@@ -111,6 +111,7 @@ test('a job that takes a system disk near its reserve is named, with the archive
   assert.match(alert, /^local on pve1 is almost full.*Free 2 GiB on pve1.*job mine writes to that disk/);
   assert.deepEqual(others, []);
   const [, volid = ''] = /`pvesm free (\S+)`/.exec(alert) ?? [];
+  home.stage.rules.pruned(volid);
   await home.steps(`api DELETE /nodes/pve1/storage/local/content/${encodeURIComponent(volid)}`);
   await home.polls(3);
   assert.match(home.inbox.at(-1) ?? '', /local on pve1 has free space again/);
