@@ -161,7 +161,7 @@
 'reconcile: stop copy': current-copy-boots-beside-its-rival
 'HA: ProxWarden sentinel of pve*: the owner accepts watchdog resets, and the node has the boot hold': watchdog-qdevice
 'failover: unblock original': kept-copy-makes-room
-'failover: transfer backup': lib/act/backup/copy-archive.ts
+'failover: transfer backup': lib/model/state/copying.ts
 'notes: restored by hand from nas:backup/vzdump-qemu-*-*_*_*-*_*_*.vma.zst (*); it is not managed.': vm-restored-manually
 'failover: start before boot #*': interrupted-quorum-after-start
 'failover: list disks #*': vm-remains-runner-killed
