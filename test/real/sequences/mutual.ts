@@ -8,6 +8,7 @@ import { readFileSync } from 'node:fs';
 import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { EXIT } from '../../../lib/util/errors.ts';
+import { WRITEBACK_SECONDS } from '../boot-hold.ts';
 import type { Result } from '../driver.ts';
 import type { Guest } from '../guest.ts';
 import { run } from '../on-nodes.ts';
@@ -45,6 +46,7 @@ export const mutualBoot = new Sequence('mutual-boot', OPTIONS, async (t) => {
   await setUp(t, [web, db, dns]);
 
   await t.step('a node boots alone: dns starts, and web after one confirmation', async () => {
+    await t.sleep(WRITEBACK_SECONDS);
     await Promise.all(t.nodes.map((node) => cluster.crash(node)));
     await alertAfter(t, web, () => cluster.powerOn(first));
     await dns.expect({ node: first });
@@ -286,6 +288,7 @@ async function failNode(t: Context, direction: Direction): Promise<void> {
 async function losePower(t: Context, { failed, survivor, guest, resident }: Direction): Promise<void> {
   const { cluster } = t;
   await guest.write('on the copy');
+  await t.sleep(WRITEBACK_SECONDS);
   await cluster.crash(survivor);
   await cluster.powerOn(failed);
   await cluster.untilOnline(failed);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
+import { WRITEBACK_SECONDS } from '../boot-hold.ts';
 import type { Guest } from '../guest.ts';
 import { Sequence, type Context } from '../sequence.ts';
 
@@ -16,6 +17,7 @@ async function bootOutdated(t: Context): Promise<Guest> {
   const [home, other] = nodes;
   const web = await t.createContainer('web', { node: home });
   await step('set up', () => proxwarden.setUp());
+  await t.sleep(WRITEBACK_SECONDS);
 
   await step('the guest fails over, and its copy is backed up', async () => {
     await cluster.crash(home);
@@ -30,13 +32,14 @@ async function bootOutdated(t: Context): Promise<Guest> {
   });
 
   await step('fence on refuses the outdated node, unless forced', async () => {
+    await t.sleep(WRITEBACK_SECONDS);
     await cluster.crash(other);
     await proxwarden.run(`fence on ${home} --yes ${home}`, { exit: 4 });
     assert.equal(cluster.plug(home), 'off');
     await proxwarden.run(`fence on ${home} --yes ${home} --force`);
     await cluster.powerOn(home);
     await cluster.untilOnline(home);
-    await web.expect({ node: home, vmid: web.vmid, marker: 'web' });
+    await web.expect({ node: home, vmid: web.vmid, marker: 'web' }, { seconds: 120 });
   });
 
   await step('the first poll alerts, and no poll stops the only running copy', async () => {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXIT } from '../../../lib/util/errors.ts';
+import { WRITEBACK_SECONDS } from '../boot-hold.ts';
 import { IMPATIENT, type Settings } from '../proxwarden.ts';
 import { Sequence, type Context } from '../sequence.ts';
 
@@ -72,6 +73,7 @@ export const pair = new Sequence('pair', { topologies: ['standalone'] }, async (
     await cluster.root(home, `pct set ${web.vmid} --lock backup`, (lab) =>
       lab.editConfig(web.vmid, (text) => `${text}lock: backup\n`),
     );
+    await t.sleep(WRITEBACK_SECONDS);
     await cluster.crash(home);
     await proxwarden.pollUntil('web responds', () => web.responding());
     assert.equal(cluster.plug(home), 'off');
