@@ -1,5 +1,5 @@
 import type { Arrival } from '../../model/events.ts';
-import { INTERNAL } from '../../model/internal.ts';
+import type { INTERNAL } from '../../model/internal.ts';
 import type { RollbackCause, Operation } from '../../model/operation.ts';
 import type { Remedy } from '../../model/remedy.ts';
 import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';

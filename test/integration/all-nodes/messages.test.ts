@@ -53,7 +53,17 @@ for (const [when, steps] of [
 ] as const)
   test(`the archive of a failback gets one reminder ${when}`, async (t) => {
     const play = await clusterOf(t, 2);
-    await play('kill pve1', 3, 'as pve2', CONFIRM, 1, 'revive pve1', 4, 'run failback web --original-vmid --yes', 1);
+    await play(
+      'kill pve1',
+      3,
+      'as pve2',
+      CONFIRM,
+      1,
+      'revive pve1',
+      4,
+      'run failback web --original-vmid --yes',
+      1,
+    );
     await play(String.raw`expect mail /web is back on pve1\nNothing to do.*\nnas:backup.vzdump-lxc-101/`);
     await play(...steps, 18, 'wait 8d', 2);
     await play(String.raw`expect 1 mails of /cleanup web --now[^]*takes [\d.]+ .iB on nas/`);
