@@ -27,9 +27,6 @@ export const STEP_LABELS: ReadonlyMap<string, string> = new Map(
     'lift protection': 'unprotect backup',
     'clear away': 'discard copy',
     'clear restore': 'remove partial restore',
-    'discard restore': 'remove partial restore',
-    'restore before boot': 'restore before the reboot',
-    'start before boot': 'start before the reboot',
     // Rollback
     'undo: config': 'roll back config move',
     'undo: copy': 'roll back copy',

@@ -126,7 +126,11 @@ async function playStory(home: Home, story: Story): Promise<void> {
   );
   if (story.isBroken)
     assert.ok(texts.slice(-3).some(isAboutBroken), 'the guest that stays down is not named');
-  else await home.step('expect page ok');
+  else
+    assert.deepEqual(
+      Object.entries(stage.machines.state(home.hosts[0] ?? '').containers).filter(([, { down }]) => down),
+      [],
+    );
   assert.deepEqual([...home.faults], []);
 }
 
