@@ -26,7 +26,7 @@ const HOME = {
       guest('pve1', 100, 'web', 'http 10.0.0.21:80'),
       guest('pve1', 101, 'resolver', 'dns 10.0.0.53:53'),
     ],
-    jobs: [{ id: 'old', storage: 'local' }],
+    jobs: [{ id: 'old', storage: 'local', prune: { 'keep-last': 2 } }],
   },
   pve2: { storages: SERVERS, containers: [guest('pve2', 100, 'db', 'tcp 10.0.0.22:5432')] },
 };

@@ -93,7 +93,10 @@ export const FAULTS: readonly Fault[] = [
       p.world = {
         ...p.world,
         storages: [...p.world.storages, { id: 'disk', path: '/mnt/disk', content: ['backup'] }],
-        jobs: [...(p.world.jobs ?? []), { id: 'to-disk', storage: 'disk', schedule: '22:00', vmids: [106] }],
+        jobs: [
+          ...(p.world.jobs ?? []),
+          { id: 'to-disk', storage: 'disk', schedule: '22:00', vmids: [106], prune: { 'keep-last': 2 } },
+        ],
         backups: [...(p.world.backups ?? []), { vmid: 106, storage: 'disk', ageSeconds: 7200 }],
       };
       rights(p, '/storage/disk', () => ['Datastore.Audit', 'Datastore.AllocateSpace']);
