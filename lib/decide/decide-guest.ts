@@ -29,6 +29,7 @@ import { outageFailoverReason } from './health/outages.ts';
 import {
   decideInPlace,
   fallbackStartReason,
+  startAfterBackupLockReason,
   startAfterVoidFailoverReason,
   withInPlaceAdvice,
   withManualStart,
@@ -240,14 +241,15 @@ function failedMoveGates(guestCase: GuestCase): Gate[] {
 }
 
 /**
- * Starts a guest whose lost config is back, or whose copy never ran. Nothing is moved, so no failure threshold or grace
- * period applies.
+ * Starts a guest whose lost config is back, whose copy never ran, or whose autostart a backup's lock has prevented.
+ * Nothing is moved, so no failure threshold or grace period applies.
  */
 function startAtOnce(guestCase: GuestCase): Decision | null {
   const { guest, copies, record, observation } = guestCase;
   const why =
     startAfterLostConfigReason(guest, copies.current, record, observation) ??
-    startAfterVoidFailoverReason(guestCase);
+    startAfterVoidFailoverReason(guestCase) ??
+    startAfterBackupLockReason(guestCase);
   if (why === null) return null;
   const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAtOnce !== true);
   // A failed gate is reported later, when the failure threshold is reached.

@@ -1,5 +1,6 @@
 /** Decides when a guest is started or restarted on its current node. Pure. */
 
+import { mayBeBackupLock, refusingLockOf } from '../model/cluster/backup-lock.ts';
 import { guestCommand, guestLabel, isTask } from '../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
@@ -26,6 +27,8 @@ import { asIfStopped, startObjections, type Objection } from './proof/start.ts';
 export const MIN_RESTART_PAUSE_MS = 300_000;
 /** A start reads more detail than a poll, and may keep finding an obstacle that the poll does not see. */
 const MAX_CANCELLATIONS = 3;
+/** A run removes such a lock within a few polls. Later on, an operator has done that, and may not want a start. */
+const UNLOCKED_WITHIN_MS = 600_000;
 
 /** Starts or restarts a guest once in place, if its node is online and the guest has stopped or its service hangs. */
 export function decideInPlace(guestCase: GuestCase): { kind: 'start' | 'restart'; why: string } | null {
@@ -200,6 +203,25 @@ export function startAfterVoidFailoverReason(guestCase: GuestCase): string | nul
   return wasTried || ageMs < MAX_READ_AGE_MS || ageMs > HOUR_MS
     ? null
     : `start ${guestLabel(current)} on ${current.node} because ${copyName(unused, current.cluster)} has never run`;
+}
+
+/**
+ * Why a guest is started whose autostart was refused for the lock of an interrupted backup, once that lock is gone.
+ * Proxmox VE does not try again. That is tried once.
+ */
+export function startAfterBackupLockReason({ guest, copies, observation, record }: GuestCase): string | null {
+  const { current } = copies;
+  if (guest.mode !== 'protect' || current === null) return null;
+  const detail = detailOfCopy(observation, current);
+  if (detail?.status !== 'stopped' || detail.starting !== undefined) return null;
+  const { lastTask, lock, onboot } = detail;
+  if (lock !== null || !onboot || !isTask(lastTask, 'start')) return null;
+  const wasRefused = mayBeBackupLock(refusingLockOf(lastTask.error));
+  const isRecent = Math.abs(observation.at - lastTask.endedAt) < UNLOCKED_WITHIN_MS;
+  const wasTried = record.restartedAt !== null && observation.at - record.restartedAt < UNLOCKED_WITHIN_MS;
+  return wasRefused && isRecent && !wasTried
+    ? `start ${guestLabel(current)} on ${current.node} because the lock of an interrupted backup kept it from starting`
+    : null;
 }
 
 /** Whether the last restart was cancelled before starting the guest, and so does not count. */

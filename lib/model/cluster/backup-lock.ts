@@ -14,6 +14,11 @@ export function mayBeBackupLock(lock: string | null | undefined): boolean {
   return lock === 'backup' || lock === 'snapshot' || lock === 'snapshot-delete';
 }
 
+/** The lock for which Proxmox VE has refused a task, by the task's error; undefined: it failed for another reason. */
+export function refusingLockOf(error: string | undefined): string | undefined {
+  return /is locked \(([\w-]+)\)/.exec(error ?? '')?.[1];
+}
+
 /** Whether a container's snapshot lock is for the backup's snapshot, and not for one that a user has requested. */
 export function isLockedForBackup(snapshots: readonly Snapshot[]): boolean {
   return (
