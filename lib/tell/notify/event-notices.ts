@@ -99,6 +99,9 @@ function claimsOfMove(kind: string, guests: readonly string[]): NonNullable<Noti
   return guests.map((subject) => ({ condition, subject, state: 'event' }));
 }
 
+/** Names no guest, so that a message states it once for all guests of the node. */
+const STILL_LISTED = 'Proxmox VE still lists the guests of its old installation';
+
 function reconciledNotice(
   { container, text, oldCopy, [INTERNAL]: more }: Extract<Event, { kind: 'reconciled' }>,
   at: number,
@@ -125,7 +128,7 @@ function reconciledNotice(
   const about: KnownAbout = wasAway ? { kind: 'node-back', name: node } : { kind: 'old-copy-kept' };
   return {
     ...(oldCopy.isReplaced === true
-      ? notice('info', { ...about, guests: wasAway ? [] : undefined }, `Proxmox VE still lists ${old}`)
+      ? notice('info', { ...about, guests: wasAway ? [] : undefined }, STILL_LISTED)
       : notice('info', { ...about, copy: label }, wasAway ? '' : `it is ${label} on ${node}`)),
     ...advice,
     joins: 'return',
