@@ -29,6 +29,9 @@ const MOVED = ['cron 2', 'kill pve1', 'cron 3', 'expect running web on pve2', 'c
 /** The node's API is up nine seconds after the power, and its containers start a moment later: right after the next run. */
 const BACK = ['wait 52s', 'revive pve1', 'cron 4'];
 const NO_RIGHT = { rights: ['Sys.Audit'] };
+/** On ZFS an original starts at once after a power cut. The slow mount of ext4 would shorten the overlap. */
+const WEB = { vmid: 101, name: 'web', node: 'pve1', storage: 'tank', serves: ['http 10.0.0.101:80'] };
+const STORAGES = [...WorldFile.parse({}).storages, { id: 'tank', type: 'zfspool', content: ['rootdir'] }];
 
 const SETUPS: Readonly<Record<string, Setup>> = {
   'with the autostart block (8.x)': { steps: [...MOVED, ...BACK], together: 'never' },
@@ -42,14 +45,8 @@ const SETUPS: Readonly<Record<string, Setup>> = {
     world: {
       ...NO_RIGHT,
       containers: [
-        {
-          vmid: 101,
-          name: 'web',
-          node: 'pve1',
-          serves: ['http 10.0.0.101:80'],
-          config: { startup: 'order=2' },
-        },
-        { vmid: 109, name: 'first', node: 'pve1', config: { startup: 'order=1,up=90' } },
+        { ...WEB, config: { startup: 'order=2' } },
+        { vmid: 109, name: 'first', node: 'pve1', storage: 'tank', config: { startup: 'order=1,up=90' } },
       ],
     },
     failover: ', returnRisk: accepted',
@@ -84,7 +81,8 @@ for (const [what, { world = {}, failover = '', steps, measured = [], together }]
   test(`split-brain ${together === 'never' ? 'never occurs' : `lasts at most ${MOST_MS / 1000} s`} ${what}`, async () => {
     const stage = new Stage(
       WorldFile.parse({
-        containers: [{ vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] }],
+        storages: STORAGES,
+        containers: [WEB],
         backups: [{ vmid: 101, age: '4h' }],
         ...world,
       }),

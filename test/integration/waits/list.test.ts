@@ -69,6 +69,14 @@ const WAITS: Readonly<Record<string, Listed>> = {
   ),
   'lib/act/failover/original-returns.ts': poll('the restore', 'integration/stories/watchdog-outages.test.ts'),
   'lib/act/fence/wait-for-ha.ts': poll('three minutes', 'faults/random/watchdog.test.ts'),
+  'lib/act/operation/reserve-watch.ts': deadline(
+    'that of the backup, and 10 s for each read',
+    'integration/cli/archive-guard.test.ts',
+  ),
+  'lib/act/run/operations.ts': poll(
+    'as long as the other run makes progress',
+    'faults/power-cuts/survivor.test.ts',
+  ),
   'lib/act/run/await-starts.ts': poll('three minutes', 'integration/all-nodes/remaining-node.test.ts'),
   'lib/act/run/continue-alone.ts': poll(
     'three minutes for the API, ten seconds for quorum',
@@ -132,6 +140,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/features/rehearsal/act/isolated-failover.ts': poll('a quarter of an hour', SCENARIOS),
   'lib/features/rehearsal/act/teardown.ts': poll('a minute', SCENARIOS),
+  'lib/features/rehearsal/act/rehearse.ts': poll('one sleep, until the configs are on disk', SCENARIOS),
   'lib/features/rehearsal/act/steps.ts': poll('30 s for a list, half an hour for a node', SCENARIOS),
   'lib/act/failover/in-place.ts': poll('three seconds', SCENARIOS),
   'lib/act/fence/watch-plugs.ts': poll('15 s between two readings of a plug', SCENARIOS),
@@ -201,6 +210,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/cli/edit-inventory.ts': regular,
   'lib/features/setup/install/ssh-key.ts': regular,
   'lib/shell/console.ts': deadline('30 s', 'programs/root-key.test.ts'),
+  'lib/features/setup/cli/init/backups/copies-edits.ts': regular,
+  'lib/features/setup/cli/init/backups/copies-plan.ts': regular,
   'lib/features/setup/cli/init/backups/list-storages.ts': regular,
   'lib/features/setup/cli/init/connect/local-node.ts': ofRoot,
   'lib/features/setup/cli/init/replacement/host-keys.ts': regular,
