@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { createSocket } from 'node:dgram';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -14,6 +13,7 @@ import { openOperations } from '../../lib/state/operations.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { trySyscall } from '../../lib/util/errors.ts';
 import { tokenSecret } from '../secrets.ts';
+import { freePort } from '../unit/lab/sockets.ts';
 import { PROXWARDEN, timed, type Timed, type TimedOptions } from './child.ts';
 import { SERVICE_FLAGS } from './measure.ts';
 
@@ -176,14 +176,6 @@ defaults:
 containers:
 ${guests.join('\n')}
 `;
-}
-
-async function freePort(): Promise<number> {
-  const socket = createSocket('udp4');
-  await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
-  const { port } = socket.address();
-  await new Promise<void>((resolve) => socket.close(() => resolve()));
-  return port;
 }
 
 async function until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
