@@ -140,7 +140,7 @@ try {
   }
   failFor(leaks, 'secrets of tests have leaked');
   failFor(beyond, 'tests have tried to reach beyond loopback');
-  if (omitted !== null) console.log(`Not run: ${omitted} (npm run test:all)`);
+  if (omitted !== null) console.log(`Not run: ${omitted}\nTo run everything: npm run test:all`);
 } finally {
   rmSync(outdir, { recursive: true, force: true });
 }
