@@ -49,6 +49,7 @@ import { preflight } from './preflight.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { rollBack } from './rollback.ts';
 import { setAsideSteps } from './set-aside-original.ts';
+import { restartAfterBoot } from './target-boot.ts';
 import { vmidAdvice } from './vmid-advice.ts';
 
 /** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced. */
@@ -159,6 +160,7 @@ export async function runFailover(
   const active = await runAttempts(context, action);
   if ('status' in active) return active;
   const { copy, otherwise } = active;
+  if (wasVerified) await restartAfterBoot(context, copy, action);
   const losses = leftOutNotes(context.state.read().containers[op.container], copy);
   const resultOf = (
     whereabouts: string,
@@ -193,19 +195,20 @@ export async function runFailover(
         ...warnings,
       ].join('; '),
     };
-  // The final steps may have taken hours, or followed an interruption.
-  const isDown = action.stopped === undefined && (await readStatus(context, copy))?.status !== 'running';
   const place = `on ${copy.node} as ${guestLabel(copy)}`;
   if (action.stopped !== undefined)
     return {
       status: 'done',
       ...resultOf(`${op.container} is ${place}, stopped as before`, warnings, ['stopped as before']),
     };
-  if (!isDown) return { status: 'done', ...resultOf(`${op.container} is running ${place}`, warnings) };
-  const doubt = `${copy.node} no longer reports it as running`;
+  // The final steps may have taken hours, or followed an interruption.
+  const status = (await readStatus(context, copy))?.status ?? null;
+  if (status === 'running')
+    return { status: 'done', ...resultOf(`${op.container} is running ${place}`, warnings) };
+  const doubt = `${copy.node} ${status === null ? 'does not report its state' : 'no longer reports it as running'}`;
   return {
     status: 'done',
-    isDown,
+    isDown: true,
     ...resultOf(`${op.container} passed its checks ${place}, but ${doubt}`, warnings, [doubt]),
   };
 }

@@ -4,6 +4,7 @@
  */
 
 import { isBareVm } from '../../decide/copies/half-restored.ts';
+import { isStopTask } from '../../decide/nodes/shutdown.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
@@ -18,12 +19,15 @@ import { removePartialVm } from '../copy/remove.ts';
 import { isInterruptedRestore } from '../copy/restore/interrupted-restore.ts';
 import { LIST_DISKS_STEP, reportLeftoverDisks } from '../copy/restore/leftover-disks.ts';
 import { isCopyOfOperation, readCopy } from '../copy/restore/restore-once.ts';
+import { startCopy } from '../copy/start/start.ts';
+import { verifyCopy } from '../copy/start/verify.ts';
 import { hasRejoined } from '../operation/rejoined.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 
 /** The restore or the guest itself may be what crashes the node. */
 const REPEATS_MAX = 3;
 const BEFORE_BOOT = 'before boot';
+const AFTER_BOOT = 'after boot';
 
 /**
  * Returns whether the attempt's restore or start has to run again, and journals that. False if its node has not booted
@@ -62,6 +66,39 @@ export async function repeatAfterBoot(
     rethrowUnlessStepFailed(error, signal);
     return false;
   }
+}
+
+/**
+ * Starts a verified copy again, through the start gate. The boot may have come before the copy had `onboot`, and the
+ * backup that follows would keep Proxmox VE from starting it. The copy has served clients, so a failure leaves it as it
+ * is, and the operation's result says that it is not running.
+ */
+export async function restartAfterBoot(
+  context: OperationContext,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<void> {
+  const start = stepsAt(context.op, 'start').findLast(({ task }) => task?.vmid === copy.vmid);
+  if (start === undefined) return;
+  try {
+    const bootedAt = await bootAfterTask(context, copy, start);
+    if (bootedAt === null) return;
+    const detail = await readCopy(context, await quorateApi(context, copy.cluster), copy);
+    if (!isStoppedSince(context, copy, detail, bootedAt) || wasStoppedOnRequest(detail)) return;
+    const suffix = `${AFTER_BOOT} #${context.op.steps.filter(isStartAfterBoot).length + 1}`;
+    await runStep(context, { name: `start ${suffix}`, run: (c, r) => startCopy(c, r, copy, action) });
+    await runStep(context, { name: `verify ${suffix}`, run: (c, r) => verifyCopy(c, r, copy) });
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+  }
+}
+
+function isStartAfterBoot({ name }: StepRecord): boolean {
+  return name.startsWith(`start ${AFTER_BOOT}`);
+}
+
+function wasStoppedOnRequest(detail: GuestDetail | null): boolean {
+  return detail?.lastTask?.ok === true && isStopTask(detail.lastTask);
 }
 
 /** Counts from 1. */

@@ -24,6 +24,7 @@ const { POINTS, SOAK } = process.env;
 const SAMPLE_EVERY = 30;
 const RESTORE = /^POST \/nodes\/pve2\/lxc .*restore=1/;
 const START = /^POST \/nodes\/pve2\/lxc\/\d+\/status\/start/;
+const ONBOOT = /^(PUT|POST) \/nodes\/pve2\/\w+\/1\d{6}\/config .*onboot=1/;
 
 async function cutAfter(home: Home, pattern: RegExp, seconds: number): Promise<void> {
   home.stage.labs.traps.push({
@@ -43,6 +44,11 @@ const STORIES: Readonly<Record<string, (home: Home) => Promise<void>>> = {
   async 'before the checks pass, for three hours'(home) {
     await cutAfter(home, START, 40);
     await bootAndRecover(home, 3);
+  },
+  async 'after the checks have passed, before the copy has onboot'(home) {
+    home.stage.labs.traps.push({ pattern: ONBOOT, times: 1, when: 'before', spring: () => cutPower(home) });
+    assert.equal((await failOver(home)).code, null);
+    await bootAndRecover(home);
   },
   async 'a journal that could not be synced is lost with the config of the copy'(home) {
     const { stage } = home;
