@@ -13,7 +13,8 @@ const GIB = 1024 ** 3;
 /** What is known about the data that will be restored. */
 export interface RestoreContent {
   /**
-   * Bytes in use on a container's root disk when it last ran; null: unknown. Proxmox VE reports no other disk's use.
+   * Bytes in use on a container's root disk when it last ran, or the data in a VM's last archive; null: unknown. Proxmox
+   * VE reports no other disk's use.
    */
   readonly rootUsed: number | null;
   /** Null: the backup is yet to be created. */
@@ -67,10 +68,7 @@ function dataBytes(
   if (storage.type === 'lvm' || (isVm && storage.reservesVmDisks === true))
     return volumeBytes({ mounts: (isVm ? saved : volumes).filter(isHere) }) ?? 0;
   if (!saved.some(isHere)) return 0;
-  const root = saved.find(({ key }) => key === 'rootfs');
-  // A plain directory without a size reports the use of the node's whole file system.
-  const used =
-    root === undefined || !isHere(root) || root.source.endsWith('.subvol') ? null : content.rootUsed;
+  const used = isMeasuredOn(storage, saved, isHere, isVm) ? content.rootUsed : null;
   const { backup } = content;
   // Nothing reports the use of a passed-through disk, and only an archive's size is a measure of it.
   const passedBytes = volumeBytes({ mounts: saved.filter((disk) => disk.dumped && isHere(disk)) }) ?? 0;
@@ -85,6 +83,18 @@ function dataBytes(
   if (!isPbsSnapshot(backup.volid)) return bytesFromArchive(storage, saved, backup, used);
   // A backup server lists a VM's nominal size, which says nothing about its data.
   return isVm ? passedBytes : bytesFromServer(storage, saved, backup, used);
+}
+
+/** Whether all the data that `rootUsed` measures goes to that storage, and keeps its size there. */
+function isMeasuredOn(
+  storage: StorageView,
+  saved: readonly Mount[],
+  isHere: (mount: Mount) => boolean,
+  isVm: boolean,
+): boolean {
+  if (isVm) return saved.every(isHere) && !isCompressing(storage);
+  // A plain directory without a size reports the use of the node's whole file system.
+  return saved.some((mount) => mount.key === 'rootfs' && isHere(mount) && !mount.source.endsWith('.subvol'));
 }
 
 type Backup = NonNullable<RestoreContent['backup']>;

@@ -101,9 +101,15 @@ export function memoryUsedBy(view: GuestList, guest: ListedGuest): number | null
   return findRunningGuest(view, guest)?.memUsed ?? null;
 }
 
-/** The same for a container's root disk. The list has 0 for every VM. */
-export function diskUsedBy(view: GuestList, guest: ListedGuest): number | null {
-  return findRunningGuest(view, guest)?.diskUsed || null;
+/** The same for a container's root disk. The list has 0 for every VM, so the data in its last archive counts. */
+export function diskUsedBy(
+  view: Pick<ClusterView, 'guests' | 'nodes'> | undefined,
+  guest: ListedGuest,
+): number | null {
+  const { type, diskUsed } = findRunningGuest(view, guest) ?? {};
+  if (type !== 'qemu') return diskUsed || null;
+  const { version } = view?.nodes.find(({ name }) => name === guest.node) ?? {};
+  return version?.unpacked?.guests[guest.vmid]?.bytes || null;
 }
 
 function findRunningGuest(view: GuestList, { node, vmid }: ListedGuest): GuestView | undefined {

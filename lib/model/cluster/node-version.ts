@@ -21,7 +21,7 @@ const Exclusions = z.object({
 });
 export type Exclusions = Immutable<z.infer<typeof Exclusions>>;
 
-/** By vmid, the bytes of a container's last archive before and after compression. */
+/** By vmid, the bytes of a guest's last archive before and after compression. A VM's zeros do not count. */
 const UnpackedSizes = z.object({
   /** The newest log that was read, and the use of the backup storages at that time. */
   task: z.string(),

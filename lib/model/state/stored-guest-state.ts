@@ -167,7 +167,7 @@ export const StoredGuestState = z.object({
       memMax: z.number().nullable(),
       /** Bytes that the guest used, from the cluster's resource list at the same time; null or undefined: not known. */
       memUsed: z.number().nullish(),
-      /** Bytes in use on a container's root disk at the last poll that found it running; absent: not known. */
+      /** Bytes in use on a container's root disk, or in a VM, at the last poll that found it running; absent: not known. */
       diskUsed: z.number().optional(),
       readAt: z.number(),
     })

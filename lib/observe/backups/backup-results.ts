@@ -1,7 +1,7 @@
 /** Reads the result of each guest's last backup from the logs of the newest tasks on each node. Read-only. */
 
 import type { UnpackedSizes } from '../../model/cluster/node-version.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
 import type { LastBackupResult } from '../../model/cluster/storage.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/http/transport.ts';
@@ -44,25 +44,27 @@ function archiveBytes({ view, node }: NodeSizes): number {
     .reduce((sum, { used }) => sum + (used ?? 0), 0);
 }
 
-/** Whether a container's size is unknown, and a backup may have been written since the logs were read. */
+/** The API reports no use for a VM's disks, and for a container on ZFS only the compressed one. */
+function hidesItsSize({ view, node }: NodeSizes, guest: GuestView): boolean {
+  const hasZfs = view.storages.some((storage) => storage.node === node && storage.type === 'zfspool');
+  return guest.node === node && (guest.type === 'qemu' || hasZfs);
+}
+
+/** Whether a guest's size is unknown, and a backup may have been written since the logs were read. */
 export function mayHaveFirstBackup(sizes: NodeSizes): boolean {
-  const { view, node, known } = sizes;
+  const { view, known } = sizes;
   return (
-    known !== undefined &&
-    known.archiveBytes !== archiveBytes(sizes) &&
+    known?.archiveBytes !== archiveBytes(sizes) &&
     view.guests.some(
       (guest) =>
-        guest.node === node &&
-        guest.type !== 'qemu' &&
-        guest.status === 'running' &&
-        !(guest.vmid in known.guests),
+        hidesItsSize(sizes, guest) && guest.status === 'running' && !(guest.vmid in (known?.guests ?? {})),
     )
   );
 }
 
 /**
- * Adds to `known` the sizes in the logs of the node's newer backups. Only ZFS reports less than a container has, so
- * other nodes are not read. What can't be read keeps its known value.
+ * Adds to `known` the sizes in the logs of the node's newer backups. A node is read only if one of its guests hides its
+ * size. What can't be read keeps its known value.
  */
 export async function readUnpackedSizes(
   api: Pick<PveReads, 'inspect' | 'taskLog'>,
@@ -70,7 +72,7 @@ export async function readUnpackedSizes(
   options: CallOptions,
 ): Promise<UnpackedSizes | undefined> {
   const { view, node, known } = sizes;
-  if (!view.storages.some((storage) => storage.node === node && storage.type === 'zfspool')) return undefined;
+  if (!view.guests.some((guest) => hidesItsSize(sizes, guest))) return undefined;
   try {
     const tasks = await api.inspect.backupTasks(node, options);
     const seen = tasks.indexOf(known?.task ?? '');
@@ -105,23 +107,31 @@ function unpackedSizesIn(results: readonly LastBackupResult[]): UnpackedSizes['g
 export function parseBackupResults(node: string, lines: readonly string[]): LastBackupResult[] {
   const found: LastBackupResult[] = [];
   let [ran, mode, bytes]: [boolean, string, number | null] = [true, '', null];
-  let [file, written]: (string | undefined)[] = [];
+  let [file, written, zeros]: [string | undefined, number | undefined, number] = [undefined, undefined, 0];
   for (const line of lines) {
     if (line.startsWith('INFO: Starting Backup of VM '))
-      [ran, mode, bytes, file, written] = [true, '', null, undefined, undefined];
+      [ran, mode, bytes, file, written, zeros] = [true, '', null, undefined, undefined, 0];
     file = /^INFO: creating vzdump archive '.*\/([^/]+)'/.exec(line)?.[1] ?? file;
-    written = /^INFO: Total bytes written: (\d+)/.exec(line)?.[1] ?? written;
+    written = sizeIn(line, /^INFO: (?:Total bytes written:|transferred) ([\d.]+) (\w*B)?/) ?? written;
+    zeros = sizeIn(line, /^INFO: backup is sparse: ([\d.]+) (\w*B)/) ?? zeros;
     const status = /^INFO: status = (\w+)/.exec(line)?.[1];
     if (status !== undefined) ran = status !== 'stopped';
     mode = /^INFO: backup mode: (\w+)/.exec(line)?.[1] ?? mode;
-    const [, size, unit = ''] = /^INFO: archive file size: ([\d.]+)([KMGT]?B)/.exec(line) ?? [];
-    if (size !== undefined) bytes = Number(size) * (UNITS[unit] ?? 1);
+    bytes = sizeIn(line, /^INFO: archive file size: ([\d.]+)([KMGT]?B)/) ?? bytes;
     const [, vmid, h, m, s] = /^INFO: Finished Backup of VM (\d+) \((\d+):(\d+):(\d+)\)/.exec(line) ?? [];
     if (vmid === undefined) continue;
     const ms = ((Number(h) * 60 + Number(m)) * 60 + Number(s)) * 1000;
     const unpacked =
-      file === undefined || written === undefined ? {} : { unpacked: { file, bytes: Number(written) } };
+      file === undefined || written === undefined
+        ? {}
+        : { unpacked: { file, bytes: Math.round(written - zeros) } };
     found.push({ vmid: Number(vmid), node, mode, ran, ms, bytes, ...unpacked });
   }
   return found;
+}
+
+/** The pattern captures a number and its unit. vzdump's units are powers of 1024, with or without an `i`. */
+function sizeIn(line: string, pattern: RegExp): number | undefined {
+  const [, size, unit = ''] = pattern.exec(line) ?? [];
+  return size === undefined ? undefined : Number(size) * (UNITS[unit.replace('i', '')] ?? 1);
 }
