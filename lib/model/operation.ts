@@ -44,7 +44,9 @@ export const TaskRecord = z.object({
   storage: z.string().optional(),
   bytes: z.number().optional(),
   /** What was `free` on `storage` before a backup. Whichever process waits for it stops it at `floor`. */
-  space: z.object({ free: z.number(), floor: z.number() }).optional(),
+  space: z
+    .object({ free: z.number(), floor: z.number(), hasTemporaryFiles: z.boolean().optional() })
+    .optional(),
 });
 export type TaskRecord = z.infer<typeof TaskRecord>;
 

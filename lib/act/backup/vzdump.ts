@@ -105,7 +105,8 @@ async function dumpTo(
   const { guest, op, signal } = context;
   const { cluster, node, vmid } = what;
   const isFailback = what.purpose === 'before a failover' && dataOf(op, 'failover')?.failback === true;
-  const mode = what.mode ?? (await chooseAndReportMode(context, what, storage));
+  const writer = isFailback ? 'failback' : 'backup';
+  const { mode, hasTemporaryFiles } = await chooseAndReportMode(context, what, storage);
   // In this case vzdump itself stops the guest.
   if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what, storage);
   const notes =
@@ -128,7 +129,7 @@ async function dumpTo(
       verb: 'dump',
       work: { storage, bytes: null },
       readSpace: () =>
-        readBackupSpace(context, { cluster, node, storage, vmid }, isFailback ? 'failback' : 'backup'),
+        readBackupSpace(context, { cluster, node, storage, vmid }, { writer, hasTemporaryFiles }),
       endsWithNode: true,
       issue: (to) =>
         to.vzdump(
@@ -179,14 +180,15 @@ async function chooseAndReportMode(
   context: OperationContext,
   what: BackupRequest,
   storage: string,
-): Promise<BackupMode> {
+): Promise<Pick<BackupModeChoice, 'mode' | 'hasTemporaryFiles'>> {
+  if (what.mode !== undefined) return { mode: what.mode };
   const { guest, reporter, signal } = context;
   const api = await quorateApi(context, what.cluster);
-  const { mode, message, warn } = await resolveBackupMode(api, guest, { ...what, storage }, signal);
+  const { message, warn, ...choice } = await resolveBackupMode(api, guest, { ...what, storage }, signal);
   // For a manual backup, report the effect on the service. At the end of a failover, report only a loss.
   const level = warn ? 'warn' : what.purpose === 'by hand' ? 'info' : 'debug';
   if (message !== null) reporter.report({ kind: 'note', level, container: guest.name, text: message });
-  return mode;
+  return choice;
 }
 
 /** The mode in which a guest would be backed up now. If its storages cannot be read, PVE chooses. */

@@ -25,6 +25,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { hasBegun } from '../../model/phase.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
+import { formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
 
@@ -98,19 +99,21 @@ async function planOn(
   if (refusal !== null) return { obstacle: refusal.text, fix: refusal.next };
   const full = exists ? null : backupSpaceProblem(view, storage, original, listed);
   if (full !== null)
-    return {
-      obstacle: `its archive would not fit, because ${storage} has ${full}`,
-      fix: `free space on ${storage}`,
-    };
+    return { obstacle: `its archive would not fit, because ${storage} has ${full.text}`, fix: full.next };
   const [backup = null] = listed
     .filter(({ unfinished }) => unfinished === null)
     .toSorted((a, b) => b.at - a.at);
   const content = { backup, rootUsed: diskUsedBy(clusters[current.cluster], current) };
-  const testOn = testPlaceOf(guest, view, { original, config, content, backupStorage: storage });
+  const best = testPlaceOf(guest, view, { original, config, content, backupStorage: storage });
+  if (best?.missing === 0) return { storage, testOn: { node: best.node, storage: best.storage }, losses };
   // A backup server can verify the archive itself.
-  if (testOn !== null || definition?.type === 'pbs') return { storage, testOn, losses };
-  const what = 'the verification of its archive (no node has free space for a test restore)';
-  return { storage, testOn, losses: [...losses, { name: UNVERIFIED, what }] };
+  if (definition?.type === 'pbs') return { storage, testOn: null, losses };
+  const why =
+    best === undefined
+      ? 'no node has free space for a test restore'
+      : `${best.storage} of ${best.node} lacks ${formatSize(best.missing)} for a test restore`;
+  const what = `the verification of its archive (${why})`;
+  return { storage, testOn: null, losses: [...losses, { name: UNVERIFIED, what }] };
 }
 
 /** Why the archive does not contain the original as it is now; null: it does. Throws PveError. */

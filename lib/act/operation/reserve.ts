@@ -49,7 +49,7 @@ export async function assertArchiveFits(
 export async function readBackupSpace(
   context: OperationContext,
   place: BackupPlace,
-  writer: Writer,
+  { writer, hasTemporaryFiles }: { readonly writer: Writer; readonly hasTemporaryFiles: boolean | undefined },
 ): Promise<TaskRecord['space']> {
   const { guest, signal } = context;
   const { cluster, storage } = place;
@@ -57,9 +57,9 @@ export async function readBackupSpace(
   const { storages } = await (await quorateApi(context, cluster)).resources({ signal });
   if (!hasReserve(guest, { cluster, storages }, place)) return undefined;
   const status = await statusOf(context, cluster, place);
-  const [free, floor] = [status.total - status.used, floorOf(status, writer)];
-  if (free > floor) return { free, floor };
-  const { text, next } = await refuseBackup(context, place, { free, floor });
+  const space = { free: status.total - status.used, floor: floorOf(status, writer), hasTemporaryFiles };
+  if (space.free > space.floor) return space;
+  const { text, next } = await refuseBackup(context, place, space);
   throw new NoSpaceError(text, { hint: next });
 }
 
@@ -67,18 +67,20 @@ export async function readBackupSpace(
 export async function refuseBackup(
   context: OperationContext,
   place: BackupPlace,
-  { free, floor }: { readonly free: number; readonly floor: number },
+  { free, floor, hasTemporaryFiles }: NonNullable<TaskRecord['space']>,
 ): Promise<SpaceRefusal> {
   const { op, runtime } = context;
   const { all, spare, guests } = await archivesAt(context, place.cluster, place);
   const dataBytes = guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0;
-  const [last, tried] = [lastArchiveBytes(all, place.vmid) ?? 0, Math.max(free - floor, 0)];
+  const temporary = hasTemporaryFiles === true ? dataBytes : 0;
+  const [last, tried] = [lastArchiveBytes(all, place.vmid) ?? 0, Math.max(free - floor - temporary, 0)];
   // If the last archive would have fitted, the guest has grown.
   const bytes = Math.ceil(last > tried ? last : Math.max(dataBytes * ARCHIVE_SHARE, tried * GROWTH_FACTOR));
-  const refusal = spaceRefusal(place, { free, floor, bytes }, spare);
+  const refusal = spaceRefusal(place, { free, floor, bytes, temporary }, spare);
   // The backups of a move or a cleanup are no part of the guest's protection, and their operation reports the failure.
   const isOfCurrentCopy = op.kind === 'backup' || (op.kind === 'failover' && op.data.verifiedAt !== null);
-  if (isOfCurrentCopy) await recordUnsaved(context, { ...refusal, bytes, at: runtime.clock.now() });
+  if (isOfCurrentCopy)
+    await recordUnsaved(context, { ...refusal, bytes, temporary, at: runtime.clock.now() });
   return refusal;
 }
 

@@ -75,30 +75,44 @@ export function nextArchiveRefusal(
   return free - bytes >= floor ? null : spaceRefusal(place, { free, floor, bytes }, spareArchives(here));
 }
 
+interface SpaceNeed {
+  readonly free: number;
+  readonly floor: number;
+  /** The size of the archive, and of suspend mode's temporary files. */
+  readonly bytes: number;
+  readonly temporary?: number;
+}
+
 /** `spare`: the archives on that disk that can go. */
 export function spaceRefusal(
   { node, storage }: NodeStorage,
-  { free, floor, bytes }: { readonly free: number; readonly floor: number; readonly bytes: number },
+  { free, floor, bytes, temporary = 0 }: SpaceNeed,
   spare: readonly BackupView[],
 ): SpaceRefusal {
-  const missing = floor + bytes - free;
+  const missing = floor + bytes + temporary - free;
   const archive = bytes > 0 ? `an archive of about ${formatSize(bytes)}` : 'an archive';
+  const more = temporary > 0 ? `, with ${formatSize(temporary)} of temporary files,` : '';
   return {
-    text: `${archive} does not fit on ${storage}, because ${node} has ${formatSize(free)} free there and keeps ${formatSize(floor)} as a reserve`,
+    text: `${archive}${more} does not fit on ${storage}, because ${node} has ${formatSize(free)} free there and keeps ${formatSize(floor)} as a reserve`,
     next: `${freeingAdvice(node, missing, spare)}; \`proxwarden init\` shows how to add space`,
   };
 }
 
-/** Names the amount, and the largest of the spare archives until they make up for it. */
-export function freeingAdvice(node: string, missing: number, spare: readonly BackupView[]): string {
+/** Names the amount, and the largest of the spare archives until they make up for it. `place`: a shared storage. */
+export function freeingAdvice(
+  node: string,
+  missing: number,
+  spare: readonly BackupView[],
+  place = node,
+): string {
   const chosen: BackupView[] = [];
   const freed = (): number => sum(chosen.map(({ size }) => size));
   for (const archive of spare.toSorted((a, b) => b.size - a.size || a.at - b.at))
     if (freed() < missing && chosen.length < MAX_NAMED_ARCHIVES) chosen.push(archive);
-  const amount = `free ${formatSize(missing)} on ${node}`;
+  const amount = `free ${formatSize(missing)} on ${place}`;
   return chosen.length === 0
     ? amount
-    : `${amount}; to delete ${formatSize(freed())} of older archives, run \`${chosen.map(deleteCommand).join('; ')}\` there`;
+    : `${amount}; to delete ${formatSize(freed())} of older archives, run \`${chosen.map(deleteCommand).join('; ')}\` ${place === node ? 'there' : `on ${node}`}`;
 }
 
 export function deleteCommand({ volid }: Pick<BackupView, 'volid'>): string {

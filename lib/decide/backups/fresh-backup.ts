@@ -14,7 +14,14 @@ import type { GuestState } from '../../model/state/state.ts';
 import { formatSize } from '../../util/units.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
-import { hasReserve, nextArchiveRefusal, type Writer } from './archive-space.ts';
+import {
+  freeingAdvice,
+  hasReserve,
+  nextArchiveRefusal,
+  spareArchives,
+  type SpaceRefusal,
+  type Writer,
+} from './archive-space.ts';
 import { knownMacs } from './identity.ts';
 import { GROWTH_FACTOR } from './keepers.ts';
 import { backupAtRiskOfPruning } from './pre-outage.ts';
@@ -75,10 +82,6 @@ export function freshBackupGate(
   backups: readonly BackupView[],
   { record, writer }: { readonly record: Pick<GuestState, 'kept'>; readonly writer: Writer },
 ): Gate {
-  const {
-    name,
-    backup: { keep },
-  } = guest;
   const { node } = current;
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
   const fix = `compare backup.storage with \`pvesm status\` on ${node}; if it is active there, run \`proxwarden doctor\``;
@@ -111,13 +114,7 @@ export function freshBackupGate(
   const full = backupSpaceProblem(view, id, current, backups);
   return full === null
     ? made
-    : fail(
-        'backup',
-        `storage ${id} has ${full}, so the backup would fail`,
-        keep === null
-          ? `free space on ${id}; \`proxwarden backup list ${name}\` shows the backups`
-          : `free space on ${id}, for example with \`proxwarden backup prune ${name}\``,
-      );
+    : fail('backup', `storage ${id} has ${full.text}, so the backup would fail`, full.next);
 }
 
 /** Why the guest's backups could not be listed; null: those on at least one storage were. */
@@ -150,19 +147,27 @@ export function backupSpaceProblem(
   id: string,
   { cluster, node, vmid }: Copy,
   backups: readonly BackupView[],
-): string | null {
+): SpaceRefusal | null {
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
   const free = storage?.total == null || storage.used === null ? null : storage.total - storage.used;
-  const last = backups
-    .filter((b) => b.cluster === cluster && b.storage === id && b.vmid === vmid && b.unfinished === null)
+  const here = backups.filter((b) => b.cluster === cluster && b.storage === id);
+  const last = here
+    .filter((b) => b.vmid === vmid && b.unfinished === null)
     .toSorted((a, b) => b.at - a.at)[0];
   const used = listedAt(view, { node, vmid })?.diskUsed ?? null;
   // A backup server stores only the changes, so the last backup's size says nothing about the next one.
   const incremental = storage?.type === 'pbs' && last !== undefined;
   const need = incremental ? 1 : last !== undefined ? last.size * GROWTH_FACTOR : used;
   if (free === null || need === null || free >= need) return null;
-  const why = incremental
-    ? 'is full'
-    : `the new backup may need ${formatSize(need)} (${last === undefined ? 'the used space on its disk' : `the last one was ${formatSize(last.size)}`})`;
-  return `${formatSize(free)} free, and ${why}`;
+  if (incremental)
+    return {
+      text: 'no free space',
+      next: 'prune backups on the backup server; its first garbage collection a day later frees their space',
+    };
+  const basis =
+    last === undefined ? 'the used space on its disk' : `the last one was ${formatSize(last.size)}`;
+  return {
+    text: `${formatSize(free)} free, and the new backup may need ${formatSize(need)} (${basis})`,
+    next: freeingAdvice(node, need - free, spareArchives(here), id),
+  };
 }

@@ -54,7 +54,8 @@ export function isKnownNotToFit(
   if (current === null || unsaved?.bytes === undefined || Math.abs(now - unsaved.at) >= WEEK_MS) return false;
   const own = storageOfNode(guest, view, current.node);
   const { total = null, used = null } = view?.storages.find(({ storage }) => storage === own) ?? {};
-  return total !== null && used !== null && total - used - floorOf({ total, used }, 'backup') < unsaved.bytes;
+  const need = unsaved.bytes + (unsaved.temporary ?? 0);
+  return total !== null && used !== null && total - used - floorOf({ total, used }, 'backup') < need;
 }
 
 /** The last 00:30 in local time, and the next one. That time exists on each day, also with daylight saving time. */

@@ -21,6 +21,8 @@ export interface BackupModeChoice {
   readonly message: string | null;
   /** The backup may lose something. */
   readonly warn: boolean;
+  /** Suspend mode first copies the container's data to the backup's storage, and is also Proxmox VE's fallback. */
+  readonly hasTemporaryFiles?: true;
 }
 
 /** Storage types without snapshots of container volumes. Third-party types are not listed: there PVE itself decides. */
@@ -62,6 +64,7 @@ export function backupMode({
         mode,
         message: `${how}; the temporary files are on ${target} (NFS), which loses ACLs and file capabilities; set backup.mode: stop, or tmpdir in /etc/vzdump.conf on the nodes`,
         warn: true,
+        hasTemporaryFiles: true,
       }
-    : { mode, message: how, warn: false };
+    : { mode, message: how, warn: false, hasTemporaryFiles: true };
 }

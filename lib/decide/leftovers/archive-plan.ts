@@ -73,28 +73,34 @@ interface TestInput {
   readonly backupStorage: string;
 }
 
-/** Where the archive can be restored for a test, preferably on the original's node; null: there is no free space. */
+export interface TestPlace extends NonNullable<OriginalArchive['testOn']> {
+  /** The bytes that it lacks; 0: the test copy fits. */
+  readonly missing: number;
+}
+
+/** Where the archive can be restored for a test, preferably on the original's node, or else where the least is missing. */
 export function testPlaceOf(
   guest: ProtectedGuest,
   view: ClusterView,
   { original, config, content, backupStorage }: TestInput,
-): OriginalArchive['testOn'] {
+): TestPlace | undefined {
   const { cluster } = view;
   const own = config.mounts.filter(({ kind }) => kind === 'volume').map(({ source }) => storageOf(source));
   const nodes = new Set([original.node, ...view.nodes.map(({ name }) => name)]);
-  for (const node of nodes) {
+  const places = [...nodes].flatMap((node) => {
     const active = view.storages.filter((storage) => storage.node === node && storage.active);
-    if (!apiResponds(view, node) || !active.some(({ storage }) => storage === backupStorage)) continue;
-    for (const id of [guestForTarget(guest, { cluster, node }).failover.restoreStorage, ...own]) {
+    if (!apiResponds(view, node) || !active.some(({ storage }) => storage === backupStorage)) return [];
+    return [guestForTarget(guest, { cluster, node }).failover.restoreStorage, ...own].flatMap((id) => {
       const storage = active.find(
         (each) => each.storage === id && each.content.includes(diskContent(original)),
       );
-      if (storage?.total == null || storage.used === null) continue;
-      const need = requiredDiskBytes(storage, { restoreStorage: id, mountStorage: {} }, config, content);
-      if (storage.total - storage.used >= need + freeSpaceReserve(storage)) return { node, storage: id };
-    }
-  }
-  return null;
+      if (storage?.total == null || storage.used === null) return [];
+      const least = requiredDiskBytes(storage, { restoreStorage: id, mountStorage: {} }, config, content);
+      const need = least + freeSpaceReserve(storage);
+      return { node, storage: id, missing: Math.max(need - (storage.total - storage.used), 0) };
+    });
+  });
+  return places.toSorted((a, b) => a.missing - b.missing)[0];
 }
 
 export interface ArchiveEvidence {

@@ -114,25 +114,32 @@ function storageIssues(
 function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSpace): RestoreIssue[] {
   const { storage: name, node, total, used, promised = { size: 0, need: 0 } } = storage;
   if (total === null || used === null) return [];
-  const fix = `free space on ${name} of ${node}, or set another failover.restoreStorage`;
+  const fix = (missing: number): string =>
+    `free ${formatSize(missing)} on ${name} of ${node}, or set another failover.restoreStorage`;
   const has = (bytes: number): string => `storage ${name} has ${formatSize(Math.max(bytes, 0))} free`;
   const free = total - used - promised.need;
   const reserve = freeSpaceReserve(storage);
-  if (total <= used && own.need === 0) return [blockingIssue(`storage ${name} is full`, fix)];
+  if (total <= used && own.need === 0)
+    return [blockingIssue(`storage ${name} is full`, fix(Math.max(reserve, own.size)))];
   if (free < own.need + reserve) {
     const others = promised.need > 0 ? ' after other restores' : '';
     const including = reserve > 0 ? `, including a reserve of ${formatSize(reserve)}` : '';
     return [
       blockingIssue(
         `${has(free)}${others}, but ${formatSize(own.need + reserve)} are needed${including}`,
-        fix,
+        fix(own.need + reserve - free),
       ),
     ];
   }
   const left = total - used - Math.max(promised.size, promised.need);
   return left >= own.size
     ? []
-    : [capacityWarning(`${has(left)}, but the disks may grow to ${formatSize(own.size)}`, fix)];
+    : [
+        capacityWarning(
+          `${has(left)}, but the disks may grow to ${formatSize(own.size)}`,
+          fix(own.size - left),
+        ),
+      ];
 }
 
 /** Storages whose disks are block devices, which need a size at creation (Proxmox's source, unmeasured). */

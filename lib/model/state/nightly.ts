@@ -16,7 +16,9 @@ export const UnsavedRecord = z.object({
   at: z.number(),
   text: z.string(),
   next: z.string(),
-  /** The space that the backup is expected to need; absent: it has not failed for lack of space. */
+  /** The expected size of the archive; absent: the backup has not failed for lack of space. */
   bytes: z.number().optional(),
+  /** What suspend mode needs beside the archive. */
+  temporary: z.number().optional(),
 });
 export type UnsavedRecord = z.infer<typeof UnsavedRecord>;

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { archiveHome, ct, RESERVE } from './archive-home.ts';
+import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
+import { LOCAL, LVM } from './init-node-stage.ts';
 
 process.umask(0o077);
 
@@ -28,6 +29,42 @@ test('an oversized backup at 500 MB/s fails alone, alerts, and is repeated only 
   await home.polls(3);
   assert.deepEqual(home.keepers('cloud'), ['pve2']);
   assert.match(home.inbox.join(), /Resolved/);
+});
+
+test('the amount for a stopped backup in suspend mode includes its temporary files', async (t) => {
+  const home = await archiveHome(t, {
+    storages: [
+      { ...LOCAL, sizeMiB: 69_300 },
+      { ...LVM, type: 'lvm', sizeMiB: 141 * 1024 },
+    ],
+    containers: [ct(101, 'cloud', 'pve1', 8)],
+  });
+  await home.init();
+  const deleteFiles = home.squeeze('pve1', RESERVE + 2 + 6);
+  await home.nights(2);
+  const [, missing] = /Free ([\d.]+) GiB on pve1.*8 GiB of temporary files/.exec(home.inbox.join()) ?? [];
+  assert.deepEqual([home.backups(101), home.keepers('cloud')], [2, []], home.inbox.join());
+  deleteFiles();
+  home.squeeze('pve1', RESERVE + 2 + 6 + Number(missing) + 0.1);
+  await home.polls(4);
+  assert.deepEqual([home.backups(101), home.keepers('cloud')], [3, ['pve2']]);
+});
+
+test('a failback whose test copy of a VM cannot fit is refused in its plan', async (t) => {
+  const home = await archiveHome(t, { vms: [vm(101, 'cloud', 'pve1', 30, 10)] }, { pool: 21 });
+  await home.init();
+  await home.outage();
+  await home.steps('revive pve1');
+  await home.polls(6);
+  const calls = home.stage.labs.calls.length;
+  const refused = await home.run('failback cloud --yes');
+  assert.match(
+    refused.text,
+    /local-lvm of pve1 lacks 1[\d.]* GiB for a test restore.*--accept-loss unverified/,
+  );
+  assert.deepEqual([refused.code, home.stage.labs.calls.slice(calls)], [4, []]);
+  const { text } = await home.run('failback cloud --yes --accept-loss unverified');
+  assert.equal(home.running('cloud')?.node, 'pve1', text);
 });
 
 for (const [when, ...faults] of [

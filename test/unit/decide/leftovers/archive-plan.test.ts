@@ -76,12 +76,12 @@ test('the test restore prefers the home node, and needs free space', () => {
   const fill = (node: string): void => {
     for (const storage of w.view.storages) if (storage.node === node) storage.used = storage.total;
   };
-  assert.deepEqual(testPlaceOf(guest, w.view, input), { node: 'pve1', storage: restoreStorage });
+  assert.deepEqual(testPlaceOf(guest, w.view, input), { node: 'pve1', storage: restoreStorage, missing: 0 });
   fill('pve1');
   assert.equal(testPlaceOf(guest, w.view, input)?.node, 'pve2');
   fill('pve2');
   fill('pve3');
-  assert.equal(testPlaceOf(guest, w.view, input), null);
+  assert.ok((testPlaceOf(guest, w.view, input)?.missing ?? 0) > GIB);
 });
 
 const DUMP = { upid: 'UPID:dump', type: 'vzdump', startedAt: 2_000 };

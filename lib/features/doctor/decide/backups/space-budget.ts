@@ -178,15 +178,14 @@ function isSuspended(
   volumes: readonly Mount[],
   { storages }: SpaceFacts,
 ): boolean {
-  const { mode, message } = backupMode({
+  const { hasTemporaryFiles } = backupMode({
     requested: guest.backup.mode,
     running: true,
     volumes: volumes.map(({ key, source }) => ({ key, storage: storageOf(source) })),
     types: new Map(storages.map(({ storage, type }) => [storage, type ?? ''])),
     target: '',
   });
-  // Proxmox VE also falls back to suspend mode if a snapshot is impossible, which the message then explains.
-  return at.type !== 'qemu' && (mode === 'suspend' || message !== null);
+  return at.type !== 'qemu' && hasTemporaryFiles === true;
 }
 
 /** The guest's archives that ProxWarden replaces on that node. */

@@ -218,23 +218,18 @@ function checkFreeSpace(
     // The budget covers the disks that take part in the copying.
     const budgeted = [guest.backup.copy?.from, ...nodeStoragesOf(guest, view).map(({ storage }) => storage)];
     if (budgeted.includes(about.name)) return [];
-    const why = backupSpaceProblem(view, about.name, at, backups);
-    return why === null ? [] : [{ name: guest.name, keep: guest.backup.keep, why }];
+    const problem = backupSpaceProblem(view, about.name, at, backups);
+    return problem === null ? [] : [{ name: guest.name, keep: guest.backup.keep, ...problem }];
   });
   const [first] = short;
   if (first === undefined) return [];
-  const isServer =
-    view?.storages.some(({ storage, type }) => storage === about.name && type === 'pbs') === true;
   const prunes = first.keep !== null;
-  const more = isServer
-    ? `free up space in the datastore${prunes ? '; pruned backups release their space at the first garbage collection a day later. To prune, run' : '; to list the backups, run'}:`
-    : `free up space, or choose another storage; to ${prunes ? 'prune older' : 'list the'} backups, run:`;
   return [
     finding(
       'storage-full',
       about,
-      `not enough space for the next backup of ${listed(short.map((guest) => guest.name))}: ${first.why}`,
-      more,
+      `not enough space for the next backup of ${listed(short.map((guest) => guest.name))}: ${first.text}`,
+      `${first.next}; to ${prunes ? 'prune older' : 'list the'} backups, run:`,
       [`proxwarden backup ${prunes ? 'prune' : 'list'} ${first.name}`],
     ),
   ];
