@@ -65,6 +65,11 @@ class Life {
 
   async #notePromise(text: string, guests: readonly Guest[]): Promise<void> {
     const [, count, others = ''] = READY.exec(text) ?? [];
+    // The `init` after a new volume has no summary, and promises archives for all guests that it does not name.
+    if (count === undefined && text.includes("The nodes now keep each other's backups")) {
+      this.#promised = guests.flatMap(({ name }) => (text.includes(`no space for ${name}`) ? [] : name));
+      return;
+    }
     const ready = guests.filter(({ name }) => !others.replace(/No test restore.*/, '').includes(name));
     if (ready.length > Number(count ?? -1))
       this.faults.add('13: init does not name each guest that is not ready');
@@ -144,7 +149,10 @@ class Life {
     const moved = away();
     // A refusal names the archives that can go, and each failback makes space for the next.
     for (let attempt = 0; attempt < 3 && away().length > 0; attempt += 1) {
-      await home.type(`failback --node ${failing}`);
+      const { text } = await home.type(`failback --node ${failing}`);
+      // If the pool has no space for a test copy beside the original, the owner does without the test.
+      for (const [, line = ''] of text.matchAll(/`proxwarden (failback \S+ --accept-loss\s+unverified)`/g))
+        await home.type(line.replaceAll(/\s+/g, ' '));
       await home.work();
       await home.obey();
     }

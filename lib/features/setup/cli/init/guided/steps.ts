@@ -82,7 +82,9 @@ async function closingAssessment(
 export async function protectAddedGuests(setup: GuidedSetup): Promise<SetupOutcome> {
   const { containers: guests, standalone } = setup.result.draft;
   const added = new Set(guests.map(({ name }) => name));
-  const { inventory, ...diagnosed } = await fixAndTest(setup, added);
+  await fixAndTest(setup, added);
+  // The other guests of its node need their share of the target's memory and space too.
+  const { inventory, ...diagnosed } = await diagnoseSetup(setup.context, undefined);
   const entries = Object.entries(inventory.guests).filter(([name]) => added.has(name));
   const lines = readinessLines(
     { ...diagnosed, inventory: { ...inventory, guests: Object.fromEntries(entries) } },
