@@ -4,7 +4,8 @@ import { byPreference } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
-import { lineAt } from '../../model/cluster/guest-lookup.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { detailOf, lineAt } from '../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { Lineage } from '../../model/copies/lineage.ts';
@@ -23,7 +24,7 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 export interface GuestBackups {
   readonly current: Copy;
-  /** Why it is not certain which copy is the current one. */
+  /** Why it is not certain which copy is the current one, or which backups are its own. */
   readonly problems: readonly string[];
   /** The MACs that identify the guest's backups; empty if unknown. */
   readonly macs: readonly string[];
@@ -76,6 +77,8 @@ export async function listGuestBackups(
   if (view === undefined || api === undefined)
     throw new FailedError(`${name}: cluster ${cluster} is no longer in the inventory`);
   const macs = knownMacs(guest, current, observation, record);
+  const isUnread = macs.length === 0 && detour === null && detailOf(view, current) === undefined;
+  const unread = isUnread ? [`the config of ${copyName(current)} cannot be read`] : [];
   const remoteVmids = Object.values(guest.elsewhere).flatMap((there) => there.vmids);
   // The vmids that copies may have had. Earlier versions cycled through the first nine.
   const pool = Array.from({ length: Math.min(current.epoch, poolSize(guest)) }, (_, index) =>
@@ -125,5 +128,12 @@ export async function listGuestBackups(
     (listed) => vmids.has(listed.vmid) || listed.archived?.lineage?.container === name,
   );
   const line = lineAt(view, current) ?? null;
-  return { current, problems, macs, line, backups: backups.toSorted(byPreference(guest)), nodes };
+  return {
+    current,
+    problems: [...problems, ...unread],
+    macs,
+    line,
+    backups: backups.toSorted(byPreference(guest)),
+    nodes,
+  };
 }

@@ -10,6 +10,7 @@ import { type StepRecord, dataOf } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { isWarning } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { RequestError } from '../../pve/http/failure.ts';
 import {
   BlockedError,
   FailedError,
@@ -98,6 +99,7 @@ export async function runInPlace(
 async function wasNeverAttempted(context: OperationContext, at: Copy, error: unknown): Promise<boolean> {
   const failed = context.op.steps.at(-1);
   if (failed?.task !== null || failed.name === 'verify') return false;
+  if (error instanceof RequestError && error.isRead) return true;
   const isRefused = error instanceof PveError && error.outcome === 'refused';
   return !isRefused || (await lostQuorum(context, at.cluster)) !== null;
 }

@@ -14,6 +14,7 @@ import type { PveApi } from '../../pve/api.ts';
 import {
   BlockedError,
   FailedError,
+  PveError,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
@@ -142,7 +143,7 @@ export async function stopToMove(
     if (copies.length > 0) context.op.data.seenStopped = { at: context.runtime.clock.now(), copies };
     const [responds] = await Promise.all([
       apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 }),
-      assertTasksReadable(context, from),
+      assertStopProvable(context, from),
     ]);
     if (responds !== true)
       throw new BlockedError(
@@ -156,10 +157,17 @@ export async function stopToMove(
   }
 }
 
-/** The proof that the source has stopped needs its tasks, which no poll of a running guest reads. */
-async function assertTasksReadable({ apis, signal }: OperationContext, from: Copy): Promise<void> {
+/** The proof that the source has stopped needs its status, and its tasks, which no poll of a running guest reads. */
+async function assertStopProvable({ apis, signal }: OperationContext, from: Copy): Promise<void> {
+  const api = apis.get(from.cluster);
   try {
-    await apis.get(from.cluster)?.tasks(from.node, { vmid: from.vmid, since: 0 }, { signal });
+    const [detail] = await Promise.all([
+      api?.guestDetail(from.node, from.vmid, { signal }),
+      api?.tasks(from.node, { vmid: from.vmid, since: 0 }, { signal }),
+    ]);
+    // A hung QEMU process delays its status, and is stopped all the same.
+    if (detail?.status === null && detail.standstill === undefined)
+      throw new PveError(`${from.node} does not report its state`, { outcome: 'not-sent' });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(`${guestLabel(from)} on ${from.node} was not stopped: ${error.message}`, {

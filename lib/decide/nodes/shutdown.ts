@@ -205,6 +205,6 @@ export function lastListedTask(view: ClusterView, node: string, vmid: number): G
   );
   const newest = ended.toSorted(byStart).at(-1);
   if (newest === undefined) return null;
-  const { type, user, startedAt, endedAt, ok, ours } = newest;
-  return { type, user, startedAt, endedAt, ok, ...(ours === undefined ? {} : { ours }) };
+  const { type, user, startedAt, endedAt, ok, ours, forBackup } = newest;
+  return { type, user, startedAt, endedAt, ok, ...(ours && { ours }), ...(forBackup && { forBackup }) };
 }

@@ -3,14 +3,14 @@
  * Pure.
  */
 
-import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
-import type { ObservedStandby } from '../../model/copies/standby.ts';
+import { standbyVmids, type ObservedStandby } from '../../model/copies/standby.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { macMismatch } from '../backups/identity.ts';
@@ -25,7 +25,7 @@ export interface StandbyChoice {
 
 /** `macs`: the guest's MAC addresses. */
 export function usableStandbys(
-  { name, cluster, standby: settings }: ProtectedGuest,
+  { name, vmid, cluster, standby: settings }: ProtectedGuest,
   { clusters }: Pick<Observation, 'clusters'>,
   macs: readonly string[],
 ): StandbyChoice {
@@ -36,7 +36,7 @@ export function usableStandbys(
     (candidate) => candidate.container === name && candidate.node === target.node,
   );
   if (found.length === 0)
-    return { ready: [], unused: [{ what: 'a standby', why: whyNoStandby(view, target) }] };
+    return { ready: [], unused: [{ what: 'a standby', why: whyNoStandby(view, target, vmid) }] };
   const checked = found.map((standby) => ({ standby, why: whyStandbyUnusable(standby, macs) }));
   return {
     ready: checked.flatMap(({ standby, why }) => (why === null ? [standby] : [])).toSorted(newestFirst),
@@ -54,8 +54,14 @@ function newestFirst(a: ObservedStandby, b: ObservedStandby): number {
   return b.backupAt - a.backupAt || b.at - a.at;
 }
 
-function whyNoStandby(view: ClusterView | undefined, { node }: Target): string {
-  return apiResponds(view, node) ? `there is none on ${node} yet` : `${node} does not respond`;
+function whyNoStandby(view: ClusterView | undefined, { node }: Target, vmid: number): string {
+  if (view === undefined || !apiResponds(view, node)) return `${node} does not respond`;
+  const unread = view.guests.find(
+    (each) => each.node === node && standbyVmids(vmid).includes(each.vmid) && !detailOf(view, each),
+  );
+  return unread === undefined
+    ? `there is none on ${node} yet`
+    : `${guestLabel(unread)} on ${node} cannot be read`;
 }
 
 /**

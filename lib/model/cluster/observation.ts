@@ -166,6 +166,7 @@ export const PowerTask = z.object({
   ok: z.boolean(),
   /** As `GuestDetail.lastTask`. */
   ours: z.boolean().optional(),
+  forBackup: z.boolean().optional(),
   /** When a running or recent `startall` last began the start of a guest. */
   lastStartAt: z.number().optional(),
 });

@@ -18,6 +18,8 @@ export class RequestError extends PveError {
   readonly raw: string;
   /** The request itself was not sent, since there was no ticket, so nothing is known about its subject. */
   readonly login: boolean;
+  /** The server has responded to a read with an error. */
+  readonly isRead: boolean;
   constructor(
     message: string,
     options: {
@@ -25,6 +27,7 @@ export class RequestError extends PveError {
       outcome: Outcome;
       raw?: string;
       login?: boolean;
+      isRead?: boolean;
       status?: number | undefined;
       hint?: string | undefined;
       cause?: unknown;
@@ -34,6 +37,7 @@ export class RequestError extends PveError {
     this.failure = options.failure;
     this.raw = options.raw ?? '';
     this.login = options.login ?? false;
+    this.isRead = options.isRead ?? false;
   }
 }
 

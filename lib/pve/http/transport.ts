@@ -156,7 +156,7 @@ export function createTransport(options: TransportOptions): Transport {
         status: answer.status,
         raw,
       });
-      throw new RequestError(message, { ...rest, raw, status: answer.status });
+      throw new RequestError(message, { ...rest, raw, status: answer.status, isRead: call.method === 'GET' });
     }
     const unusable = (why: string): RequestError =>
       new RequestError(`${what}: the response from ${endpoint}${clusterSuffix(cluster)} ${why}`, {

@@ -84,7 +84,26 @@ function powerTasksFrom(entries: readonly TaskListEntry[], alone: boolean): Powe
         endedAt,
         ok: isSuccessStatus(exitstatus),
         ...(ours && alone ? { ours } : {}),
+        ...(isDuringOwnBackup(entry, entries) ? { forBackup: true } : {}),
       },
     ];
   });
+}
+
+/** A backup locks its VM, so only the backup can have shut it down. A job for several guests proves nothing without its log. */
+function isDuringOwnBackup(
+  { type, node, id, startedAt }: TaskListEntry,
+  all: readonly TaskListEntry[],
+): boolean {
+  return (
+    type === 'qmshutdown' &&
+    all.some(
+      (dump) =>
+        dump.type === 'vzdump' &&
+        dump.node === node &&
+        dump.id === id &&
+        dump.startedAt <= startedAt &&
+        startedAt <= (dump.endedAt ?? Infinity),
+    )
+  );
 }

@@ -169,7 +169,10 @@ export function additionalWrites(usual: Outcome, got: Outcome): string[] {
   const kindOf = (write: string): string =>
     write.replace(/^(start|set onboot of) \d{4,}(\d{3})$/, '$1 a copy of $2');
   const known = usual.writes.slice(1).flat().map(kindOf);
-  return [...new Set(got.writes.slice(1).flat())].filter((write) => !known.includes(kindOf(write)));
+  // A standby that was passed over is outdated afterwards, and the next refresh replaces it.
+  const isRefreshed = got.restores[2]?.some(({ vmid }) => vmid.startsWith('999')) === true;
+  const later = got.writes[2]?.filter((write) => !(isRefreshed && write.startsWith('destroy 999'))) ?? [];
+  return [...new Set([...(got.writes[1] ?? []), ...later])].filter((write) => !known.includes(kindOf(write)));
 }
 
 /** The age of the oldest archive in the swept steps or after them. A standby was restored before. */
