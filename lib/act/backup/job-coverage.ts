@@ -21,9 +21,6 @@ import { listed } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** After this time an uncovered copy is checked again, because the job may have been changed. */
-const RECHECK_MS = 15 * MINUTE_MS;
-
 /** The command for a job must include the copies of all guests that move together, so it waits for them until they have made no progress for this long. */
 export const MOVE_WAIT_MS = 30 * MINUTE_MS;
 
@@ -93,9 +90,8 @@ interface MovedCopy {
   readonly isDue: boolean;
 }
 
-function movedCopiesIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
+function movedCopiesIn({ inventory, state }: ActContext): MovedCopy[] {
   const { containers } = state.read();
-  const now = runtime.clock.now();
   return Object.values(inventory.guests).flatMap((guest) => {
     const record = containers[guest.name];
     const current = record?.current ?? null;
@@ -106,7 +102,8 @@ function movedCopiesIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
     const isDue =
       coverage?.vmid !== current.vmid ||
       copies < (coverage.copies ?? 0) ||
-      (coverage.problem !== null && Math.abs(now - coverage.at) >= RECHECK_MS);
+      // The job or the inventory may have been corrected.
+      coverage.problem !== null;
     const clusters =
       hasOriginal && current.cluster !== guest.cluster ? [current.cluster] : clustersOf(guest, record);
     return [{ guest, copy: current, copies, clusters, isDue }];

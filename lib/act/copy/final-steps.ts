@@ -111,6 +111,7 @@ async function backUpCopy(
     const isUnreachable =
       error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused');
     const advice = isUnreachable ? '' : `; run \`proxwarden backup ${guest.name}\``;
-    return warning(`the copy has no backup yet (${messageOf(error)})${advice}`);
+    const isReported = context.op.steps.some(({ note }) => note === messageOf(error));
+    return warning(`the copy has no backup yet${isReported ? '' : ` (${messageOf(error)})`}${advice}`);
   }
 }

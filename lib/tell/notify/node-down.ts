@@ -1,5 +1,6 @@
 /** The alert for a failed node whose guests wait for an operator. Pure. */
 
+import { createdAtByHostClock } from '../../decide/backups/clocks.ts';
 import { stoppingGate, tooOldBackup } from '../../decide/gate.ts';
 import { knownOffline } from '../../decide/health/verdict.ts';
 import type { NodeDown } from '../../decide/node-down.ts';
@@ -10,6 +11,7 @@ import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import { advice, nextStep, type Advice, type AdvicePart } from '../../model/remedy.ts';
@@ -94,9 +96,24 @@ export function withFailedNode<T extends Blocked>(
     replacesDown: true,
     about: {
       ...about,
-      ...(isAboutNode ? {} : { obstacle: stoppingGate(decision)?.gate, lostMs, backupAt: old?.at }),
+      ...(isAboutNode
+        ? awaitingProof(observation, decision)
+        : { obstacle: stoppingGate(decision)?.gate, lostMs, backupAt: old?.at }),
     },
     ...(isOff || (isAboutNode && about.kind === 'node-down') || first === null ? {} : { next: first.text }),
+  };
+}
+
+/** The evidence is about the node, so its guests share it. Their newest backups show what a failover would lose. */
+function awaitingProof({ backups }: Situation['observation'], decision: Decision): Partial<KnownAbout> {
+  const { cluster, vmid } = decision.current ?? {};
+  const { summary } = stoppingGate(decision)?.[INTERNAL]?.unproven ?? {};
+  const own = backups.filter(
+    (each) => each.cluster === cluster && each.vmid === vmid && each.unfinished === null,
+  );
+  return {
+    ...(summary === undefined ? {} : { omitted: [`${summary} because `] }),
+    ...(own.length === 0 ? {} : { backupAt: Math.max(...own.map(createdAtByHostClock)) }),
   };
 }
 

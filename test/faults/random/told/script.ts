@@ -11,6 +11,7 @@ export interface Timing {
 }
 
 const RETRY_SECONDS = 12 * 3600;
+const LOCK_SECONDS = 30;
 
 type Terminal = (command: string) => Promise<unknown>;
 
@@ -67,7 +68,7 @@ export class Script {
         actions.unshift(...(action.when(home, this.#place) ? action.actions : []));
       else if (action.startsWith('$ ')) await type(`proxwarden ${this.#filledIn(action.slice(2))}`);
       else if (action.startsWith('# ')) await type(this.#filledIn(action.slice(2)));
-      else await this.#step(action);
+      else if (await this.#findsLock(action)) actions.unshift(LOCK_SECONDS, action);
     }
     this.#isActive = false;
   }
@@ -92,6 +93,17 @@ export class Script {
       nodes.length > 0 &&
       nodes.every(({ quorate, api, hung, network }) => quorate && api && !hung && network === 'up')
     );
+  }
+
+  /** Plays the step. Returns true if Proxmox VE refuses it because a backup or a restore has locked the guest. */
+  async #findsLock(step: string): Promise<boolean> {
+    try {
+      await this.#step(step);
+      return false;
+    } catch (error) {
+      if (!/^Error: PUT .* is locked/.test(String(error))) throw error;
+      return true;
+    }
   }
 
   async #step(step: string): Promise<void> {

@@ -69,6 +69,10 @@ const CLAIMS: readonly (readonly [RegExp, Claim])[] = [
   [/working normally/, (truth) => !has(truth, `${ABSENT} silent`)],
   // The report of the first week must not pass over an outage.
   [/for a week/, (truth) => !has(truth, 'down')],
+  [
+    /works again, without (pve\d)/,
+    (truth, _, node = '') => has(truth, ABSENT, node) && !has(truth, 'quorum-lost'),
+  ],
   [/from (pve\d)\?/, (truth, _, node = '') => has(truth, ABSENT, node)],
   [
     /(pve\d) is back/,
