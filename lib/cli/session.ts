@@ -240,7 +240,7 @@ export async function openSession(
     operations,
     apis,
     reporter,
-    turns: new SlotSignal(),
+    slotSignal: new SlotSignal(),
     signal,
     requestedBy: options.requestedBy,
     timeouts,

@@ -29,7 +29,7 @@ export function suspensionGates(guestCase: GuestCase): {
   maintenance: Gate | null;
   inventory: Gate | null;
 } {
-  if (guestCase.brakesOff === true) return { pause: null, maintenance: null, inventory: null };
+  if (guestCase.ignoresSuspensions === true) return { pause: null, maintenance: null, inventory: null };
   const { guest, copies, inventory } = guestCase;
   const at: SuspensionInput = { ...guestCase, container: guest.name, current: copies.current };
   return {
@@ -71,30 +71,33 @@ export function graceGate(guestCase: GuestCase, mayOverlap = false): Gate | null
   const { guest, copies, record, observation, now } = guestCase;
   const { current } = copies;
   const what = current === null ? 'the guest' : guestLabel(current);
-  const flip = `wait, or run \`proxwarden failover ${guest.name}\``;
-  if (hasJustStarted(observation, current)) return waitGate('grace', `${what} has just been started`, flip);
+  const remedy = `wait, or run \`proxwarden failover ${guest.name}\``;
+  if (hasJustStarted(observation, current)) return waitGate('grace', `${what} has just been started`, remedy);
   const startMs = record.streak?.kind === 'failing' ? startGraceLeftMs(guest, record, now) : 0;
   if (startMs > 0)
     return waitGate(
       'grace',
       `${what} has been started, and its service has ${formatDuration(Math.ceil(startMs / 1000) * 1000)} left to respond (${usualStartMs(record) === null ? 'rebootGrace' : 'based on earlier starts'})`,
-      flip,
+      remedy,
     );
   const leftMs = graceLeftMs(guest, record.streak, now);
-  if (leftMs <= (mayOverlap ? graceOverlapMs(record.streak) : 0)) return busyGate(guestCase, flip);
+  if (leftMs <= (mayOverlap ? graceOverlapMs(record.streak) : 0)) return busyGate(guestCase, remedy);
   const isSilent = record.streak?.kind === 'silent';
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (isSilent && view !== undefined && freshOffReading(view, current?.node ?? '', now) !== null) return null;
   const [who, key] = isSilent ? [current?.node ?? 'its node', 'nodeGrace'] : ['the service', 'serviceGrace'];
   const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
   const next = isSilent && current !== null ? advice`wait, or ${failOver(guestCase, current)}` : null;
-  return until(now + leftMs, waitGate('grace', `${who} has ${left} left to recover (${key})`, next ?? flip));
+  return until(
+    now + leftMs,
+    waitGate('grace', `${who} has ${left} left to recover (${key})`, next ?? remedy),
+  );
 }
 
 /** Waits for a running guest that is busy. The cluster's list keeps showing the last load of one that is not running. */
 function busyGate(
   { guest, copies: { current }, record, observation, now }: GuestCase,
-  flip: string,
+  remedy: string,
 ): Gate | null {
   const detail = current === null ? undefined : detailOfCopy(observation, current);
   const leftMs = busyGraceLeftMs(guest, record, now);
@@ -103,7 +106,7 @@ function busyGate(
   return waitGate(
     'grace',
     `${guestLabel(detail)} is busy and may be installing an update; it has up to ${left} left (rebootGrace)`,
-    flip,
+    remedy,
   );
 }
 

@@ -76,7 +76,7 @@ export function allDownOn(
   return found.flatMap(({ guest, verdict: { kind, until }, copies }) => {
     // A cluster without quorum doesn't show its guests.
     const current = copies.current ?? containers[guest.name]?.current;
-    const isThere = current?.cluster === cluster && current.node === node;
+    const isOnNode = current?.cluster === cluster && current.node === node;
     const isDown = kind === 'unhealthy' || (!isOnline && (kind === 'inconclusive' || until !== undefined));
     const { name, mode } = guest;
     const skipped =
@@ -85,6 +85,6 @@ export function allDownOn(
         : Object.hasOwn(maintenance, name)
           ? `skipped because it is in maintenance → to move it, run \`proxwarden maintenance end ${name}\` first`
           : null;
-    return isThere && isDown ? [{ guest, skipped }] : [];
+    return isOnNode && isDown ? [{ guest, skipped }] : [];
   });
 }

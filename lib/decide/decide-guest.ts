@@ -94,10 +94,10 @@ function decideOutdated(guestCase: GuestCase): Decision | null {
 function decideOnRequest(guestCase: GuestCase, { mode, despitePause }: FailoverRequest): Decision {
   const { pause, inventory } = suspensionGates(guestCase);
   // A planned move may be a failback, which has no such flag.
-  const flip = `run \`proxwarden unpause\`${mode === 'planned' ? '' : ', or add --despite-pause to override the pause'}`;
+  const remedy = `run \`proxwarden unpause\`${mode === 'planned' ? '' : ', or add --despite-pause to override the pause'}`;
   const gates = [
     modeGate(guestCase.guest),
-    ...(pause === null || despitePause === true ? [] : [{ ...pause, flip }]),
+    ...(pause === null || despitePause === true ? [] : [{ ...pause, flip: remedy }]),
     ...(inventory === null ? [] : [inventory]),
     ...safetyGates(guestCase),
     ...hiddenClusterGates(guestCase),
@@ -280,7 +280,9 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
   if (failedGate !== undefined) return blocked(guestCase, gates, failedGate);
   const outcome = decideWithReusableCopy(guestCase);
   const spared =
-    guestCase.brakesOff === true ? null : fenceMaintenanceGate(guestCase, outcome.action?.fence ?? []);
+    guestCase.ignoresSuspensions === true
+      ? null
+      : fenceMaintenanceGate(guestCase, outcome.action?.fence ?? []);
   const unknown = outcome.action === null ? null : unknownShutdownGate(guestCase);
   const all = [...gates, ...outcome.gates, ...[spared, unknown].filter((gate) => gate !== null)];
   const bad = blockingGate(all);

@@ -23,7 +23,7 @@ export interface DecideInput extends Situation {
   /** The caller waits for restore slots, so a failover is decided although none is free. */
   readonly waitsForSlots?: boolean | undefined;
   /** The operation runs to completion, regardless of any pause or maintenance that has started since. */
-  readonly brakesOff?: boolean | undefined;
+  readonly ignoresSuspensions?: boolean | undefined;
 }
 
 /** The observed state of a guest: its health, and the location of its copies. */

@@ -7,7 +7,7 @@ import type { FailoverAction } from '../model/decision.ts';
 import type { Target } from '../model/inventory/inventory.ts';
 import { listed } from '../util/text.ts';
 import { createdAtByHostClock } from './backups/clocks.ts';
-import { copyDestination } from './backups/keepers.ts';
+import { transferDestination } from './backups/keepers.ts';
 import type { Candidate } from './candidates.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import { copyName } from './copies/names.ts';
@@ -34,7 +34,7 @@ export function actionOf(
   const { search, alternatives, epoch } = destination;
   const stopped = sourceAlive ? sourceStoppedBy(input, view, current) : undefined;
   // Only the first target receives such a backup.
-  const isCopied = copyDestination(guest, view, data.storage ?? '', target.node) !== undefined;
+  const isCopied = transferDestination(guest, view, data.storage ?? '', target.node) !== undefined;
   return {
     container: guest.name,
     mode: request?.mode ?? 'automatic',

@@ -31,7 +31,7 @@ import { homeOf } from './copies/home.ts';
 import { copyName } from './copies/names.ts';
 import { configMoveGate } from './copies/same-vmid.ts';
 import type { GuestCase } from './decision-input.ts';
-import { fail, pass, until, waitGate, withFlip } from './gate.ts';
+import { fail, pass, until, waitGate, withRemedy } from './gate.ts';
 import { whyNotFence, fenceBackoffReason } from './nodes/may-fence.ts';
 import { awaitingConfirmation } from './nodes/prove-off.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
@@ -147,13 +147,13 @@ export function proofGate(
     how.fence.add(where);
     return pass('proof', `${text}; ${other.node} will be fenced first`);
   }
-  const unproven = (gate: typeof waitGate, detail: string, flip: AdvicePart): Gate =>
-    withFlip(
+  const unproven = (gate: typeof waitGate, detail: string, remedy: AdvicePart): Gate =>
+    withRemedy(
       {
         ...gate('proof', `${insufficientProofText(proof, other, guest)}; ${detail}`, null),
         [INTERNAL]: { unproven: { copy: other, summary: proofSummary(proof, other, guest.cluster) } },
       },
-      flip,
+      remedy,
     );
   const confirmed = withConfirmation(input, other);
   const due = pendingWatchdog(view, other.node);
@@ -162,8 +162,8 @@ export function proofGate(
     isProofSufficient(prove(withWatchdogOff(observation, view, other.node)), guest.failover)
   ) {
     const sooner = advice`${ensureOff(input, other)}, then ${confirmOff(input, [other])}`;
-    const flip = confirmed === null ? 'wait until then' : advice`wait, or ${sooner}`;
-    return until(due.dueAt, unproven(waitGate, due.detail, flip));
+    const remedy = confirmed === null ? 'wait until then' : advice`wait, or ${sooner}`;
+    return until(due.dueAt, unproven(waitGate, due.detail, remedy));
   }
   const gate = unproven(
     fail,
@@ -172,7 +172,7 @@ export function proofGate(
   );
   if (how.isSource && backoff === null && whyNotFence(input, view, other.node, true) === null) {
     const step = advice`${failOver(input, other)}, which powers ${other.node} off`;
-    return withFlip({ ...gate, confirms: where }, afterCableCheck(other.node, step));
+    return withRemedy({ ...gate, confirms: where }, afterCableCheck(other.node, step));
   }
   if (confirmed === null || !isProofSufficient(prove(confirmed), guest.failover)) return gate;
   return awaitingConfirmation(gate, input, other);
@@ -260,8 +260,8 @@ function noBackupGate(
   const despitePause = request?.despitePause === true && state.paused !== null;
   const accepting = (usable: BackupView): string =>
     `\`${failoverCommand(guest, { ...request, despitePause, backup: acceptedBackup(usable, rules) })}\``;
-  const unlessAccepted = (usable: BackupView, evidence: string, flip: string): Gate => ({
-    ...fail('backup', evidence, flip),
+  const unlessAccepted = (usable: BackupView, evidence: string, remedy: string): Gate => ({
+    ...fail('backup', evidence, remedy),
     [INTERNAL]: { acceptable: acceptedBackup(usable, rules), isTooOld: usable === tooOld },
   });
   // Only the daily check reads the jobs.

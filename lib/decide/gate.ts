@@ -7,13 +7,13 @@ export function pass(gate: GateName, evidence: string): Gate {
   return { gate, ok: true, evidence, flip: null };
 }
 
-export function fail(gate: GateName, evidence: string, flip: AdvicePart): Gate {
-  return withFlip({ gate, ok: false, evidence, flip: null }, flip);
+export function fail(gate: GateName, evidence: string, remedy: AdvicePart): Gate {
+  return withRemedy({ gate, ok: false, evidence, flip: null }, remedy);
 }
 
 /** The gate with other advice. */
-export function withFlip(gate: Gate, flip: AdvicePart): Gate {
-  const { next = null, remedies } = nextStep(flip);
+export function withRemedy(gate: Gate, remedy: AdvicePart): Gate {
+  const { next = null, remedies } = nextStep(remedy);
   return remedies === undefined && gate[INTERNAL] === undefined
     ? { ...gate, flip: next }
     : { ...gate, flip: next, [INTERNAL]: { ...gate[INTERNAL], remedies } };
@@ -24,8 +24,8 @@ export function adviceOf(gate: Gate | undefined): Advice | null {
 }
 
 /** A failed gate that will pass with time, so no action is required. */
-export function waitGate(gate: GateName, evidence: string, flip: AdvicePart): Gate {
-  return { ...fail(gate, evidence, flip), waits: true };
+export function waitGate(gate: GateName, evidence: string, remedy: AdvicePart): Gate {
+  return { ...fail(gate, evidence, remedy), waits: true };
 }
 
 /** The waiting gate, with the time at which it will pass. */
@@ -86,8 +86,8 @@ export function decisionEntry({ container, kind, gates }: Decision): [key: strin
 }
 
 /** Whether the last poll has found a guest's failover due, with or without a free slot. */
-export function wasFailoverDue(told: Readonly<Record<string, string>>, guest: string): boolean {
-  return ['failover', 'wait turn'].includes(told[`decision ${guest}`] ?? '');
+export function wasFailoverDue(reported: Readonly<Record<string, string>>, guest: string): boolean {
+  return ['failover', 'wait turn'].includes(reported[`decision ${guest}`] ?? '');
 }
 
 /** The nodes whose confirmation the guest waits for; none if something else blocks its failover, too. */

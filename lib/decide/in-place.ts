@@ -17,7 +17,7 @@ import { copyName } from './copies/names.ts';
 import { displacedCopy } from './copies/never-ran.ts';
 import { lineOf } from './copies/recorded-copies.ts';
 import type { GuestCase } from './decision-input.ts';
-import { adviceOf, blockingGate, stopAt, stoppingGate, withFlip } from './gate.ts';
+import { adviceOf, blockingGate, stopAt, stoppingGate, withRemedy } from './gate.ts';
 import { unexpectedResponse } from './health/responses.ts';
 import { fullStorageText } from './health/stalled-vm.ts';
 import { knownOffline } from './health/verdict.ts';
@@ -98,12 +98,12 @@ export function withInPlaceAdvice(
   const others = gates.filter((gate) => gate !== auto);
   if (others.some(forbidsManualFailover)) return [...others, auto];
   const detail = detailOf(view, current);
-  const advise = (cause: string | null, flip: string | Advice, more: Partial<Gate> = {}): Gate[] =>
+  const advise = (cause: string | null, remedy: string | Advice, more: Partial<Gate> = {}): Gate[] =>
     gates.map((gate) =>
       gate === auto
-        ? withFlip(
+        ? withRemedy(
             { ...gate, evidence: cause === null ? gate.evidence : `${gate.evidence}; ${cause}`, ...more },
-            flip,
+            remedy,
           )
         : gate,
     );
@@ -164,7 +164,7 @@ export function withManualStart(guestCase: GuestCase, decision: Decision): Decis
   const stuck = stoppingGate(decision);
   const steps = manualStartAdvice(guestCase, adviceOf(stuck));
   if (stuck === undefined || steps === null) return decision;
-  const advised = withFlip(stuck, steps);
+  const advised = withRemedy(stuck, steps);
   return stopAt(
     decision,
     'blocked',

@@ -34,9 +34,9 @@ type ClusterRecord = State['clusters'][string];
  */
 export function missingPeerOf(known: Pick<ClusterRecord, 'nodes' | 'quorum'> | undefined): string | null {
   const { nodes = [], quorum } = known ?? {};
-  const there = Object.keys(quorum?.booted ?? {});
-  const [gone, second] = nodes.filter(({ name }) => !there.includes(name));
-  return nodes.length === 2 && there.length === 1 && second === undefined ? (gone?.name ?? null) : null;
+  const members = Object.keys(quorum?.booted ?? {});
+  const [gone, second] = nodes.filter(({ name }) => !members.includes(name));
+  return nodes.length === 2 && members.length === 1 && second === undefined ? (gone?.name ?? null) : null;
 }
 
 /** The readings of a node's plugs. Manual confirmations and Proxmox VE's watchdog don't count. */

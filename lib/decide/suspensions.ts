@@ -74,11 +74,11 @@ export function maintenanceGate(input: SuspensionInput): Gate | null {
     );
   const node = current === null ? null : nodeInMaintenance(input, current);
   if (current === null || node === null) return null;
-  const isThere = apiResponds(input.observation.clusters[current.cluster], current.node);
+  const responds = apiResponds(input.observation.clusters[current.cluster], current.node);
   return fail(
     'maintenance',
     node.why,
-    isThere
+    responds
       ? `${node.flip}; \`proxwarden failover ${container} --planned\` moves the guest while its node is online`
       : node.flip,
   );
@@ -170,19 +170,19 @@ export function endExpiredSuspensions(
       text: `the pause set by ${paused.by} has ended; ProxWarden is active again`,
     });
   }
-  for (const [key, brake] of Object.entries(state.maintenance)) {
+  for (const [key, suspension] of Object.entries(state.maintenance)) {
     const container = key.includes('/') ? null : key;
     const what = container ?? `node ${parseNodeKey(key).node}`;
     const gone = whyTargetIsGone(key, inventory, observation);
-    if (gone === null && !isExpired(brake, now)) continue;
+    if (gone === null && !isExpired(suspension, now)) continue;
     endMaintenance(state, key);
     ended.push({
       container,
       key: `maintenance ${key}`,
       text:
         gone === null
-          ? `the maintenance of ${what} (set by ${brake.by}) has ended`
-          : `the maintenance of ${what} (set by ${brake.by}) was cleared because ${gone}`,
+          ? `the maintenance of ${what} (set by ${suspension.by}) has ended`
+          : `the maintenance of ${what} (set by ${suspension.by}) was cleared because ${gone}`,
     });
   }
   // A suspect fence also suspends action, although no operator requested that.

@@ -12,7 +12,7 @@ export interface GateRule {
   /** The gates of the move can be checked although it has failed, so a refusal names those too. */
   readonly isIndependent?: true;
   /** An operator has set it, so `doctor` also predicts the outcome without it. */
-  readonly isBrake?: true;
+  readonly isSuspension?: true;
   /** The guest is in the error state until `proxwarden ack`. */
   readonly isErrorState?: true;
   /** It has a dedicated alert, so the guest is left out of the alert about its failed node. */
@@ -33,8 +33,8 @@ const RATE_LIMIT = {
 const RULES = {
   // Brakes and the inventory. A manual failover ignores maintenance, but is never the advice for it.
   mode: { helpsInAdvance: true },
-  pause: { isBrake: true, hasOwnAlert: true, isIndependent: true, helpsInAdvance: true },
-  maintenance: { isBrake: true, helpsInAdvance: true },
+  pause: { isSuspension: true, hasOwnAlert: true, isIndependent: true, helpsInAdvance: true },
+  maintenance: { isSuspension: true, helpsInAdvance: true },
   inventory: { hasOwnAlert: true, isIndependent: true, helpsInAdvance: true },
 
   // Automatic actions only.

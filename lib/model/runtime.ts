@@ -128,7 +128,7 @@ export type InGuestProbe =
   | { readonly how: 'exec'; readonly path: string; readonly args: readonly string[] };
 
 /** An archive that a node pulls from another node of its cluster. */
-export interface ArchiveCopy {
+export interface ArchiveTransfer {
   readonly source: { readonly node: string; readonly host: string; readonly directory: string };
   readonly directory: string;
   /** The archive's file name, its size, and the notes that the new file gets. */
@@ -224,16 +224,16 @@ export type ShellCommand =
   /** Removes that network once the virtual machine is stopped. */
   | { readonly kind: 'forget-vm'; readonly vmid: number }
   /** Starts the copy in the background, and prints `started`, `present` or `busy`. One copy runs per directory. */
-  | ({ readonly kind: 'copy-archive' } & ArchiveCopy)
+  | ({ readonly kind: 'copy-archive' } & ArchiveTransfer)
   /** Deletes the leftovers of an interrupted copy; shell/copy-archive.ts parses the output. */
   | { readonly kind: 'read-copying'; readonly directory: string }
   /** Read-only: tests whether this node can pull files from that one. */
-  | { readonly kind: 'check-copying'; readonly source: Omit<ArchiveCopy['source'], 'directory'> }
+  | { readonly kind: 'check-copying'; readonly source: Omit<ArchiveTransfer['source'], 'directory'> }
   /** Creates a file for a moment, and prints `same` if the other node sees it in its directory, else `separate`. */
   | {
       readonly kind: 'compare-directories';
       readonly directory: string;
-      readonly other: ArchiveCopy['source'];
+      readonly other: ArchiveTransfer['source'];
     }
   /** Read-only: prints the index of each directory in which a user other than root could replace a subdirectory. */
   | { readonly kind: 'find-replaceable'; readonly directories: readonly string[] }

@@ -4,7 +4,7 @@
  * does not list, and holds a lock there. The scripts enter that directory once, and then use only relative paths.
  */
 
-import type { ArchiveCopy } from '../model/runtime.ts';
+import type { ArchiveTransfer } from '../model/runtime.ts';
 import { ENTER_FUNCTIONS } from './directories.ts';
 
 /** The nodes use the same host keys among themselves (PVE::SSHInfo), as does ssh.ts. Needs `$peer`, a node's name. */
@@ -126,7 +126,7 @@ echo started
 ended 0
 `;
 
-export function copyArguments({ source, ...copy }: ArchiveCopy): string[] {
+export function copyArguments({ source, ...copy }: ArchiveTransfer): string[] {
   return [
     TRANSFER,
     PORT_SPEEDS,

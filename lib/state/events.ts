@@ -105,8 +105,8 @@ function rotate(dir: string): void {
     // Another process may have rotated while we waited; rotating again would push the newest events out. The directory
     // sync for the next new file also makes these renames durable.
     if (sizeOf(current) < EVENTS_MAX_BYTES) return;
-    moveIfThere(first, second);
-    moveIfThere(current, first);
+    moveIfPresent(first, second);
+    moveIfPresent(current, first);
   });
 }
 
@@ -118,7 +118,7 @@ function sizeOf(path: string): number {
   }
 }
 
-function moveIfThere(from: string, to: string): void {
+function moveIfPresent(from: string, to: string): void {
   try {
     renameSync(from, to);
   } catch (error) {

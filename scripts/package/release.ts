@@ -43,16 +43,16 @@ async function offer(out: string): Promise<void> {
   if (signingKey !== '')
     await addAptRepository(out, `${server}/${repository}/releases/latest/download/`, signingKey);
   // gh can't find the repository in a checkout here, so it needs the variable.
-  const there = { cwd: out, env: { ...process.env, GH_REPO: repository } };
-  await $(there)`sha256sum -- ${readdirSync(out).toSorted()} >SHA256SUMS`;
-  await shown(there)`cat SHA256SUMS`;
+  const options = { cwd: out, env: { ...process.env, GH_REPO: repository } };
+  await $(options)`sha256sum -- ${readdirSync(out).toSorted()} >SHA256SUMS`;
+  await shown(options)`cat SHA256SUMS`;
   const files = readdirSync(out);
   // A pre-release must not become the latest one, from which apt upgrades.
   const kind = tag.includes('-') ? ['--prerelease'] : [];
   // A manually created release keeps its notes.
-  if ((await $({ ...there, nothrow: true, quiet: true })`gh release view ${tag}`).ok)
-    await shown(there)`gh release upload ${tag} --clobber -- ${files}`;
-  else await shown(there)`gh release create ${tag} --verify-tag --generate-notes ${kind} -- ${files}`;
+  if ((await $({ ...options, nothrow: true, quiet: true })`gh release view ${tag}`).ok)
+    await shown(options)`gh release upload ${tag} --clobber -- ${files}`;
+  else await shown(options)`gh release create ${tag} --verify-tag --generate-notes ${kind} -- ${files}`;
 }
 
 const version = (await $`${process.execPath} dist/proxwarden.js --version`).stdout.trim();

@@ -31,7 +31,7 @@ export async function ensureBackupPossible(
   const storage = storageOfMove(context.guest, context.op, from);
   if (volid !== null || storage === null) return false;
   await assertStillActive(context, action, storage);
-  await assertCopyPossible(context, action, storage);
+  await assertTransferPossible(context, action, storage);
   if (await pbsAcceptsBackups(context, from, storage)) return false;
   try {
     await runStep(context, {
@@ -65,7 +65,7 @@ async function assertStillActive(
 }
 
 /** For a backup that is copied to the target: both nodes still have space, and the target can reach the source. */
-async function assertCopyPossible(
+async function assertTransferPossible(
   context: OperationContext,
   { from, target, takes }: FailoverAction,
   storage: string,

@@ -79,7 +79,7 @@ export async function listGuestBackups(
   const macs = knownMacs(guest, current, observation, record);
   const isUnread = macs.length === 0 && detour === null && detailOf(view, current) === undefined;
   const unread = isUnread ? [`the config of ${copyName(current)} cannot be read`] : [];
-  const remoteVmids = Object.values(guest.elsewhere).flatMap((there) => there.vmids);
+  const remoteVmids = Object.values(guest.elsewhere).flatMap((remote) => remote.vmids);
   // The vmids that copies may have had. Earlier versions cycled through the first nine.
   const pool = Array.from({ length: Math.min(current.epoch, poolSize(guest)) }, (_, index) =>
     vmidOfEpoch(guest, index + 1),

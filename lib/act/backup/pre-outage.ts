@@ -255,10 +255,10 @@ async function wouldBePruned(
     const definitions = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
     const { 'keep-all': all, ...keep } = definitions.find((d) => d.storage === storage)?.retention ?? {};
     const limit = Object.values(keep).reduce((sum, count) => sum + count, 0);
-    const there = observation.backups.filter(
+    const stored = observation.backups.filter(
       (b) => b.cluster === cluster && b.storage === storage && b.vmid === vmidOfVolid(volid) && !b.protected,
     );
-    return all !== 1 && limit > 0 && there.length >= limit;
+    return all !== 1 && limit > 0 && stored.length >= limit;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return true;

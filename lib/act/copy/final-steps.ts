@@ -85,8 +85,8 @@ async function runAfterHooks(context: OperationContext, copy: AttemptCopy): Prom
 /** Whether a newer copy has taken over. If that cannot be read, returns false, which was the case a moment ago. */
 async function isSuperseded(context: OperationContext, copy: AttemptCopy): Promise<boolean> {
   try {
-    const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
-    return there === null || !isCurrent(context, there, copy);
+    const detail = await readCopy(context, await quorateApi(context, copy.cluster), copy);
+    return detail === null || !isCurrent(context, detail, copy);
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     return false;

@@ -29,25 +29,25 @@ export async function keepPartialAsPlaceholder(
   copy: Omit<AttemptCopy, 'epoch'>,
 ): Promise<StepNote> {
   const api = await quorateApi(context, copy.cluster);
-  const there = await readCopy(context, api, copy);
-  if (there?.lock !== null || !isHalfRestored(there))
+  const detail = await readCopy(context, api, copy);
+  if (detail?.lock !== null || !isHalfRestored(detail))
     return { note: `${guestLabel(copy)} is left unchanged`, result: 'skipped' };
-  for (const task of await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal }))
+  for (const task of await api.tasks(detail.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal }))
     if (isTask(task, 'restore') && (await isTaskRunning(context, api, task)))
-      throw new BlockedError(`${guestLabel(copy)} is still being restored on ${there.node}`);
-  return keepAsPlaceholder(context, api, there);
+      throw new BlockedError(`${guestLabel(copy)} is still being restored on ${detail.node}`);
+  return keepAsPlaceholder(context, api, detail);
 }
 
 /** `there`: a complete copy that was never started, or the unlocked remains of a restore. Idempotent. */
 export async function keepAsPlaceholder(
   context: OperationContext,
   api: PveApi,
-  there: GuestDetail,
+  detail: GuestDetail,
 ): Promise<string> {
   const { op, runtime, signal } = context;
-  const { node, vmid } = there;
-  const name = guestLabel(there);
-  const line = parseLineage(there.description) ?? {
+  const { node, vmid } = detail;
+  const name = guestLabel(detail);
+  const line = parseLineage(detail.description) ?? {
     container: op.container,
     cluster: api.cluster,
     node,
@@ -61,14 +61,14 @@ export async function keepAsPlaceholder(
   const description = composeDescription({
     sentence: `superseded by ${line.supersedes || 'the copy before it'}, which ${op.container} has gone back to; it was never started.`,
     line: { ...line, epoch: 0 },
-    previous: there.description,
+    previous: detail.description,
   });
   const read = (): Promise<GuestDetail> => api.guestDetail(node, vmid, { signal });
-  await ignoreMissingArch(setConfig(context, api, there, { description }), async () =>
+  await ignoreMissingArch(setConfig(context, api, detail, { description }), async () =>
     isRetired(await read()),
   );
-  const tags = [...new Set([...there.tags, PROXWARDEN_TAG, RETIRED_TAG])];
-  await ignoreMissingArch(setTags(context, api, there, tags), async () =>
+  const tags = [...new Set([...detail.tags, PROXWARDEN_TAG, RETIRED_TAG])];
+  await ignoreMissingArch(setTags(context, api, detail, tags), async () =>
     (await read()).tags.includes(RETIRED_TAG),
   );
   markCopyRemoved(op);

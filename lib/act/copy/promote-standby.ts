@@ -119,22 +119,22 @@ async function tryPromote(
   { action, macs }: { readonly action: FailoverAction; readonly macs: readonly string[] },
 ): Promise<PveError | null> {
   const { op, operations } = context;
-  const there = await readCopy(context, api, copy);
+  const detail = await readCopy(context, api, copy);
   // This operation claimed it before an interruption.
-  if (there !== null && isCopyOfOperation(context, there, copy)) return null;
-  const line = there === null ? null : parseLineage(there.description);
+  if (detail !== null && isCopyOfOperation(context, detail, copy)) return null;
+  const line = detail === null ? null : parseLineage(detail.description);
   if (line?.container === op.container)
     throw new CancelledError(
       `another ProxWarden host is already using ${guestLabel(copy)} on ${copy.node} (operation ${line.operation})`,
     );
-  const standby = there?.standby;
+  const standby = detail?.standby;
   const why =
-    there === null || standby === undefined
+    detail === null || standby === undefined
       ? 'it no longer exists'
       : standby.source === action.standby?.volid
         ? whyStandbyUnusable(standby, macs)
         : `it now contains ${standby.source}`;
-  if (there === null || standby === undefined || why !== null)
+  if (detail === null || standby === undefined || why !== null)
     throw new StandbyUnusableError(`${standbyName(copy, copy.cluster)} cannot be used: ${why ?? ''}`);
   if (copy.type !== 'qemu' && (await wasRestoredIncompletely(context, api, copy)))
     throw new StandbyUnusableError(
@@ -144,8 +144,8 @@ async function tryPromote(
   operations.save(op);
   try {
     await setConfig(context, api, copy, {
-      description: copyNotes(context, copy, action, { phase: 'restored', previous: there.description }),
-      tags: copyTags(there.tags.filter((tag) => tag !== STANDBY_TAG)),
+      description: copyNotes(context, copy, action, { phase: 'restored', previous: detail.description }),
+      tags: copyTags(detail.tags.filter((tag) => tag !== STANDBY_TAG)),
       nets: standby.nets,
       digest: standby.digest,
     });

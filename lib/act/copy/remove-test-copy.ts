@@ -25,20 +25,20 @@ export async function removeTestCopy(
   const left = isBroken ? await readCopy(context, await quorateApi(context, copy.cluster), copy) : null;
   if (left !== null && isBareVm(left) && (await isInterruptedRestore(context, copy, left)))
     return removePartialVm(context, record, copy, { endsWithNode: true });
-  const release: CopyRemoval['release'] = async (there, api) => {
-    if (!isDrillOf(there.description, op.id))
-      return there.lock === 'create'
+  const release: CopyRemoval['release'] = async (detail, api) => {
+    if (!isDrillOf(detail.description, op.id))
+      return detail.lock === 'create'
         ? discardPartialCopy(context, api, copy)
-        : `${guestLabel(copy)} on ${there.node} is kept because this test did not create it`;
+        : `${guestLabel(copy)} on ${detail.node} is kept because this test did not create it`;
     // What the test itself has written is of no value.
-    const why = whyUnstartedIsKept(there, []);
+    const why = whyUnstartedIsKept(detail, []);
     if (why !== null)
-      return (op.data.remains = `${guestLabel(copy)} on ${there.node} is kept because ${why}`);
-    if (!there.protection) return null;
+      return (op.data.remains = `${guestLabel(copy)} on ${detail.node} is kept because ${why}`);
+    if (!detail.protection) return null;
     // The archive's own protection is removed before the start.
     if (op.steps.some(({ name, task }) => name === 'start' && task !== null))
-      return (op.data.remains = `${guestLabel(copy)} on ${there.node} is kept because its protection flag was set`);
-    await setConfig(context, api, there, { protection: false });
+      return (op.data.remains = `${guestLabel(copy)} on ${detail.node} is kept because its protection flag was set`);
+    await setConfig(context, api, detail, { protection: false });
     return null;
   };
   const instead = await removeCopy(context, record, { copy, release, endsWithNode: true });

@@ -32,7 +32,7 @@ export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
    * copy may be deleted, or else a message on what happens to it instead. Throws BlockedError if an operator must
    * decide.
    */
-  readonly release: (there: GuestDetail, api: PveApi) => Promise<string | null>;
+  readonly release: (detail: GuestDetail, api: PveApi) => Promise<string | null>;
 }
 
 /**
@@ -46,11 +46,11 @@ export async function removeCopy(
   const { cluster, node, vmid, type } = copy;
   let instead: StepNote | null = null;
   const inspect = async (api: PveApi): Promise<StepNote | null> => {
-    const there = await readCopy(context, api, copy);
-    if (there === null) return { note: `${guestLabel(copy)} does not exist`, result: 'skipped' };
-    return there.node === node
-      ? release(there, api)
-      : `${guestLabel(copy)} has moved to ${there.node} and is kept`;
+    const detail = await readCopy(context, api, copy);
+    if (detail === null) return { note: `${guestLabel(copy)} does not exist`, result: 'skipped' };
+    return detail.node === node
+      ? release(detail, api)
+      : `${guestLabel(copy)} has moved to ${detail.node} and is kept`;
   };
   try {
     await runTask(context, record, {
@@ -83,15 +83,15 @@ export async function removeUnstarted(
   const { op } = context;
   const name = guestLabel(copy);
   if (hasTakenOver(op)) throw new FailedError(`${name} is kept because its start was already requested`);
-  const release: CopyRemoval['release'] = async (there, api) => {
-    if (!isCopyOfOperation(context, there, copy, madeBy))
-      return isRetired(there)
+  const release: CopyRemoval['release'] = async (detail, api) => {
+    if (!isCopyOfOperation(context, detail, copy, madeBy))
+      return isRetired(detail)
         ? `${name} was not replaced`
         : `${name} is kept because this operation did not create it`;
-    await assertUnused(context, api, there);
+    await assertUnused(context, api, detail);
     // The protection flag was restored from the archive.
-    if (there.protection) await setConfig(context, api, there, { protection: false });
-    return hasOwnVmid(context, copy) ? keepAsPlaceholder(context, api, there) : null;
+    if (detail.protection) await setConfig(context, api, detail, { protection: false });
+    return hasOwnVmid(context, copy) ? keepAsPlaceholder(context, api, detail) : null;
   };
   const instead = await removeCopy(context, record, { copy, release });
   if (instead !== null) return instead;
@@ -113,13 +113,13 @@ export async function removePartialVm(
   const { op, signal } = context;
   const name = guestLabel(copy);
   const done = `deleted ${name}, the leftover of an incomplete restore`;
-  const release: CopyRemoval['release'] = async (there, api) => {
-    if (!isBareVm(there)) return `${name} is kept because it is more than the leftover of a restore`;
-    const tasks = await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal });
+  const release: CopyRemoval['release'] = async (detail, api) => {
+    if (!isBareVm(detail)) return `${name} is kept because it is more than the leftover of a restore`;
+    const tasks = await api.tasks(detail.node, { vmid: copy.vmid, since: 0 }, { signal });
     const restores = tasks.filter((task) => isTask(task, 'restore'));
     for (const task of restores)
       if (await isTaskRunning(context, api, task))
-        throw new BlockedError(`${name} is still being restored on ${there.node}`);
+        throw new BlockedError(`${name} is still being restored on ${detail.node}`);
     const [last] = restores.toSorted((a, b) => b.startedAt - a.startedAt);
     const disks = last === undefined ? [] : disksLeftBy(await api.taskLog(last.upid, { signal }));
     if (disks.length === 0) return null;
@@ -176,10 +176,10 @@ async function discardByShell(
 async function assertUnused(
   { op, guest, signal }: OperationContext,
   api: PveApi,
-  there: GuestDetail,
+  detail: GuestDetail,
 ): Promise<void> {
-  const { node, vmid, status, description } = there;
-  const what = `${guestLabel(there)} on ${node}`;
+  const { node, vmid, status, description } = detail;
+  const what = `${guestLabel(detail)} on ${node}`;
   if (parseLineage(description)?.phase !== 'restored')
     throw new BlockedError(`${what} is kept because its start was already requested`);
   if (status !== 'stopped')
@@ -188,7 +188,7 @@ async function assertUnused(
   const tasks = tasksSinceRestore(await api.tasks(node, { vmid, since: 0 }, { signal }), op.data.tested);
   // On the guest's own vmid, the copy stays until a failback overwrites it.
   const isOverwrite = hasOwnVmid({ guest }, { cluster: api.cluster, vmid });
-  const why = whyUnstartedIsKept(there, tasks, { isOverwrite });
+  const why = whyUnstartedIsKept(detail, tasks, { isOverwrite });
   if (why !== null)
     throw new BlockedError(`${what} is kept because ${why}`, {
       hint: 'destroy it manually if you do not need its data',

@@ -74,9 +74,9 @@ async function readWithStatus(
   copy: AttemptCopy,
 ): Promise<{ readonly api: PveApi; readonly there: GuestDetail | null }> {
   const api = await quorateApi(context, copy.cluster);
-  const there = await readCopy(context, api, copy);
-  if (there?.status === null) throw new FailedError(`the state of ${guestLabel(copy)} is unknown`);
-  return { api, there };
+  const detail = await readCopy(context, api, copy);
+  if (detail?.status === null) throw new FailedError(`the state of ${guestLabel(copy)} is unknown`);
+  return { api, there: detail };
 }
 
 /**
@@ -106,27 +106,27 @@ export async function adoptReusableCopy(
   copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string | null> {
-  const { op, turns } = context;
+  const { op, slotSignal } = context;
   const { kept } = action;
   if (kept === undefined || record.task !== null) return null;
   // From now on the copy may be started, or another one takes its place.
   await forgetReusableCopy(context, kept);
   if (!matchesRestore(context, copy, kept)) return null;
   const api = await quorateApi(context, copy.cluster);
-  const there = await readCopy(context, api, copy);
-  if (there === null) return null;
-  if (!isCopyOfOperation(context, there, copy)) {
-    const isKept = kept.operation !== null && isCopyOfOperation(context, there, copy, kept.operation);
-    if (!isKept || there.status !== 'stopped' || there.lock !== null) return null;
+  const detail = await readCopy(context, api, copy);
+  if (detail === null) return null;
+  if (!isCopyOfOperation(context, detail, copy)) {
+    const isKept = kept.operation !== null && isCopyOfOperation(context, detail, copy, kept.operation);
+    if (!isKept || detail.status !== 'stopped' || detail.lock !== null) return null;
     const description = copyNotes(context, copy, action, {
       phase: 'restored',
-      previous: there.description,
+      previous: detail.description,
     });
     await setConfig(context, api, copy, { description });
   }
   op.data.onboot ??= await originalHadOnboot(context, api, copy);
   markRestored(op);
-  turns.over();
+  slotSignal.over();
   return `reusing ${guestLabel(copy)} on ${copy.node}, which ${kept.operation ?? '?'} restored from ${op.data.volid ?? '?'}`;
 }
 

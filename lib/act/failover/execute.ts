@@ -176,7 +176,7 @@ export async function executeOperation(context: ActContext, op: Operation): Prom
   const begunAt = context.runtime.clock.now();
   let outcome: OperationOutcome;
   try {
-    outcome = withNextStep(op, await context.turns.carrying(op.id, () => run(operation)));
+    outcome = withNextStep(op, await context.slotSignal.carrying(op.id, () => run(operation)));
   } catch (error) {
     if (context.signal?.aborted === true) {
       context.operations.save(op);

@@ -72,9 +72,9 @@ function preparationSteps(
   const prove: Step = {
     name: 'prove',
     run: async (c) => {
-      const { said, isOff } = await proveOtherCopiesOff(c, action);
+      const { note, isOff } = await proveOtherCopiesOff(c, action);
       onProven(isOff);
-      return said;
+      return note;
     },
   };
   const steps: (Step & { readonly when?: boolean })[] = [

@@ -82,8 +82,8 @@ export async function runInPlace(
       };
     const next =
       error instanceof UnexpectedResponseError ? '' : '; if the guest keeps failing, it will be failed over';
-    const calledOff = await wasNeverAttempted(context, at, error);
-    return { status: 'cancelled', text: `${messageOf(error)}${next}`, calledOff };
+    const wasNotTried = await wasNeverAttempted(context, at, error);
+    return { status: 'cancelled', text: `${messageOf(error)}${next}`, calledOff: wasNotTried };
   }
   const isChecked = !hasOnlyStatusCheck(context.guest) && !op.steps.some(isWarning);
   return {

@@ -144,7 +144,7 @@ async function decideAgain(
     request: requestOf(action, now),
     // Keep the target: it was chosen jointly with other failovers of the same run, which may not have started yet.
     target: action.target,
-    brakesOff: isPastSafeRollback(op),
+    ignoresSuspensions: isPastSafeRollback(op),
   });
   last.isDisturbed =
     decision !== undefined &&
@@ -237,15 +237,15 @@ export async function recheckTarget(
   if (volid === null) throw new FailedError(`${op.container}: no backup is selected`);
   const observation = await observeLists(context, copy.cluster);
   const api = await quorateApi(context, copy.cluster);
-  const there = volidInCluster(guest, copy.cluster, volid);
-  const archived = await api.archivedConfig(copy.node, there, { signal: context.signal });
+  const localVolid = volidInCluster(guest, copy.cluster, volid);
+  const archived = await api.archivedConfig(copy.node, localVolid, { signal: context.signal });
   const { config } = archived;
   const { rejected } = choosePlacement({
     guest,
     current: action.from,
     observation,
     backup: null,
-    backupStorage: storageOf(there),
+    backupStorage: storageOf(localVolid),
     memory: config.memory,
     memoryUsed: action.takes?.memoryUsed ?? null,
     config,

@@ -191,17 +191,17 @@ export async function withdrawCopy(
   const { op } = context;
   const attempt = asAttempt(context, copy, action);
   try {
-    const there = hasTakenOver(op)
+    const detail = hasTakenOver(op)
       ? null
       : await readCopy(context, await quorateApi(context, copy.cluster), copy);
-    const restore = await ownRestoreStatus(context, copy, there);
-    if (there !== null && restore !== null && attempt !== null) {
-      if (restore === 'interrupted' && isBareVm(there) && !hasOwnVmid(context, copy))
+    const restore = await ownRestoreStatus(context, copy, detail);
+    if (detail !== null && restore !== null && attempt !== null) {
+      if (restore === 'interrupted' && isBareVm(detail) && !hasOwnVmid(context, copy))
         return await removePartialVm(context, record, copy);
       // The partial copy occupies the vmid, so the original cannot have it back until an operator removes the copy.
       if (op.data.moved !== null) throw partialCopyError(context, copy);
       await recordAttempt(context, { ...attempt, unstarted: true });
-      return `${guestLabel(copy)} is left on ${copy.node}${there.lock === null ? '' : ', locked,'} because its restore was interrupted`;
+      return `${guestLabel(copy)} is left on ${copy.node}${detail.lock === null ? '' : ', locked,'} because its restore was interrupted`;
     }
     const message = hasTakenOver(op)
       ? await stopSource(context, record, { from: copy, hard: true })
@@ -296,9 +296,9 @@ async function rollBackGuard(
   const isOwn = copiesAbandonedBy(context).some(
     (left) => isSameLocation(left, copy) && left.unstarted === true,
   );
-  const there = isOwn ? null : await readCopy(context, await quorateApi(context, copy.cluster), copy);
-  if (there !== null && !isCopyOfOperation(context, there, copy))
-    return `the autostart block is kept for ${guestLabel(copy)} on ${there.node}, a copy created by another ProxWarden host`;
+  const detail = isOwn ? null : await readCopy(context, await quorateApi(context, copy.cluster), copy);
+  if (detail !== null && !isCopyOfOperation(context, detail, copy))
+    return `the autostart block is kept for ${guestLabel(copy)} on ${detail.node}, a copy created by another ProxWarden host`;
   if (plannedSource(action).hasRivals && (await hasCompetingCopy(context, action)))
     return 'the autostart block is kept because another ProxWarden host is creating a copy';
   return unblockOriginal(context, record, action);

@@ -48,18 +48,18 @@ export async function repeatAfterBoot(
   try {
     const bootedAt = await bootAfterTask(context, copy, step);
     if (bootedAt === null) return false;
-    const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
+    const detail = await readCopy(context, await quorateApi(context, copy.cluster), copy);
     // /etc/pve can lose its last writes in a power cut, but volumes survive.
-    if (there === null)
+    if (detail === null)
       await runStep(context, {
-        name: `${LIST_DISKS_STEP} #${turnOf(context)}`,
+        name: `${LIST_DISKS_STEP} #${repeatNumberOf(context)}`,
         run: (c) => reportLeftoverDisks(c, copy),
       });
-    if (turnOf(context) > REPEATS_MAX) return false;
+    if (repeatNumberOf(context) > REPEATS_MAX) return false;
     const repeats =
       phase === 'starting'
-        ? isStoppedSince(context, copy, there, bootedAt)
-        : await clearForRestore(context, copy, action, there);
+        ? isStoppedSince(context, copy, detail, bootedAt)
+        : await clearForRestore(context, copy, action, detail);
     if (repeats) setAside(context, step, copy);
     return repeats;
   } catch (error) {
@@ -102,7 +102,7 @@ function wasStoppedOnRequest(detail: GuestDetail | null): boolean {
 }
 
 /** Counts from 1. */
-function turnOf({ op }: OperationContext): number {
+function repeatNumberOf({ op }: OperationContext): number {
   return op.steps.filter(({ name }) => name.includes(BEFORE_BOOT)).length + 1;
 }
 
@@ -127,11 +127,11 @@ async function bootAfterTask(
 function isStoppedSince(
   context: OperationContext,
   copy: AttemptCopy,
-  there: GuestDetail | null,
+  detail: GuestDetail | null,
   bootedAt: number,
 ): boolean {
-  if (there?.status !== 'stopped' || !isCopyOfOperation(context, there, copy)) return false;
-  return there.lastTask === null || there.lastTask.endedAt < bootedAt || !there.lastTask.ok;
+  if (detail?.status !== 'stopped' || !isCopyOfOperation(context, detail, copy)) return false;
+  return detail.lastTask === null || detail.lastTask.endedAt < bootedAt || !detail.lastTask.ok;
 }
 
 /** Deletes what the restore has left, if this node is the guest's last chance. Returns whether the vmid is free. */
@@ -139,18 +139,18 @@ async function clearForRestore(
   context: OperationContext,
   copy: AttemptCopy,
   action: FailoverAction,
-  there: GuestDetail | null,
+  detail: GuestDetail | null,
 ): Promise<boolean> {
   const { op, guest, inventory, signal } = context;
   // Other disks with the guest's own vmid may contain unique data.
   if (action.sourceAlive || copy.vmid === guest.vmid || hasCopy(op)) return false;
   if (hasAnotherNode(context, action) || (await hasRejoined(context, action.from, { signal }))) return false;
-  if (there === null) return true;
+  if (detail === null) return true;
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
-  if (!(await isInterruptedRestore(context, copy, there)) || (shell === null && !isBareVm(there)))
+  if (!(await isInterruptedRestore(context, copy, detail)) || (shell === null && !isBareVm(detail)))
     return false;
   await runStep(context, {
-    name: `discard restore #${turnOf(context)}`,
+    name: `discard restore #${repeatNumberOf(context)}`,
     async run(c, record) {
       if (shell === null) return removePartialVm(c, record, copy);
       await runDiscardCommand(c, await quorateApi(c, copy.cluster), { ...copy, shell });
@@ -167,7 +167,7 @@ function setAside(context: OperationContext, step: StepRecord, copy: AttemptCopy
   const verifying = stepsAt(op, 'verify').filter((later) => op.steps.indexOf(later) > op.steps.indexOf(step));
   op.steps = op.steps.filter((other) => !verifying.includes(other));
   const text = `${copy.node} has rebooted, so the ${kind} of ${guestLabel(copy)} is repeated`;
-  step.name = `${kind} ${BEFORE_BOOT} #${turnOf(context)}`;
+  step.name = `${kind} ${BEFORE_BOOT} #${repeatNumberOf(context)}`;
   if (step.status !== 'done')
     Object.assign(step, { status: 'failed', note: text, endedAt: runtime.clock.now() });
   operations.save(op);

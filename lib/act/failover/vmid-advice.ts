@@ -27,7 +27,7 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
   if (guest.failover.identity === 'same-vmid' || isDrillVmid(guest.vmid)) return { notes: [] };
   const original = guestLabel({ ...copy, vmid: guest.vmid });
   // In a mutual pair, the other instance is responsible from now on.
-  const there = inventory.mutual === undefined ? '' : ` on ${memberName(inventory, copy.cluster)}`;
+  const onMember = inventory.mutual === undefined ? '' : ` on ${memberName(inventory, copy.cluster)}`;
   const notes = action.ownVmid?.advice ?? [];
   if (dataOf(op, 'failover')?.failback !== true)
     return hasOwnVmid(context, action.from)
@@ -38,19 +38,19 @@ export function vmidAdvice(context: OperationContext, action: FailoverAction, co
       : { notes };
   const obstacle = dataOf(op, 'failover')?.vmidObstacle;
   if (obstacle !== undefined)
-    return { notes: [there === '' ? obstacle : `${obstacle} (run proxwarden${there})`] };
+    return { notes: [onMember === '' ? obstacle : `${obstacle} (run proxwarden${onMember})`] };
   if (!hasOwnVmid(context, copy))
     return {
       notes: [],
-      followUp: `to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\`${there}`,
+      followUp: `to return it to ${original}, run \`proxwarden failback ${name} --original-vmid\`${onMember}`,
     };
   const archive = dataOf(op, 'failover')?.archive;
-  const cleanup = `run \`proxwarden cleanup ${name} --now\`${there} to delete the old copies`;
+  const cleanup = `run \`proxwarden cleanup ${name} --now\`${onMember} to delete the old copies`;
   if (archive === undefined) return { notes, usual: [`if everything works, ${cleanup}`] };
   return {
     notes: [...notes, ...(isArchiveVerified(op) ? [] : ['the archive of the original is not verified'])],
     usual: [
-      `the changes that the failover lost are in ${archive.volid}, which stays until you run \`proxwarden cleanup ${name} --now\`${there}`,
+      `the changes that the failover lost are in ${archive.volid}, which stays until you run \`proxwarden cleanup ${name} --now\`${onMember}`,
     ],
     archive: archive.volid,
   };

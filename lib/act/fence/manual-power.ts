@@ -150,29 +150,29 @@ function waitingText({ id, container, action }: Operation): string {
 
 function preview(
   { place: { node } }: PowerRequest,
-  turn: 'off' | 'on',
+  power: 'off' | 'on',
   consequences: readonly string[],
   drivers: readonly Candidate[],
 ): string {
   const means = drivers.map(({ name }) => name).join(', then ');
-  return [`would power ${turn} ${node} using ${means}`, ...consequences].join('; ');
+  return [`would power ${power} ${node} using ${means}`, ...consequences].join('; ');
 }
 
 async function requireConfirmation(
   { place, yes, ask }: PowerRequest,
-  turn: 'off' | 'on',
+  power: 'off' | 'on',
   consequences: readonly string[],
 ): Promise<void> {
   const { cluster, node } = place;
   if (yes === node || yes === nodeKey({ cluster, node })) return;
   if (yes === undefined && ask !== undefined) {
     if (await ask(consequences)) return;
-    throw new InputError(`${node} was not powered ${turn}`);
+    throw new InputError(`${node} was not powered ${power}`);
   }
   throw new InputError(
-    [`this command powers ${turn} ${node}`, ...consequences].join('; ') +
+    [`this command powers ${power} ${node}`, ...consequences].join('; ') +
       (yes === undefined ? '' : `; --yes names ${yes}, not ${node}`),
-    { hint: `to confirm, run \`proxwarden fence ${turn} ${node} --yes ${node}\`` },
+    { hint: `to confirm, run \`proxwarden fence ${power} ${node} --yes ${node}\`` },
   );
 }
 

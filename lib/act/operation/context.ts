@@ -18,7 +18,7 @@ export interface ActContext {
   readonly state: StateStore;
   readonly operations: OperationStore;
   readonly reporter: Reporter;
-  readonly turns: SlotSignal;
+  readonly slotSignal: SlotSignal;
   readonly signal: AbortSignal | undefined;
   /** Recorded in each journal that is created. */
   readonly requestedBy?: Requester | undefined;

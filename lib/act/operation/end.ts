@@ -37,7 +37,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
   );
   operations.save(op);
   // Queued operations read the journal, so only now do they find the slot free.
-  context.turns.over();
+  context.slotSignal.over();
   reporter.report({
     kind: 'operation-ended',
     operation: op.id,

@@ -22,17 +22,17 @@ export function progressOf(given: {
   /** The task has not started, so the elapsed time does not indicate progress. */
   readonly waiting?: boolean;
 }): Progress {
-  const { elapsedMs, percent: said = null, bytes = null, doing = null, waiting = false } = given;
+  const { elapsedMs, percent: reportedPercent = null, bytes = null, doing = null, waiting = false } = given;
   const expectedMs = waiting ? null : given.expectedMs;
   const parts = [
     formatDuration(elapsedMs),
     ...(doing === null ? [] : [doing]),
     ...(bytes === null ? [] : [`${formatSize(bytes)} read${rateOf(bytes, elapsedMs)}`]),
   ];
-  if (said !== null) {
-    const remainingMs = said > 0 ? (elapsedMs / said) * (100 - said) : null;
+  if (reportedPercent !== null) {
+    const remainingMs = reportedPercent > 0 ? (elapsedMs / reportedPercent) * (100 - reportedPercent) : null;
     return {
-      percent: Math.min(said, 99),
+      percent: Math.min(reportedPercent, 99),
       remainingMs,
       estimated: false,
       text: [...parts, ...(remainingMs === null ? [] : [`about ${formatDuration(remainingMs)} left`])].join(

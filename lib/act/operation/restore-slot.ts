@@ -128,7 +128,7 @@ interface SlotStatus {
 
 /** Acquires a slot, or returns why none is available yet. */
 function tryAcquireSlot(context: OperationContext, { target, from, takes }: FailoverAction): SlotStatus {
-  const { op, operations, inventory, runtime, turns } = context;
+  const { op, operations, inventory, runtime, slotSignal } = context;
   let [alone, left] = [true, false];
   let ahead: readonly Operation[] = [];
   op.data.turn = true;
@@ -144,7 +144,7 @@ function tryAcquireSlot(context: OperationContext, { target, from, takes }: Fail
         )
         .toSorted(byQueueOrder);
       const others = ahead.map(pendingCopyOf).filter((copy) => copy !== null);
-      left = alone && !others.some((copy) => copy.restoring && turns.isCarried(copy.operation));
+      left = alone && !others.some((copy) => copy.restoring && slotSignal.isCarried(copy.operation));
       const why =
         takes === undefined
           ? null
@@ -185,6 +185,9 @@ export function priorityOf({ entry }: Operation): number {
 }
 
 /** Waits until a slot may have become free. Rejects when the signal aborts. */
-export function waitForSlotChange({ turns, runtime, signal }: ActContext, alone: boolean): Promise<void> {
-  return turns.next(runtime.clock, alone ? OWN_POLL_MS : SLOT_POLL_MS, signal);
+export function waitForSlotChange(
+  { slotSignal, runtime, signal }: ActContext,
+  alone: boolean,
+): Promise<void> {
+  return slotSignal.next(runtime.clock, alone ? OWN_POLL_MS : SLOT_POLL_MS, signal);
 }

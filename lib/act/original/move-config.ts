@@ -65,7 +65,7 @@ export async function moveConfig(context: OperationContext, action: FailoverActi
       );
     const { sha1 } = await readConfigByShell(context, action);
     const proven = await proveOtherCopiesOff(context, action);
-    proof = proven.said;
+    proof = proven.note;
     if (!action.sourceAlive && proven.answers)
       throw new BlockedError(
         `${from.node} is back online with data newer than the backup; the config was not moved`,

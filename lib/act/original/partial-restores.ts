@@ -99,9 +99,9 @@ async function deletePartialRestore(
 ): Promise<StepNote> {
   const { cluster, node, vmid, type } = remains;
   const api = await quorateApi(context, cluster);
-  const there = await readCopy(context, api, remains);
-  if (there === null) return { note: `${guestLabel(remains)} no longer exists`, result: 'skipped' };
-  const restore = await ownRestoreStatus({ ...context, op }, remains, there);
+  const detail = await readCopy(context, api, remains);
+  if (detail === null) return { note: `${guestLabel(remains)} no longer exists`, result: 'skipped' };
+  const restore = await ownRestoreStatus({ ...context, op }, remains, detail);
   if (restore === 'running')
     throw new BlockedError(`the restore of ${guestLabel(remains)} is still running on ${node}`);
   if (restore !== 'interrupted') {
@@ -111,7 +111,7 @@ async function deletePartialRestore(
     );
   }
   const shell = context.inventory.clusters[cluster]?.shell ?? null;
-  if (shell === null || isBareVm(there)) return removePartialVm(context, record, remains);
+  if (shell === null || isBareVm(detail)) return removePartialVm(context, record, remains);
   await runDiscardCommand(context, api, { shell, node, vmid, type });
   return `deleted ${guestLabel(remains)} on ${node}`;
 }

@@ -19,7 +19,7 @@ export async function proveOtherCopiesOff(
   context: OperationContext,
   action: FailoverAction,
 ): Promise<{
-  readonly said: string;
+  readonly note: string;
   readonly at: number;
   readonly answers: boolean;
   readonly isOff: boolean;
@@ -60,7 +60,7 @@ export async function proveOtherCopiesOff(
   }
   const view = observation.clusters[action.from.cluster];
   return {
-    said: message.join('; '),
+    note: message.join('; '),
     at: view?.at ?? 0,
     answers: view !== undefined && isNodeOnline(view, action.from.node),
     isOff,

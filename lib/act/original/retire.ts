@@ -53,13 +53,13 @@ export async function unretire(
   const { node, vmid } = original;
   const detail = await api.guestDetail(node, vmid, { signal: context.signal });
   assertSameGuest(context, detail);
-  const turnOn = onboot === true && !detail.onboot ? { onboot: true } : {};
+  const enableOnboot = onboot === true && !detail.onboot ? { onboot: true } : {};
   const own = parseLineage(detail.description);
   const line = own === null ? null : { ...own, next: undefined };
   const notesChange = isRetired(detail)
     ? { description: composeDescription({ sentence, line, previous: detail.description }) }
     : {};
-  const changes = { ...turnOn, ...notesChange };
+  const changes = { ...enableOnboot, ...notesChange };
   if (Object.keys(changes).length > 0) await setConfig(context, api, original, changes);
   if (detail.tags.includes(RETIRED_TAG))
     await setTags(

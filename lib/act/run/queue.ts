@@ -45,7 +45,7 @@ export async function workThroughQueue(context: ActContext, queue: Queue): Promi
     const run = executeAndResume(context, op);
     const end = (): void => {
       running.delete(op);
-      context.turns.over();
+      context.slotSignal.over();
     };
     run.then(end, end);
     started.push(run);
@@ -66,9 +66,9 @@ async function fillSlots(
   start: (op: Operation) => void,
   running: ReadonlySet<Operation>,
 ): Promise<void> {
-  const { operations, state, turns, runtime, signal } = context;
+  const { operations, state, slotSignal, runtime, signal } = context;
   const newlyDue = watchPolls(context, polled);
-  await turns.next(runtime.clock, HEAD_START_MS, signal);
+  await slotSignal.next(runtime.clock, HEAD_START_MS, signal);
   let known = operations.recent().operations;
   let waiting = await decideQueued(context, guests);
   while (waiting.length > 0 && state.read().paused === null && !(await hasInventoryChanged())) {
@@ -149,7 +149,7 @@ async function decideQueued(context: ActContext, guests: readonly ProtectedGuest
  * it is resumed here, for as long as other operations keep the process alive.
  */
 async function executeAndResume(context: ActContext, op: Operation): Promise<boolean> {
-  const { turns, runtime, reporter, signal } = context;
+  const { slotSignal, runtime, reporter, signal } = context;
   const { clock } = runtime;
   do {
     try {
@@ -159,8 +159,12 @@ async function executeAndResume(context: ActContext, op: Operation): Promise<boo
       reporter.report({ kind: 'note', level: 'warn', container: null, text: messageOf(error) });
     }
     const stoppedAt = clock.now();
-    for (let waited = 0; waited < RESUME_MS && !turns.isIdle(); waited = Math.abs(clock.now() - stoppedAt))
-      await turns.next(clock, RESUME_MS - waited, signal);
-  } while (!turns.isIdle() && (await tryTakeOver(context, op)));
+    for (
+      let waited = 0;
+      waited < RESUME_MS && !slotSignal.isIdle();
+      waited = Math.abs(clock.now() - stoppedAt)
+    )
+      await slotSignal.next(clock, RESUME_MS - waited, signal);
+  } while (!slotSignal.isIdle() && (await tryTakeOver(context, op)));
   return false;
 }

@@ -68,7 +68,7 @@ export async function decideFailback(
   const found = assessmentOf(guest, assess(context.inventory, seen.observation, seen.state));
   const route = failbackRoute(found, seen.observation, consentOf);
   const { current, home } = route;
-  if (route.isThere) return { current, home, decision: null };
+  if (route.hasArrived) return { current, home, decision: null };
   const decision = await decideOn(context, guest, seen, failbackRequest(route), consentOf);
   return { current, home, decision: withFailbackGate(decision, route) };
 }
@@ -91,7 +91,7 @@ export async function decideFailbacks(
     .filter((found) => node === undefined || observedHome(found, observation)?.node === node.node)
     .map((found) => failbackRoute(found, observation, consentOf));
   const displaced = new Map(
-    routes.filter(({ isThere }) => !isThere).map((route) => [route.guest.name, route]),
+    routes.filter(({ hasArrived }) => !hasArrived).map((route) => [route.guest.name, route]),
   );
   const failbackRequests = [...displaced.values()].map(
     (route) => [route.guest, failbackRequest(route)] as const,
@@ -102,7 +102,7 @@ export async function decideFailbacks(
     isLimited: false,
   });
   return {
-    atHome: routes.filter(({ isThere }) => isThere).map(({ guest }) => guest.name),
+    atHome: routes.filter(({ hasArrived }) => hasArrived).map(({ guest }) => guest.name),
     decisions: decisions.map((decision) => {
       const route = displaced.get(decision.container);
       return route === undefined ? decision : withFailbackGate(decision, route);
@@ -112,7 +112,7 @@ export async function decideFailbacks(
 
 interface FailbackRoute extends Omit<FailbackDecision, 'decision'> {
   readonly guest: ProtectedGuest;
-  readonly isThere: boolean;
+  readonly hasArrived: boolean;
   /** The gate that determines whether the guest should fail back now. */
   readonly wanted: Gate;
 }
@@ -162,7 +162,7 @@ function failbackRoute(
     home,
     current: current === null ? '?' : copyKey(current),
     // A guest that came home under a new vmid can still return to its own.
-    isThere: isOnNode && (current.vmid === guest.vmid || consentOf(guest) === null),
+    hasArrived: isOnNode && (current.vmid === guest.vmid || consentOf(guest) === null),
     wanted: failbackHealthGate(guest, verdict, home),
   };
 }

@@ -3,12 +3,12 @@
 import { formatHelp } from './help.ts';
 
 /** The purpose of a command: monitoring, acting on guests, pausing ProxWarden, or setup. */
-export type CommandGroup = 'watch' | 'act' | 'brakes' | 'setup';
+export type CommandGroup = 'watch' | 'act' | 'suspend' | 'setup';
 
 const GROUPS = {
   watch: 'Watch',
   act: 'Act',
-  brakes: 'Pause and resume',
+  suspend: 'Pause and resume',
   setup: 'Set up and try out',
 } satisfies Record<CommandGroup, string>;
 

@@ -88,12 +88,12 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
 /** Refuses to forget a copy that the last run saw. It would count as a foreign guest once its node failed. */
 function refuseIfSeen({ cluster, node, vmid }: Copy, dir: string, now: number): void {
   const observation = lastObservation(dir, now);
-  const there = observation?.clusters[cluster]?.guests.find((g) => g.vmid === vmid && g.node === node);
-  if (observation === null || there === undefined) return;
+  const listedGuest = observation?.clusters[cluster]?.guests.find((g) => g.vmid === vmid && g.node === node);
+  if (observation === null || listedGuest === undefined) return;
   // A new standby may have the vmid of one that took over and was deleted.
   if (detailOfCopy(observation, { cluster, node, vmid })?.standby !== undefined) return;
   throw new BlockedError(
-    `cannot forget ${guestLabel(there)} on ${node} because it still existed at the last poll (${there.status}, ${formatAgo(observation.at, now)})`,
+    `cannot forget ${guestLabel(listedGuest)} on ${node} because it still existed at the last poll (${listedGuest.status}, ${formatAgo(observation.at, now)})`,
     { hint: 'if you have removed it since, run `proxwarden check`, then repeat this command' },
   );
 }

@@ -15,8 +15,8 @@ import { toJson } from '../../tell/formats/json.ts';
 import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
 import { protectionSummary } from '../../tell/notify/broken-inventory.ts';
 import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
-import { pauseLines } from '../../tell/views/brakes.ts';
 import { healthText, statusRows } from '../../tell/views/status-table.ts';
+import { pauseLines } from '../../tell/views/suspensions.ts';
 import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
@@ -38,7 +38,7 @@ import {
   type RepeatSchedule,
 } from '../run/repeat.ts';
 import { openRun, type Run } from '../run/run-once.ts';
-import { onlyTurn, type IterationResult, type Turn } from '../run/series.ts';
+import { singleRun, type IterationResult, type SeriesRun } from '../run/series.ts';
 import { withSavedAddresses } from '../saved-addresses.ts';
 import { selectGuests } from '../select-guests.ts';
 import { withSession, type Session } from '../session.ts';
@@ -90,7 +90,7 @@ async function pollAndReport(args: RunArgs, given: Invocation, runOnce: RunOnce)
   const last: { broken: InventoryError | null } = { broken: null };
   const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
   const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };
-  const look = async (turn: Turn): Promise<IterationResult> => {
+  const look = async (seriesRun: SeriesRun): Promise<IterationResult> => {
     const still = await quickPolls?.pollIfUnchanged(() => openEffectiveInventory(args, invocation));
     if (still != null) return still;
     changes?.beginPoll();
@@ -109,7 +109,7 @@ async function pollAndReport(args: RunArgs, given: Invocation, runOnce: RunOnce)
         });
         if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
-      const run = runAndPrint(session, args, runOnce, { pace, quickPolls, changes, turn });
+      const run = runAndPrint(session, args, runOnce, { pace, quickPolls, changes, seriesRun });
       if (session.broken === null) return run;
       log.push(session.broken.message);
       const over = await run.catch(async (error: unknown): Promise<IterationResult> => {
@@ -122,10 +122,10 @@ async function pollAndReport(args: RunArgs, given: Invocation, runOnce: RunOnce)
       return { ...over, code: EXIT.usage };
     });
   };
-  const once = async (turn: Turn): Promise<IterationResult> => {
+  const once = async (seriesRun: SeriesRun): Promise<IterationResult> => {
     let code: ExitCode = EXIT.failed;
     try {
-      const run = await look(turn);
+      const run = await look(seriesRun);
       code = run.code;
       return run;
     } catch (error) {
@@ -138,7 +138,7 @@ async function pollAndReport(args: RunArgs, given: Invocation, runOnce: RunOnce)
     }
   };
   const poll = async (): Promise<ExitCode> => {
-    if (pace === null) return (await once(onlyTurn())).code;
+    if (pace === null) return (await once(singleRun())).code;
     const failed = (error: ProxwardenError): void => printFailure(io, toCommandFailure(error));
     const deps = { clock: runtime.clock, signal, failed };
     if (!isPlain(args)) return repeatRuns(pace, deps, once);
@@ -193,12 +193,12 @@ async function runAndPrint(
     pace,
     quickPolls,
     changes,
-    turn,
+    seriesRun,
   }: {
     readonly pace: RepeatSchedule | null;
     readonly quickPolls: QuickPoller | null;
     readonly changes: ChangeLog | null;
-    readonly turn: Turn;
+    readonly seriesRun: SeriesRun;
   },
 ): Promise<IterationResult> {
   const { invocation } = session;
@@ -206,7 +206,7 @@ async function runAndPrint(
   const only = selectGuests(session.inventory, args.names, args.cluster);
   const { dryRun, detach } = args;
   const isConfirmed = watchConfirmations(session.state);
-  const started = openRun(session, { dryRun, detach, only, everyMs: pace?.everyMs, turn });
+  const started = openRun(session, { dryRun, detach, only, everyMs: pace?.everyMs, seriesRun });
   const result = await runOnce(started);
   if (isFull(args)) await afterFinishedRun(session);
   const now = session.runtime.clock.now();
@@ -260,11 +260,11 @@ async function runAndPrint(
   }
   for (const name of guestsInErrorState(result.state, result.decisions)) {
     // The guest's decision has already given the reason.
-    const told = result.decisions.some((d) => {
+    const isReported = result.decisions.some((d) => {
       const gate = d.container === name && d.kind === 'blocked' ? stoppingGate(d) : undefined;
       return gate !== undefined && ruleOf(gate).isErrorState === true;
     });
-    const why = told ? '' : `: ${result.state.containers[name]?.error?.reason ?? ''}`;
+    const why = isReported ? '' : `: ${result.state.containers[name]?.error?.reason ?? ''}`;
     printWarnings(invocation.io, [
       `${name} is not protected${why}; fix the cause, then run \`proxwarden ack ${name}\``,
     ]);
@@ -273,7 +273,7 @@ async function runAndPrint(
     code,
     soonMs: nextUsefulPollMs(session.inventory, result, now),
   };
-  if (!turn.isOvertaken()) quickPolls?.recordFullRun(begun, run, session, result);
+  if (!seriesRun.isOvertaken()) quickPolls?.recordFullRun(begun, run, session, result);
   return result.decisions.some(({ kind }) => kind === 'blocked') ? { ...run, hasNews: isConfirmed } : run;
 }
 

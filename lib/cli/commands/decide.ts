@@ -17,7 +17,7 @@ import { freshObservations, RUN_CHECK_HINT } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { decisionText, explainCopies, explainDecision } from '../../tell/progress/format.ts';
-import { pauseLines } from '../../tell/views/brakes.ts';
+import { pauseLines } from '../../tell/views/suspensions.ts';
 import { EXIT, InconclusiveError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';

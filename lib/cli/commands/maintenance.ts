@@ -17,7 +17,7 @@ import {
   maintenanceLine,
   maintenanceRows,
   maintenanceTable,
-} from '../../tell/views/brakes.ts';
+} from '../../tell/views/suspensions.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { formatAgo } from '../../util/units.ts';
 import { announce } from '../announce.ts';

@@ -7,7 +7,7 @@ import type { Suspension } from '../../model/state/state.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import { runningOperationLine, describeRunningOperations } from '../../tell/views/brakes.ts';
+import { runningOperationLine, describeRunningOperations } from '../../tell/views/suspensions.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { announce } from '../announce.ts';

@@ -8,8 +8,8 @@ import { outdatedProblems, viewProblems } from '../../decide/view-problems.ts';
 import { readOldDisks } from '../../observe/cluster/old-disks.ts';
 import { observe } from '../../observe/observe.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import { pauseLines } from '../../tell/views/brakes.ts';
 import { diskLines } from '../../tell/views/old-disks.ts';
+import { pauseLines } from '../../tell/views/suspensions.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { oneLine } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
@@ -49,12 +49,12 @@ export async function runReconcile(
       ...outdatedProblems(observation),
     ];
     if (args.json) {
-      const told = found.map(({ container, text, act }) => ({
+      const rows = found.map(({ container, text, act }) => ({
         container,
         text,
         needsPerson: act === null,
       }));
-      const all = old === null ? told : { findings: told, disks: old.disks };
+      const all = old === null ? rows : { findings: rows, disks: old.disks };
       invocation.io.out(toJson(all));
     } else {
       printOut(

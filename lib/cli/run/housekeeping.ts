@@ -20,7 +20,7 @@ import { copySharedFiles } from '../local-record.ts';
 import { saveAddresses } from '../saved-addresses.ts';
 import type { Session } from '../session.ts';
 import { startOwedBackup } from './owed-backup.ts';
-import type { Turn } from './series.ts';
+import type { SeriesRun } from './series.ts';
 
 /**
  * - `all guests`: the run was not limited to some guests.
@@ -29,7 +29,7 @@ import type { Turn } from './series.ts';
  */
 type Condition = 'all guests' | 'valid inventory' | 'quiet run';
 
-export interface FinishedRun extends RunResult, Pick<Turn, 'background'> {
+export interface FinishedRun extends RunResult, Pick<SeriesRun, 'background'> {
   /** The poll that counted toward the failure thresholds. */
   readonly counted: DecidedPoll;
   /** Guests with a running operation. */
@@ -103,12 +103,12 @@ export async function keepHouse(
     result,
     counted,
     isFull,
-    turn,
+    seriesRun,
   }: {
     readonly result: RunResult;
     readonly counted: DecidedPoll;
     readonly isFull: boolean;
-    readonly turn: Turn;
+    readonly seriesRun: SeriesRun;
   },
 ): Promise<string[]> {
   const isMet: Record<Condition, boolean> = {
@@ -118,7 +118,7 @@ export async function keepHouse(
   };
   const finished: FinishedRun = {
     ...result,
-    background: turn.background,
+    background: seriesRun.background,
     counted,
     // The run may have started or ended operations since its poll.
     busy: busyGuests(session).busy,
@@ -127,16 +127,16 @@ export async function keepHouse(
   const errors: string[] = [];
   for (const { name, needs, run } of tasks) {
     // The later run does the remaining tasks.
-    if (turn.isOvertaken()) break;
-    if (turn.busyTasks.has(name) || !needs.every((condition) => isMet[condition])) continue;
-    turn.busyTasks.add(name);
+    if (seriesRun.isOvertaken()) break;
+    if (seriesRun.busyTasks.has(name) || !needs.every((condition) => isMet[condition])) continue;
+    seriesRun.busyTasks.add(name);
     try {
       errors.push(...((await run(session, finished)) ?? []));
     } catch (error) {
       rethrowUnlessStepFailed(error, session.signal);
       errors.push(`cannot ${name}: ${messageOf(error)}${error.hint === undefined ? '' : ` → ${error.hint}`}`);
     } finally {
-      turn.busyTasks.delete(name);
+      seriesRun.busyTasks.delete(name);
     }
   }
   return errors;

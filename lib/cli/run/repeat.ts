@@ -6,7 +6,7 @@ import { InputError, type ExitCode } from '../../util/errors.ts';
 import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { parseDurationFlag } from '../arguments/end-time.ts';
-import { Series, type IterationResult, type SeriesDeps, type Turn } from './series.ts';
+import { Series, type IterationResult, type SeriesDeps, type SeriesRun } from './series.ts';
 
 const MAX_DURATION_MS = HOUR_MS;
 /** After this many intervals, the next poll starts although a run has not ended. */
@@ -70,7 +70,7 @@ export function scheduleFromIntervals(
 export async function repeatRuns(
   { forMs, everyMs }: RepeatSchedule,
   deps: SeriesDeps,
-  run: (turn: Turn) => Promise<IterationResult>,
+  run: (seriesRun: SeriesRun) => Promise<IterationResult>,
 ): Promise<ExitCode> {
   const { clock } = deps;
   const series = new Series(deps);
@@ -107,7 +107,7 @@ export async function repeatRuns(
 export async function repeatWithoutGaps(
   { forMs, everyMs }: RepeatSchedule,
   deps: Required<SeriesDeps>,
-  run: (turn: Turn) => Promise<IterationResult>,
+  run: (seriesRun: SeriesRun) => Promise<IterationResult>,
 ): Promise<ExitCode> {
   const { clock } = deps;
   const series = new Series(deps);

@@ -13,12 +13,12 @@ import { stateDir } from '../directories.ts';
 import { findIsolation } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
-import type { Turn } from './series.ts';
+import type { SeriesRun } from './series.ts';
 
 export async function runIsolated(
   session: Session,
   isolation: Isolation,
-  options: RunOptions & { readonly turn: Turn },
+  options: RunOptions & { readonly seriesRun: SeriesRun },
   tasks: readonly HousekeepingTask[],
 ): Promise<RunResult> {
   const { inventory, runtime, state, args, invocation } = session;
@@ -43,9 +43,9 @@ export async function runIsolated(
   const own = tasks.filter(
     (task) => task.takesConfirmations === true || (task.runsInBootHold === true && isolation === 'boot-hold'),
   );
-  const { turn } = options;
-  turn.markActed();
-  errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true, turn })));
+  const { seriesRun } = options;
+  seriesRun.markActed();
+  errors.push(...(await keepHouse(session, own, { result: waiting, counted, isFull: true, seriesRun })));
   const { title } = wordedAlert(alert);
   const text = `${alert.text.startsWith(title) ? '' : `${title}: `}${alert.text} → ${alert.next ?? ''}`;
   return { ...result, problems: [{ kind: 'sight', text }, ...errors.map(internalProblem)] };

@@ -23,14 +23,14 @@ import { settleWithCluster } from '../local-record.ts';
 import type { Session } from '../session.ts';
 import { handOver, waitForTakeOver } from './handover.ts';
 import { keepHouse, type HousekeepingTask } from './housekeeping.ts';
-import type { Turn } from './series.ts';
+import type { SeriesRun } from './series.ts';
 
 /** Alerts wait this long for the housekeeping, so that its findings usually share their message. */
 const ALERT_WAIT_MS = 2_000;
 
 export interface Run {
   readonly session: Session;
-  readonly options: RunOptions & { readonly turn: Turn };
+  readonly options: RunOptions & { readonly seriesRun: SeriesRun };
   readonly operations: RunOperations;
   /** The errors after which the run has continued. */
   readonly errors: string[];
@@ -58,7 +58,7 @@ export function resumeBeside<T>(
   // A lease names only the process, so it does not keep this run from taking an operation of the earlier one.
   const resumable = session.operations
     .running()
-    .filter((op) => !(options.turn.overlaps && session.operations.hasOwner(op)));
+    .filter((op) => !(options.seriesRun.overlaps && session.operations.hasOwner(op)));
   return whileResuming(session, resumable, operations.execute, poll);
 }
 
@@ -83,19 +83,20 @@ export async function startBackgroundProcess(
   { decisions }: RunResult,
 ): Promise<void> {
   errors.push(...(await handOver(session, operations.setAside, decisions)));
-  options.turn.markActed();
+  options.seriesRun.markActed();
 }
 
 /** Sends the alerts and does the housekeeping. Returns the result with their errors. */
 export async function notifyAndKeepHouse(
-  { session, options: { only, turn }, operations, errors }: Run,
+  { session, options: { only, seriesRun }, operations, errors }: Run,
   { result, counted }: { readonly result: RunResult; readonly counted: DecidedPoll },
   tasks: readonly HousekeepingTask[],
 ): Promise<RunResult> {
   const isFull = only === undefined;
-  const housekeeping = (): Promise<string[]> => keepHouse(session, tasks, { result, counted, isFull, turn });
+  const housekeeping = (): Promise<string[]> =>
+    keepHouse(session, tasks, { result, counted, isFull, seriesRun });
   // A run that polls only some guests knows nothing about the alerts of the others.
-  errors.push(...(await (isFull ? notifyAround(session, result, turn, housekeeping) : housekeeping())));
+  errors.push(...(await (isFull ? notifyAround(session, result, seriesRun, housekeeping) : housekeeping())));
   await waitForTakeOver(session, operations.setAside);
   return {
     ...result,
@@ -108,7 +109,7 @@ export async function notifyAndKeepHouse(
 async function notifyAround(
   session: Session,
   result: RunResult,
-  turn: Turn,
+  seriesRun: SeriesRun,
   housekeeping: () => Promise<string[]>,
 ): Promise<string[]> {
   const { notifier, operations, runtime, state, signal } = session;
@@ -129,7 +130,7 @@ async function notifyAround(
   errors.push(...(await housekeeping().finally(() => finished.abort())));
   const after = state.read();
   // An outdated observation would resolve the alerts of the later run.
-  if (after !== alerted && !turn.isOvertaken())
+  if (after !== alerted && !seriesRun.isOvertaken())
     errors.push(...(await sendAlerts(session, { ...result, state: after }, running)));
   return errors;
 }

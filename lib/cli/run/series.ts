@@ -7,7 +7,7 @@ import { EXIT, ProxwardenError, type ExitCode } from '../../util/errors.ts';
 const MAX_INTERIM_POLLS = 4;
 
 /** What a run must know about the others of its process. */
-export interface Turn {
+export interface SeriesRun {
   /** An earlier run had not ended when this one started. */
   readonly overlaps: boolean;
   /** The housekeeping tasks that are in progress in any run. */
@@ -40,7 +40,7 @@ export interface SeriesDeps {
   readonly interimPoll?: BackgroundWork;
 }
 
-export function onlyTurn(): Turn {
+export function singleRun(): SeriesRun {
   return {
     overlaps: false,
     busyTasks: new Set(),
@@ -91,16 +91,16 @@ export class Series {
   }
 
   /** Never rejects. */
-  start(run: (turn: Turn) => Promise<IterationResult>): Promise<IterationResult> {
+  start(run: (seriesRun: SeriesRun) => Promise<IterationResult>): Promise<IterationResult> {
     const number = ++this.#lastStarted;
-    const turn: Turn = {
+    const seriesRun: SeriesRun = {
       overlaps: this.isBusy(),
       busyTasks: this.#busyTasks,
       markActed: () => void (this.#lastActed = number),
       isOvertaken: () => this.#lastActed > number,
       background: (name, work) => this.background(name, work),
     };
-    const result: Promise<IterationResult> = run(turn)
+    const result: Promise<IterationResult> = run(seriesRun)
       .catch((error: unknown) => ({ code: this.#fail(error) }))
       .then((ended) => {
         this.#codes.add(ended.code);

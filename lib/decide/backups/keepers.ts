@@ -8,7 +8,7 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { CopyProblem } from '../../model/state/copying.ts';
+import type { TransferProblem } from '../../model/state/copying.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
 
@@ -62,7 +62,7 @@ export function keeperOf(
 }
 
 /** The storage of `target` to which a new backup on `storage` is copied; undefined: none is, or none needs to be. */
-export function copyDestination(
+export function transferDestination(
   guest: ProtectedGuest,
   view: ClusterView | undefined,
   storage: string,
@@ -75,10 +75,10 @@ export function copyDestination(
 }
 
 /** Why no new backup of the guest reaches its keeper; undefined: no attempt has failed. */
-export function copyProblemOf(
+export function transferProblemOf(
   { keepers, containers }: Pick<State, 'keepers' | 'containers'>,
   guest: ProtectedGuest,
-): CopyProblem | undefined {
+): TransferProblem | undefined {
   const { copy } = guest.backup;
   if (guest.mode !== 'protect' || copy === undefined || copy.keep === 0) return undefined;
   const { unsaved } = getOwn(containers, guest.name) ?? {};

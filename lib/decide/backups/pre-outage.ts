@@ -54,8 +54,8 @@ export function backupAtRiskOfPruning(
   backups: readonly BackupView[],
 ): { readonly volid: string; readonly why: string } | null {
   for (const { volid, refused, pruned } of kept) {
-    const isThere = backups.some((b) => archiveOf(b.volid) === archiveOf(volid) && !b.protected);
-    if (refused !== undefined && pruned === true && isThere) return { volid, why: refused };
+    const isListed = backups.some((b) => archiveOf(b.volid) === archiveOf(volid) && !b.protected);
+    if (refused !== undefined && pruned === true && isListed) return { volid, why: refused };
   }
   return null;
 }

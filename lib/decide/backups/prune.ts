@@ -44,14 +44,14 @@ export function prunePlan(backups: readonly BackupView[], rules: PruneRules): Pr
   const retainedBy = new Map<BackupView, string | null>();
   const sound = new Set<BackupView>();
   // Each storage keeps its own history: backups on one must not displace those that would survive its failure.
-  for (const there of groupBy(newestFirst, ({ storage }) => storage).values()) {
-    const candidates = there.filter((backup) => spared.get(backup) === null);
+  for (const onStorage of groupBy(newestFirst, ({ storage }) => storage).values()) {
+    const candidates = onStorage.filter((backup) => spared.get(backup) === null);
     const reasons = retainingRules(
       candidates.map(({ at }) => at),
       rules.keep,
     );
     for (const [index, backup] of candidates.entries()) retainedBy.set(backup, reasons[index] ?? null);
-    const { chosen, tooOld } = chooseBackup(there, { ...rules, ownOnly: true });
+    const { chosen, tooOld } = chooseBackup(onStorage, { ...rules, ownOnly: true });
     const newest = chosen ?? tooOld;
     if (newest !== null) sound.add(newest);
   }

@@ -14,7 +14,7 @@ import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts'
 import { listed } from '../../util/text.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { macMismatch } from './identity.ts';
-import { copyDestination, storageOfNode, keeperOf, type NodeStorage } from './keepers.ts';
+import { transferDestination, storageOfNode, keeperOf, type NodeStorage } from './keepers.ts';
 import { unreadBackupText, unreadNewestBackup } from './unread.ts';
 
 type Seen = Pick<Observation, 'clusters' | 'backups' | 'unlisted'>;
@@ -103,16 +103,18 @@ export function storagesForMove(
   const all = backupDestinations(guest, copy, seen, macs).map(({ storage }) => storage);
   const readable = all.filter((storage) =>
     targets.some((target) => {
-      const there = storageOnTarget(guest, copy, target, seen, storage);
+      const onTarget = storageOnTarget(guest, copy, target, seen, storage);
       // Two local storages are different ones, even with the same ID.
-      return there !== undefined && (there.shared || activeStorage(seen, copy, storage)?.shared === true);
+      return (
+        onTarget !== undefined && (onTarget.shared || activeStorage(seen, copy, storage)?.shared === true)
+      );
     }),
   );
   const view = seen.clusters[copy.cluster];
   const copied = all.filter((storage) =>
     targets.some(
       ({ cluster, node }) =>
-        cluster === copy.cluster && copyDestination(guest, view, storage, node) !== undefined,
+        cluster === copy.cluster && transferDestination(guest, view, storage, node) !== undefined,
     ),
   );
   const usable = [...readable, ...copied];

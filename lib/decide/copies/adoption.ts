@@ -145,8 +145,8 @@ function unreadGuest({ guest, observation }: AdoptionInput, places: readonly Pla
   const unread = places.find((place) => {
     const view = observation.clusters[place.cluster];
     const isOnline = view?.nodes.some(({ name, online }) => name === place.node && online) === true;
-    const isThere = (isOnline || apiResponds(view, place.node)) && listedAt(view, place) !== undefined;
-    return isThere && detailOfCopy(observation, place)?.status == null;
+    const isListed = (isOnline || apiResponds(view, place.node)) && listedAt(view, place) !== undefined;
+    return isListed && detailOfCopy(observation, place)?.status == null;
   });
   return unread && `the state of ${copyName(unread, guest.cluster)} cannot be read`;
 }

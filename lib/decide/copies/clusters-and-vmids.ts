@@ -74,9 +74,9 @@ export function entriesOnCopyVmids<T extends { readonly vmid: number }>(
  * disks, use `guestForTarget`.
  */
 export function guestForCluster(guest: ProtectedGuest, cluster: string): ProtectedGuest {
-  const there = cluster === guest.cluster ? undefined : guest.elsewhere[cluster];
-  if (there === undefined) return guest;
-  const { backupStorage, backupStorages, restoreStorage, mountStorage } = there;
+  const remote = cluster === guest.cluster ? undefined : guest.elsewhere[cluster];
+  if (remote === undefined) return guest;
+  const { backupStorage, backupStorages, restoreStorage, mountStorage } = remote;
   return {
     ...guest,
     backup: { ...guest.backup, storage: backupStorage, storages: backupStorages },

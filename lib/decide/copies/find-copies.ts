@@ -219,8 +219,8 @@ function accountForKnownCopy(subject: Subject, known: Copy, found: Copy[]): bool
         ) === true),
   );
   if (isReplaced || view === undefined) return true;
-  const isThere = listedAt(view, known) !== undefined && identifyGuest(subject, known, true) !== 'standby';
-  if (isThere || outdatedAt(view, known) !== undefined) found.push(known);
+  const isListed = listedAt(view, known) !== undefined && identifyGuest(subject, known, true) !== 'standby';
+  if (isListed || outdatedAt(view, known) !== undefined) found.push(known);
   // A higher epoch in the cluster always overrides the state.
   return (
     !view.quorate ||

@@ -28,10 +28,10 @@ export function homeOf(
   ].filter((i) => i.cluster === guest.cluster);
   // With `same-vmid` every copy has the original's vmid. Otherwise the guest that has it is at home, also after a
   // migration.
-  const there =
+  const location =
     (guest.failover.identity === 'same-vmid' ? undefined : known.find((i) => i.vmid === guest.vmid)) ??
     known.find((i) => i.epoch === 0);
-  if (there !== undefined) return { cluster: there.cluster, node: there.node };
+  if (location !== undefined) return { cluster: location.cluster, node: location.node };
   const noted = lines.find((line) => line.home !== undefined)?.home;
   return noted === undefined ? null : { cluster: guest.cluster, node: noted };
 }

@@ -99,9 +99,9 @@ export function whyLeftAlone(subject: Subject, copy: Place): string | null {
       break;
   }
   const view = subject.observation.clusters[copy.cluster];
-  const there = detail ?? (view && guestsAt(view, copy.vmid)[0]);
-  if (there !== undefined && !isSameKind(there, copy))
-    return `${name} was ${guestLabel(copy)}, but that vmid now belongs to ${copyName(there)}`;
+  const observed = detail ?? (view && guestsAt(view, copy.vmid)[0]);
+  if (observed !== undefined && !isSameKind(observed, copy))
+    return `${name} was ${guestLabel(copy)}, but that vmid now belongs to ${copyName(observed)}`;
   const found = detail?.macs ?? recordedMismatch(subject.record, copy)?.macs ?? [];
   return mismatchText(name, what, found, identifiersOf(subject));
 }

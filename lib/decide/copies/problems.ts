@@ -164,8 +164,8 @@ export function missingLineageProblems(
   const { guest, observation } = subject;
   const { cluster } = view;
   const home = cluster === guest.cluster;
-  const there = entriesOnCopyVmids(guest, cluster, view, { at: detailsAt, like: detailsInVmidFamily });
-  return there.flatMap((detail) => {
+  const entries = entriesOnCopyVmids(guest, cluster, view, { at: detailsAt, like: detailsInVmidFamily });
+  return entries.flatMap((detail) => {
     const { node, vmid, type } = detail;
     if ((type ?? 'lxc') !== ours || found.some((i) => isSameLocation(i, { cluster, node, vmid }))) return [];
     // Lines of other guests and of migrated copies are already reported as drift; in other clusters they don't matter.
@@ -235,9 +235,9 @@ export function sameVmidProblems(
   const ref = view && guestsAt(view, vmid).find((g) => g.type === type);
   if (view === undefined || ref === undefined || taken) return [];
   if (detailOf(view, ref) !== undefined) return [];
-  const wasThere = known !== null && isSameLocation(known, { cluster, node: ref.node, vmid });
+  const isKnownLocation = known !== null && isSameLocation(known, { cluster, node: ref.node, vmid });
   const isUnreachable = !apiResponds(view, ref.node);
-  return failover.identity === 'same-vmid' && !wasThere && isUnreachable
+  return failover.identity === 'same-vmid' && !isKnownLocation && isUnreachable
     ? [
         `${guestLabel(ref)} on ${ref.node} may be the original of ${name} or a newer copy with the same vmid; its config cannot be read, and ProxWarden has no record of it on that node`,
       ]

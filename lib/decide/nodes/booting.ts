@@ -43,14 +43,14 @@ export function bootGate(input: BootInput): Gate | null {
   // A clock that was set back must not make the wait longer.
   if (found === null || since < 0 || since >= guest.rebootGraceMs) return null;
   // No other node can report a stand-alone node as failed, so a manual failover would be refused.
-  const flip =
+  const remedy =
     view.standalone && !apiResponds(view, current.node)
       ? advice`wait, or if ${current.node} has failed, ${ifFailed(powerOffAdvice(input, current))}`
       : `wait, or run \`proxwarden failover ${guest.name}\``;
   return waitGate(
     'boot',
     `${found.what}; the grace period is ${formatDuration(guest.rebootGraceMs)} (rebootGrace)`,
-    flip,
+    remedy,
   );
 }
 

@@ -6,7 +6,7 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import { advice, joinAdvice, type Advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { installedNodes } from '../../state/installed-nodes.ts';
-import { withFlip } from '../gate.ts';
+import { withRemedy } from '../gate.ts';
 import {
   afterCableCheck,
   allowConfirmation,
@@ -96,5 +96,5 @@ export function awaitingConfirmation(
     isOn && isPlugUseless(known, target)
       ? advice`${unplug(known, target)}, then ${failOver(known, target, { despitePower: true })}`
       : advice`${isOn ? advice`${switchOff(known, target)}, ` : ''}${ensureOff(known, target)}, then ${failOver(known, target)}`;
-  return withFlip({ ...gate, confirms }, afterCableCheck(target.node, steps));
+  return withRemedy({ ...gate, confirms }, afterCableCheck(target.node, steps));
 }

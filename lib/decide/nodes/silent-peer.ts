@@ -50,8 +50,8 @@ export function silentPeerGate(guestCase: GuestCase): Gate | null {
       ? switchOff(guestCase, peer)
       : advice`${ensureOff(guestCase, peer)} and ${confirmOff(guestCase, [peer])}`,
   );
-  const flip = advice`${isCutOff ? `check the network cable of ${current.node}, then ` : ''}power on ${peer.node} or check its cable. If it has failed, ${step}; the next run then starts the guests of ${current.node}`;
-  return { ...fail('clusters', evidence, flip), confirms: place };
+  const remedy = advice`${isCutOff ? `check the network cable of ${current.node}, then ` : ''}power on ${peer.node} or check its cable. If it has failed, ${step}; the next run then starts the guests of ${current.node}`;
+  return { ...fail('clusters', evidence, remedy), confirms: place };
 }
 
 /** Whether an operator is asked for proof that the other node is off, and that proof would start the guest. */

@@ -47,11 +47,12 @@ export function blockerFromObservation(
     if (view?.via == null || standby.at >= view.at) return null;
     const node = view.nodes.find(({ name }) => name === standby.node);
     if (node?.online === false) return `${standby.node} is offline, so the standby is unavailable`;
-    const there = guestsAt(view, standby.vmid)[0];
+    const listedGuest = guestsAt(view, standby.vmid)[0];
     const name = `${guestLabel(standby)} on ${standby.node}`;
-    if (there === undefined) return `${name} no longer exists`;
-    if (there.lock !== null) return saved || there.lock !== 'backup' ? lockText(standby, there.lock) : null;
-    return there.status === 'running' ? `${name} is running, so a failover cannot use it` : null;
+    if (listedGuest === undefined) return `${name} no longer exists`;
+    if (listedGuest.lock !== null)
+      return saved || listedGuest.lock !== 'backup' ? lockText(standby, listedGuest.lock) : null;
+    return listedGuest.status === 'running' ? `${name} is running, so a failover cannot use it` : null;
   };
 }
 
@@ -76,8 +77,8 @@ export function standbyOverview(
   });
   const none = (name: string): string => {
     const [current, target] = [states[name]?.current, guests[name]?.standby?.target];
-    const isThere = current != null && current.cluster === target?.cluster && current.node === target.node;
-    return isThere ? `the guest itself runs on ${current.node}` : 'not created yet';
+    const isOnTarget = current != null && current.cluster === target?.cluster && current.node === target.node;
+    return isOnTarget ? `the guest itself runs on ${current.node}` : 'not created yet';
   };
   const wanted = Object.values(guests).flatMap(({ name, standby }) => (standby === undefined ? [] : [name]));
   return [...new Set([...wanted, ...standbys.map(({ container }) => container)])].map((container) => {

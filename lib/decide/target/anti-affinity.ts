@@ -59,8 +59,8 @@ export function antiAffinityConflict(
   taken: readonly OccupiedNode[],
   { cluster, node }: Target,
 ): string | null {
-  const there = taken.find(({ target }) => target.cluster === cluster && target.node === node);
-  return there === undefined
+  const neighbor = taken.find(({ target }) => target.cluster === cluster && target.node === node);
+  return neighbor === undefined
     ? null
-    : `${there.by} ${there.coming ? 'is moving to' : 'is on'} this node, and the guests must be kept apart (keepApart.${there.group})`;
+    : `${neighbor.by} ${neighbor.coming ? 'is moving to' : 'is on'} this node, and the guests must be kept apart (keepApart.${neighbor.group})`;
 }

@@ -97,11 +97,11 @@ function tokenFate(setting: HostSetting, rules: Rules, place: FitPlace): Fate {
 function imageFate(setting: HostSetting, rules: Rules, place: FitPlace, isOwnNode: boolean): Fate {
   const [volid = ''] = setting.paths;
   const found = hasShell(rules, place) ? lookUp(place, volid) : undefined;
-  const isThere =
+  const isAvailable =
     found === undefined
       ? isOwnNode || place.sharedStorages.includes(storageOf(volid))
       : found.state === 'present';
-  return isThere ? KEPT : without(setting, 'whose drive is left empty');
+  return isAvailable ? KEPT : without(setting, 'whose drive is left empty');
 }
 
 function fitCores(setting: HostSetting, { fewerCores }: Rules, { cpus }: FitPlace): Fit {

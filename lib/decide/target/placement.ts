@@ -7,7 +7,7 @@ import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { nextArchiveRefusal } from '../backups/archive-space.ts';
-import { copyDestination } from '../backups/keepers.ts';
+import { transferDestination } from '../backups/keepers.ts';
 import { clustersOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { nodeInMaintenance } from '../suspensions.ts';
 import { antiAffinityConflict } from './anti-affinity.ts';
@@ -135,7 +135,7 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
   const { guest, config, memory, observation, reserved } = input;
   const view = observation.clusters[cluster];
   if (view === undefined) return [];
-  const there = restoreTarget(view, node, {
+  const destination = restoreTarget(view, node, {
     memory: reserved.get(nodeKey({ cluster, node })) ?? 0,
     memoryUsed: reserved.get(usedMemoryKey({ cluster, node })) ?? 0,
     devices: (path) => reserved.get(deviceKey({ cluster, node }, path)) ?? 0,
@@ -158,9 +158,11 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
   const barred = (entry: ProtectedGuest, rights: RestorePrivileges): RestoreIssue[] =>
     config === null ? [] : guestIssues(entry, config, rights).filter((i) => i.severity === 'blocks');
   const reported =
-    cluster === input.current.cluster ? barred({ ...guest, vmid }, there) : barred(own, UNKNOWN_PRIVILEGES);
+    cluster === input.current.cluster
+      ? barred({ ...guest, vmid }, destination)
+      : barred(own, UNKNOWN_PRIVILEGES);
   const known = new Set(reported.map((issue) => issue.what));
-  const rights = barred(own, there);
+  const rights = barred(own, destination);
   const origin = input.origin ?? originOf(guest, input.current, input.backup);
   const bridges = config === null ? null : planBridges(guest, config, origin, { cluster, node });
   return [
@@ -169,9 +171,9 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
       ? (bridges?.issues ?? [])
       : bridgeIssues(guest, bridges, view)),
     ...layout.issues,
-    ...targetIssues(own, bridges?.config ?? null, there, needs),
+    ...targetIssues(own, bridges?.config ?? null, destination, needs),
     ...fitOn({ cluster, node }, input).flatMap(({ issue }) => issue ?? []),
-    ...compressedVolumeIssues(own, config, there.storages, input.backup),
+    ...compressedVolumeIssues(own, config, destination.storages, input.backup),
   ];
 }
 
@@ -256,7 +258,7 @@ function backupBlocker(
 ): Blocker | null {
   const view = observation.clusters[cluster];
   const written = storageInCluster(guest, cluster, backup?.storage ?? backupStorage);
-  const storage = (backup === null ? copyDestination(guest, view, written, node) : undefined) ?? written;
+  const storage = (backup === null ? transferDestination(guest, view, written, node) : undefined) ?? written;
   if (view?.storages.some((s) => s.node === node && s.storage === storage && s.active) !== true)
     return blocker(`the backup storage ${storage} is not available on this node`, 'backup-storage');
   const full =

@@ -6,7 +6,7 @@ import type { StorageView } from '../../model/cluster/storage.ts';
 import type { ResourceDemand } from '../../model/decision.ts';
 import { storageInCluster } from '../../model/inventory/backup-storages.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { copyDestination } from '../backups/keepers.ts';
+import { transferDestination } from '../backups/keepers.ts';
 import { diskLayout, type DiskLayout } from './disk-layout.ts';
 import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
@@ -65,7 +65,7 @@ function copyingOf(
 ): Pick<ResourceDemand, 'copy'> {
   const { copy } = guest.backup;
   if (copy === undefined || backup !== null || backupStorage === undefined) return {};
-  const storage = copyDestination(guest, observation.clusters[cluster], backupStorage, node);
+  const storage = transferDestination(guest, observation.clusters[cluster], backupStorage, node);
   return storage === undefined ? {} : { copy: { storage, bytesPerSecond: copy.bytesPerSecond } };
 }
 

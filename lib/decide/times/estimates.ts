@@ -116,8 +116,8 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
     const own = all.filter((s) => s.container === work.container);
     const sameKind = all.filter((s) => s.type === (work.type ?? 'lxc'));
     const others = sameKind.length === 0 ? all : sameKind;
-    const there = others.filter((s) => s.storage === work.storage);
-    const kinds = [own, there.filter((s) => s.node === work.node), there, others];
+    const onStorage = others.filter((s) => s.storage === work.storage);
+    const kinds = [own, onStorage.filter((s) => s.node === work.node), onStorage, others];
     const similar = kinds.find((kind) => kind.length > 0)?.slice(-SAMPLES) ?? [];
     const rate =
       similar.length === 0

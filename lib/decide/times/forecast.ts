@@ -66,7 +66,7 @@ export function forecast(
     startup: action.startup,
     bytes: action.takes?.bytes,
   }));
-  const turns = [...begun, ...queued].map(({ action, spentMs }) => {
+  const failovers = [...begun, ...queued].map(({ action, spentMs }) => {
     const { container, from, target, startup, takes } = action;
     const guest = inventory.guests[container];
     const way = estimator.move(action, guest !== undefined && hasOnlyStatusCheck(guest));
@@ -85,9 +85,9 @@ export function forecast(
       way: { ...way, restoreMs: Math.max(way.archiveMs + way.restoreMs - spentMs, 0) },
     };
   });
-  const times = estimateRecoveryTimes(turns, inventory.limits);
+  const times = estimateRecoveryTimes(failovers, inventory.limits);
   return {
-    guests: turns.map(({ container, downMs, way: { answers, isMeasured } }) => ({
+    guests: failovers.map(({ container, downMs, way: { answers, isMeasured } }) => ({
       container,
       upInMs: times.get(container) ?? 0,
       downMs,
@@ -95,7 +95,7 @@ export function forecast(
       isMeasured,
     })),
     totalMs: Math.max(0, ...times.values()),
-    isMeasured: turns.every(({ way }) => way.isMeasured),
+    isMeasured: failovers.every(({ way }) => way.isMeasured),
   };
 }
 

@@ -34,7 +34,7 @@ interface RunningFailover extends Pick<QueuedFailover, 'target' | 'storage' | 'a
 
 /** The time at which each guest responds, omitting guests that the limits never allow. `turns`: in decision order. */
 export function estimateRecoveryTimes(
-  turns: readonly QueuedFailover[],
+  failovers: readonly QueuedFailover[],
   limits: Limits,
 ): ReadonlyMap<string, number> {
   const begun: RunningFailover[] = [];
@@ -46,19 +46,19 @@ export function estimateRecoveryTimes(
     readonly until: number;
   }[] = [];
   const never = Math.min(limits.failoversPerRun, limits.failoversPerHour) === 0;
-  for (const turn of turns) {
-    const { container, manual, alone, noticedMs, target, storage, way } = turn;
+  for (const failover of failovers) {
+    const { container, manual, alone, noticedMs, target, storage, way } = failover;
     if (never && !manual) continue;
     // No guest overtakes another, so no estimate is too short.
     let at = Math.max(noticedMs, begun.at(-1)?.at ?? 0);
     for (
-      let next = nextSlotAt(turn, at, begun, limits);
+      let next = nextSlotAt(failover, at, begun, limits);
       next > at;
-      next = nextSlotAt(turn, at, begun, limits)
+      next = nextSlotAt(failover, at, begun, limits)
     )
       at = next;
     begun.push({ at, until: at + way.restoreMs, target, storage, alone });
-    const { priority = 0, startup } = turn;
+    const { priority = 0, startup } = failover;
     const ready = at + way.restoreMs;
     const earlier =
       way.restoreMs === 0 ? [] : started.filter((other) => startsBefore(other, { priority, startup }));
@@ -74,12 +74,12 @@ export function estimateRecoveryTimes(
 
 /** Returns `at` if the failover can start then, otherwise a later time at which the current obstacle is gone. */
 function nextSlotAt(
-  turn: QueuedFailover,
+  queued: QueuedFailover,
   at: number,
   begun: readonly RunningFailover[],
   limits: Limits,
 ): number {
-  const { manual, alone, everyMs, target, storage, way } = turn;
+  const { manual, alone, everyMs, target, storage, way } = queued;
   const counted = manual || !alone ? at : nextAllowedByLimitsAt(at, everyMs, begun, limits);
   // Starting a standby needs no restore slot.
   if (way.restoreMs === 0) return Math.max(at, counted);

@@ -3,7 +3,7 @@
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestResolveContext, SettingsLayer } from './layers.ts';
 
-type StoragesThere = Pick<ProtectedGuest['elsewhere'][string], 'backupStorage' | 'backupStorages'>;
+type RemoteStorages = Pick<ProtectedGuest['elsewhere'][string], 'backupStorage' | 'backupStorages'>;
 
 /** By cluster. Reports lists that don't correspond to `backup.storage`, entry by entry. */
 export function resolveBackupStoragesIn(
@@ -11,7 +11,7 @@ export function resolveBackupStoragesIn(
   { storage, storages = [storage] }: ProtectedGuest['backup'],
   layers: readonly SettingsLayer[],
   { context }: GuestResolveContext,
-): ReadonlyMap<string, StoragesThere> {
+): ReadonlyMap<string, RemoteStorages> {
   const positions = new Map(storages.map((id, position) => [id, position]));
   const resolve = (cluster: string): readonly string[] => {
     const from = layers.find(({ settings }) => settings.backup?.storageIn?.[cluster] !== undefined);

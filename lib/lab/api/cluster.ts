@@ -40,7 +40,7 @@ function clusterStatus({ world, node: viewer }: Call): unknown {
     type: 'cluster',
     name: spec.cluster,
     nodes: entries.length,
-    quorate: nodes.toldQuorate(viewer) ? 1 : 0,
+    quorate: nodes.reportsQuorum(viewer) ? 1 : 0,
     version: entries.length,
   };
   return [cluster, ...entries];

@@ -248,8 +248,8 @@ function propertyProblem(name: string, value: string): string | null {
   );
   if (unknown !== undefined)
     return `${unknown}: property is not defined in schema and the schema does not allow additional properties`;
-  const isThere = parts.has('') || instead.some((key) => parts.has(key));
-  const missing = [...known.must, ...(known.main === undefined || isThere ? [] : [known.main])].find(
+  const isGiven = parts.has('') || instead.some((key) => parts.has(key));
+  const missing = [...known.must, ...(known.main === undefined || isGiven ? [] : [known.main])].find(
     (key) => !parts.has(key),
   );
   return missing === undefined ? null : `${missing}: property is missing and it is not optional`;

@@ -73,7 +73,7 @@ export class Membership {
   }
 
   /** Whether the node has quorum according to /cluster/status, which can be out of date. */
-  toldQuorate(viewer: string): boolean {
+  reportsQuorum(viewer: string): boolean {
     return this.#told.get(viewer) ?? true;
   }
 

@@ -83,9 +83,9 @@ export class Pmxcfs {
   files(folder: string): string[] {
     if (this.#dir === undefined)
       return [...this.#memory.keys()].filter((path) => path.startsWith(`${folder}/`)).toSorted();
-    const there = join(this.#dir, folder);
-    return existsSync(there)
-      ? readdirSync(there)
+    const directory = join(this.#dir, folder);
+    return existsSync(directory)
+      ? readdirSync(directory)
           .toSorted()
           .map((name) => `${folder}/${name}`)
       : [];

@@ -49,11 +49,11 @@ export class Statd {
     const { cfs, core, nodes } = this.#world;
     const { nodeid } = nodes.get(name);
     this.#rounds.set(name, this.#roundOf(nodeid));
-    const told = this.#told.get(name) ?? new Map<number, Report>();
-    this.#told.set(name, told);
+    const reports = this.#told.get(name) ?? new Map<number, Report>();
+    this.#told.set(name, reports);
     this.#memory.set(name, nodeUsage(this.#world, name).mem);
     for (const vmid of cfs.list(name))
-      told.set(vmid, { entry: statusOf(this.#world, name, vmid), at: core.now() });
+      reports.set(vmid, { entry: statusOf(this.#world, name, vmid), at: core.now() });
   }
 
   /** A node has stopped responding: the other nodes keep its last report. */

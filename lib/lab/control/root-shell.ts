@@ -3,7 +3,7 @@
  * real node.
  */
 
-import type { InGuestProbe, ShellCommand, ShellResult, ArchiveCopy } from '../../model/runtime.ts';
+import type { InGuestProbe, ShellCommand, ShellResult, ArchiveTransfer } from '../../model/runtime.ts';
 import { systemClock, type Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
 import { LabUnreachable, type LabControl } from '../types.ts';
@@ -150,7 +150,7 @@ function copyingOrderOf(kind: string, args: readonly string[]): ShellCommand | n
   }
 }
 
-function archiveCopyOf(args: readonly string[]): ArchiveCopy {
+function archiveCopyOf(args: readonly string[]): ArchiveTransfer {
   const [node = '', host = '', from = '', directory = '', name = '', bytes, notes = '', ...limits] = args;
   const [kib, reserve, stall, priority] = limits;
   return {

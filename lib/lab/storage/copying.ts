@@ -1,6 +1,6 @@
 /** The copying of archives between nodes: simulates the scripts in lib/shell/copy-archive.ts. */
 
-import type { ArchiveCopy, ShellResult } from '../../model/runtime.ts';
+import type { ArchiveTransfer, ShellResult } from '../../model/runtime.ts';
 import type { World } from '../world.ts';
 import type { Archive } from './storage.ts';
 
@@ -15,7 +15,7 @@ const SSH_TIMEOUT_MS = 15_000;
 interface Work {
   readonly node: string;
   readonly storage: string;
-  readonly order: ArchiveCopy;
+  readonly order: ArchiveTransfer;
   /** The size of the partial file. */
   bytes: number;
   /** Null: the process has ended. */
@@ -44,15 +44,15 @@ export class Copying {
     return why === null ? ended('') : refuse(`${node} cannot log in to ${source} over SSH (${why})`);
   }
 
-  compare(node: string, directory: string, other: ArchiveCopy['source']): Result {
+  compare(node: string, directory: string, other: ArchiveTransfer['source']): Result {
     const { storages } = this.#world;
-    const [here, there] = [{ node, directory }, other].map((at) => {
+    const [here, remote] = [{ node, directory }, other].map((at) => {
       const storage = storages.find(this.#storageAt(at.node, at.directory) ?? '');
       return storage && `${storages.placeOf(storage, at.node) ?? ''}/${storage.export ?? storage.id}`;
     });
-    if (here === undefined || there === undefined || this.#whyUnreachable(node, other.node) !== null)
+    if (here === undefined || remote === undefined || this.#whyUnreachable(node, other.node) !== null)
       return refuse(`${node} cannot read ${other.directory} on ${other.node}`);
-    return ended(here === there ? 'same' : 'separate');
+    return ended(here === remote ? 'same' : 'separate');
   }
 
   findReplaceable(node: string, directories: readonly string[]): Result {
@@ -77,7 +77,7 @@ export class Copying {
     return ended(work.error === null ? '' : `failed\n${work.order.name}\n${work.error}`);
   }
 
-  start(node: string, order: ArchiveCopy): Result {
+  start(node: string, order: ArchiveTransfer): Result {
     const { core, storages } = this.#world;
     const storage = this.#storageAt(node, order.directory);
     if (storage === undefined) return refuse(`cannot create ${order.directory}/.proxwarden on ${node}`);
@@ -145,7 +145,7 @@ export class Copying {
     this.#world.core.event(`${work.node}: copying of ${work.order.name} failed`);
   }
 
-  #sourceOf({ source, name }: ArchiveCopy): Archive | undefined {
+  #sourceOf({ source, name }: ArchiveTransfer): Archive | undefined {
     return this.#world.storages.archive(
       `${this.#storageAt(source.node, source.directory)}:backup/${name}`,
       source.node,

@@ -87,7 +87,7 @@ export function backupCommand(
 }
 
 /** A line printed by the client itself, which ends in four spaces. */
-function said(line: string): string {
+function messageIn(line: string): string {
   return `${line}    `;
 }
 
@@ -101,9 +101,9 @@ export function helloLines(
   return [
     'set max number of entries in memory for file-based backups to 1048576',
     `run: ${backupCommand(storage, what)}`,
-    said(`Starting backup: ${namespace}${snapshotName(volid)}`),
-    said(`Client name: ${node}`),
-    said(`Starting backup protocol: ${cTime(at)}`),
+    messageIn(`Starting backup: ${namespace}${snapshotName(volid)}`),
+    messageIn(`Client name: ${node}`),
+    messageIn(`Starting backup protocol: ${cTime(at)}`),
   ].map((line) => `INFO: ${line}`);
 }
 
@@ -118,16 +118,18 @@ export function uploadLines(
     ...(encryptionKey === undefined
       ? []
       : [
-          said('Using encryption key from file descriptor..'),
-          said(`Encryption key fingerprint: ${encryptionKey.slice(0, KEY_SHOWN)}`),
+          messageIn('Using encryption key from file descriptor..'),
+          messageIn(`Encryption key fingerprint: ${encryptionKey.slice(0, KEY_SHOWN)}`),
         ]),
-    said(
+    messageIn(
       previous === null
         ? 'No previous manifest available.'
         : `Downloading previous manifest (${cTime(previous)})`,
     ),
-    said(`Upload config file '/var/tmp/vzdumptmp1_${vmid}/etc/vzdump/pct.conf' to '${to}' as pct.conf.blob`),
-    said(`Upload directory '${from}' to '${to}' as root.pxar.didx`),
+    messageIn(
+      `Upload config file '/var/tmp/vzdumptmp1_${vmid}/etc/vzdump/pct.conf' to '${to}' as pct.conf.blob`,
+    ),
+    messageIn(`Upload directory '${from}' to '${to}' as root.pxar.didx`),
   ].map((line) => `INFO: ${line}`);
 }
 
@@ -141,8 +143,8 @@ export function endLines(what: { mib: number; seconds: number; at: number; incre
       ? [`root.pxar: backup was done incrementally, reused ${(mib - sent).toFixed(1)} MiB (90.0%)`]
       : []),
     'Uploaded backup catalog (476.523 KiB)',
-    said(`Duration: ${seconds.toFixed(2)}s`),
-    said(`End Time: ${cTime(at)}`),
+    messageIn(`Duration: ${seconds.toFixed(2)}s`),
+    messageIn(`End Time: ${cTime(at)}`),
   ].map((line) => `INFO: ${line}`);
 }
 

@@ -12,8 +12,9 @@ export function heldAt(privileges: Privileges, path: string): ReadonlySet<string
   let above = path;
   while (above !== '/' && above !== '') {
     above = above.slice(0, above.lastIndexOf('/')) || '/';
-    const there = privileges[above];
-    if (there !== undefined) return new Set(Object.keys(there).filter((name) => there[name] === true));
+    const inherited = privileges[above];
+    if (inherited !== undefined)
+      return new Set(Object.keys(inherited).filter((name) => inherited[name] === true));
     // This path is always listed if there is any privilege, so its entry has none.
     if (STANDARD_PATHS.includes(above)) return new Set();
   }

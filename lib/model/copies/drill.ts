@@ -61,10 +61,10 @@ export function toDrillRange(number: number): number {
  * The vmid for a test copy: CT 101 is tested as CT 999000101, or as the next one that is free; null: all are taken.
  */
 export function drillVmid(vmid: number, taken: readonly number[]): number | null {
-  const there = new Set(taken.filter(isDrillVmid));
+  const used = new Set(taken.filter(isDrillVmid));
   for (let step = 0; step < POOL_STEP; step += 1) {
     const candidate = toDrillRange(vmid + step);
-    if (!there.has(candidate)) return candidate;
+    if (!used.has(candidate)) return candidate;
   }
   return null;
 }

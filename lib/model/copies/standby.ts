@@ -108,7 +108,7 @@ export const STANDBY_STEP = 100_000;
  * others are spares in case those are taken.
  */
 export function standbyVmids(vmid: number): readonly number[] {
-  return Array.from({ length: 9 }, (_, turn) => toDrillRange(vmid + (turn + 1) * STANDBY_STEP));
+  return Array.from({ length: 9 }, (_, index) => toDrillRange(vmid + (index + 1) * STANDBY_STEP));
 }
 
 /** The same vmids in the guest's order of preference. */

@@ -10,10 +10,10 @@ type Owner = Pick<ProtectedGuest, 'backup' | 'elsewhere'>;
 
 /** The IDs of the guest's backup storages in a cluster, in order of preference. */
 export function backupStoragesIn({ backup, elsewhere }: Owner, cluster: string): readonly string[] {
-  const there = elsewhere[cluster];
-  return there === undefined
+  const remote = elsewhere[cluster];
+  return remote === undefined
     ? (backup.storages ?? [backup.storage])
-    : (there.backupStorages ?? [there.backupStorage]);
+    : (remote.backupStorages ?? [remote.backupStorage]);
 }
 
 export function hasSeveralStorages({ backup }: Pick<Owner, 'backup'>): boolean {
@@ -29,16 +29,16 @@ export function backupStoragesText(guest: Owner, cluster: string): string {
 export function storagePosition({ backup, elsewhere }: Owner, storage: string): number | null {
   const lists = [
     backup.storages ?? [backup.storage],
-    ...Object.values(elsewhere).map((there) => there.backupStorages ?? [there.backupStorage]),
+    ...Object.values(elsewhere).map((remote) => remote.backupStorages ?? [remote.backupStorage]),
   ];
   return lists.find((list) => list.includes(storage))?.indexOf(storage) ?? null;
 }
 
 /** The ID that one of the guest's backup storages has in a cluster. */
 export function storageInCluster(guest: Owner, cluster: string, storage: string): string {
-  const there = backupStoragesIn(guest, cluster);
-  const position = there.length === 1 ? 0 : storagePosition(guest, storage);
-  return position === null ? storage : (there[position] ?? storage);
+  const remoteStorages = backupStoragesIn(guest, cluster);
+  const position = remoteStorages.length === 1 ? 0 : storagePosition(guest, storage);
+  return position === null ? storage : (remoteStorages[position] ?? storage);
 }
 
 /**

@@ -5,7 +5,7 @@ import * as z from 'zod';
 /** The stored name of the step that waits for an archive to be copied. */
 export const TRANSFER_STEP = 'transfer backup';
 
-export const CopyProblem = z.object({
+export const TransferProblem = z.object({
   /** The last failed attempt, and how many have failed in a row. */
   at: z.number(),
   failures: z.number().int(),
@@ -14,7 +14,7 @@ export const CopyProblem = z.object({
   /** The problem needs an operator, or the last good backup is about to expire. */
   isAlerted: z.boolean(),
 });
-export type CopyProblem = z.infer<typeof CopyProblem>;
+export type TransferProblem = z.infer<typeof TransferProblem>;
 
 export const KeeperRecord = z.object({
   listedAt: z.number(),
@@ -24,8 +24,8 @@ export const KeeperRecord = z.object({
   /** The file whose copying the last pass has started. */
   started: z.string().optional(),
   /** By guest. */
-  problems: z.record(z.string(), CopyProblem),
+  problems: z.record(z.string(), TransferProblem),
   /** The storage is the same directory as that of another node. Each deletion tests that again. */
-  sharing: CopyProblem.optional(),
+  sharing: TransferProblem.optional(),
 });
 export type KeeperRecord = z.infer<typeof KeeperRecord>;

@@ -45,7 +45,7 @@ export async function runProbe(spec: ProbeSpec, deps: ProbeDeps, signal?: AbortS
     if (attemptResult.ok || attempts >= spec.attempts) {
       const { ok, latencyMs, reason } = attemptResult;
       const unknown = attemptResult.unknown && !answered ? { unknown: true } : {};
-      const said = attemptResult.said === undefined ? {} : { said: attemptResult.said };
+      const response = attemptResult.said === undefined ? {} : { said: attemptResult.said };
       const battery = attemptResult.onBattery === true ? { onBattery: true as const } : {};
       return {
         probe: spec.label,
@@ -55,7 +55,7 @@ export async function runProbe(spec: ProbeSpec, deps: ProbeDeps, signal?: AbortS
         reason,
         attempts,
         ...unknown,
-        ...said,
+        ...response,
         ...(address === undefined ? {} : { address }),
         ...battery,
         ...(attemptResult.httpStatus === undefined ? {} : { httpStatus: attemptResult.httpStatus }),

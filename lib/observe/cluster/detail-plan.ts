@@ -192,7 +192,7 @@ function routineReads(
       addTo(onOwnVmid, copy.cluster, copy);
   }
   return [...stale, ...onOwnVmid].flatMap(([cluster, copies]) =>
-    nextInTurn(copies, STALE_READS_MIN).map((copy): DetailRead => [cluster, copy]),
+    nextInRotation(copies, STALE_READS_MIN).map((copy): DetailRead => [cluster, copy]),
   );
 }
 
@@ -239,7 +239,7 @@ function standbyCandidates(
  * The copies that one run reads again: those read longest ago, and more than `atLeast` only in a large cluster. This way
  * no run has to read a thousand just because they were first read together.
  */
-function nextInTurn(copies: readonly KnownCopy[], atLeast: number): KnownCopy[] {
+function nextInRotation(copies: readonly KnownCopy[], atLeast: number): KnownCopy[] {
   const count = Math.max(atLeast, Math.ceil(copies.length / STALE_READS_RUNS));
   return copies.toSorted((a, b) => a.readAt - b.readAt).slice(0, count);
 }

@@ -59,10 +59,10 @@ export class ProbeError extends Error {
   readonly unknown: boolean;
   /** As in ProbeResult. */
   readonly said: 'other' | 'failure' | undefined;
-  constructor(reason: string, alive: boolean, unknown = false, said?: 'other' | 'failure') {
+  constructor(reason: string, alive: boolean, unknown = false, response?: 'other' | 'failure') {
     super(reason);
     this.name = 'ProbeError';
-    this.said = said;
+    this.said = response;
     this.alive = alive;
     this.unknown = unknown;
   }

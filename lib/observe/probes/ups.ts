@@ -34,17 +34,17 @@ export function upsAttempt({ ups, host, port }: Target, attempt: Attempt): Promi
     const abort = (): void => void socket.destroy();
     if (attempt.signal.aborted) abort();
     attempt.signal.addEventListener('abort', abort, { once: true });
-    let said = '';
+    let received = '';
     socket.setEncoding('utf8');
     socket.once('connect', () => {
       attempt.markAlive();
       socket.write(`GET VAR ${ups} ups.status\n`);
     });
     socket.on('data', (text: string) => {
-      said += text;
-      if (!said.includes('\n') && said.length <= MAX_RESPONSE_LENGTH) return;
+      received += text;
+      if (!received.includes('\n') && received.length <= MAX_RESPONSE_LENGTH) return;
       socket.destroy();
-      const [line = ''] = said.split('\n');
+      const [line = ''] = received.split('\n');
       if (UPS_LOST.test(line)) {
         resolve({
           ok: true,

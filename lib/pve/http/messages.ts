@@ -125,11 +125,11 @@ function peerFailure({ what, endpoint, node, status, raw }: ErrorResponse): {
   hint: string | undefined;
 } {
   const who = node === null ? 'the destination node' : `node ${node}`;
-  const there = node === null ? 'on that node' : `on ${node}`;
+  const onNode = node === null ? 'on that node' : `on ${node}`;
   if (isPeerCertificateError(status, raw))
     return {
       message: `${what}: ${endpoint} does not trust the certificate of ${who} (${status} ${raw})`,
-      hint: `run \`pvecm updatecerts --force && systemctl restart pveproxy\` ${there}`,
+      hint: `run \`pvecm updatecerts --force && systemctl restart pveproxy\` ${onNode}`,
     };
   const how = status === 595 ? `cannot reach ${who}` : `reached ${who}, but got no response`;
   const restart = `if ${who} is online, run \`systemctl restart pvedaemon pveproxy\` on it`;

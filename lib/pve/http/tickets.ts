@@ -245,9 +245,9 @@ function isRefusal(error: unknown): error is RequestError {
 }
 
 function wrongPassword(cluster: string, user: string, error: RequestError): RequestError {
-  const said = error.raw === '' ? '401' : error.raw;
+  const reason = error.raw === '' ? '401' : error.raw;
   return new RequestError(
-    `the API${clusterSuffix(cluster)} rejects the password of ${user} (${said}); check that the user exists in that realm, is not expired or disabled, and that the password is correct`,
+    `the API${clusterSuffix(cluster)} rejects the password of ${user} (${reason}); check that the user exists in that realm, is not expired or disabled, and that the password is correct`,
     {
       failure: 'auth',
       outcome: 'refused',

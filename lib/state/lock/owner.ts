@@ -99,9 +99,9 @@ function differs(a: string | undefined, b: string | undefined): boolean {
 function startedNow(): string | null {
   const own = statOf('self');
   if (own === null) return null;
-  const space = /\d+/.exec(readIfThere(() => readlinkSync('/proc/self/ns/pid')))?.[0] ?? '';
-  const boot = readIfThere(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')).slice(0, 8);
-  const machine = readIfThere(() => readFileSync('/etc/machine-id', 'utf8')).slice(0, 8);
+  const space = /\d+/.exec(readIfPresent(() => readlinkSync('/proc/self/ns/pid')))?.[0] ?? '';
+  const boot = readIfPresent(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')).slice(0, 8);
+  const machine = readIfPresent(() => readFileSync('/etc/machine-id', 'utf8')).slice(0, 8);
   return [own.ticks, space, boot, machine].map((part) => part.trim()).join('@');
 }
 
@@ -117,7 +117,7 @@ function pidExists(pid: number): boolean {
 
 /** Fields 3 and 22 of /proc/PID/stat; null when it can't be read. */
 function statOf(pid: string): { state: string; ticks: string } | null {
-  const text = readIfThere(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  const text = readIfPresent(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
   // The name in field 2 is in parentheses and may itself contain blanks and parentheses.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [state, ticks] = [fields[0], fields[19]];
@@ -125,7 +125,7 @@ function statOf(pid: string): { state: string; ticks: string } | null {
 }
 
 /** Reads a part of the identity. Parts that this kernel doesn't offer are left out. */
-function readIfThere(read: () => string): string {
+function readIfPresent(read: () => string): string {
   try {
     return read();
   } catch (error) {

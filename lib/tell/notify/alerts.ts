@@ -33,7 +33,7 @@ import { withDowntime } from './downtime-alerts.ts';
 import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert, withFailedNode } from './node-down.ts';
 import { splitOffStep, worded, type Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
-import { copyAlerts, dailyCheckAlerts, jobAlerts, tightDiskAlerts } from './protection-alerts.ts';
+import { transferAlerts, dailyCheckAlerts, jobAlerts, tightDiskAlerts } from './protection-alerts.ts';
 import { splitAlerts } from './split-alerts.ts';
 import { withUnverified } from './unverified.ts';
 import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
@@ -63,7 +63,7 @@ export function alertsOf(
     ...lowSpaceAlerts(result, inventory),
     ...pauseAlerts(result, inventory, now),
     ...dailyCheckAlerts(result, running, now),
-    ...copyAlerts(result, inventory),
+    ...transferAlerts(result, inventory),
     ...tightDiskAlerts(result, inventory, now),
     ...jobAlerts(result, inventory, running, now),
   ];

@@ -31,7 +31,7 @@ export function withDowntime(
   { inventory, running, now }: { inventory: Inventory; running: readonly Operation[]; now: number },
 ): Alert[] {
   if (state.paused !== null) return withLastingOutages(alerts, state, now);
-  const sight = alerts.find(({ key }) => key === 'sight');
+  const visibility = alerts.find(({ key }) => key === 'sight');
   const unseen = new Map<string, boolean>();
   const own = decisions.flatMap((decision): Alert[] => {
     const { container, current } = decision;
@@ -70,7 +70,7 @@ export function withDowntime(
           ]
         : [];
     if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
-    if (sight !== undefined) {
+    if (visibility !== undefined) {
       unseen.set(container, isOverdue);
       return [];
     }
@@ -92,7 +92,7 @@ export function withDowntime(
   const busyMs = running.some(({ kind }) => kind === 'failover') ? QUORUM_ALERT_DELAY_MS : 0;
   const earlyMs = isQuorumUnknown({ problems }) ? UNKNOWN_QUORUM_DELAY_MS : busyMs;
   const all = [
-    ...alerts.map((alert) => (alert === sight ? namingGuests(alert, unseen, state, earlyMs) : alert)),
+    ...alerts.map((alert) => (alert === visibility ? namingGuests(alert, unseen, state, earlyMs) : alert)),
     ...own,
   ];
   return withLastingOutages(all, state, now);
@@ -121,22 +121,22 @@ function progressText(op: Operation, now: number): string {
 
 /** `unseen`: for each guest, whether it is overdue. Only such a guest is a reason to send the alert again, or after only `earlyMs`. */
 function namingGuests(
-  sight: Alert,
+  visibility: Alert,
   unseen: ReadonlyMap<string, boolean>,
   { needs }: State,
   earlyMs: number,
 ): Alert {
-  const known = needs[sight.key];
+  const known = needs[visibility.key];
   const isSent = known?.toldAt != null && known.dormant !== true;
   const parts = [...unseen].flatMap(([name, isOverdue]) =>
     isOverdue || !isSent || known.parts?.includes(name) === true ? [name] : [],
   );
   return {
-    ...sight,
+    ...visibility,
     parts,
     ...(parts.length === 0
       ? {}
-      : { text: `${listed(parts)} may be down; ${sight.text}`, follows: undefined }),
-    ...([...unseen.values()].includes(true) ? { delayMs: Math.min(earlyMs, sight.delayMs ?? 0) } : {}),
+      : { text: `${listed(parts)} may be down; ${visibility.text}`, follows: undefined }),
+    ...([...unseen.values()].includes(true) ? { delayMs: Math.min(earlyMs, visibility.delayMs ?? 0) } : {}),
   };
 }

@@ -42,7 +42,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
     case 'reconciled':
       return reconciledNotice(event, at);
     case 'brake':
-      return brakeNotice(event, at);
+      return suspensionNotice(event, at);
     case 'note':
       return noteNotice(event, at);
     case 'counted':
@@ -57,7 +57,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
   }
 }
 
-function brakeNotice(
+function suspensionNotice(
   { container, text, [INTERNAL]: change }: Extract<Event, { kind: 'brake' }>,
   at: number,
 ): Notice {

@@ -7,7 +7,7 @@ import { memberName, ownMember } from '../../model/inventory/mutual.ts';
 import { SYSTEM_AUTHOR } from '../../model/state/empty-state.ts';
 import { sentOf } from '../../model/state/need.ts';
 import type { State, Suspension } from '../../model/state/state.ts';
-import { maintenanceLine } from '../views/brakes.ts';
+import { maintenanceLine } from '../views/suspensions.ts';
 import type { Alert, Notice } from './notices.ts';
 
 const OPEN_ENDED_DELAY_MS = 600_000;
@@ -42,12 +42,12 @@ export function pauseAlerts(
             ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
           },
         ]),
-    ...Object.entries(maintenance).map(([name, brake]): Alert => ({
+    ...Object.entries(maintenance).map(([name, suspension]): Alert => ({
       key: `maintenance ${name}`,
       container: name.includes('/') ? null : name,
-      text: maintenanceLine(name, brake, now),
+      text: maintenanceLine(name, suspension, now),
       next: `when the work is done, run \`proxwarden maintenance end ${name.includes('/') ? '--node ' : ''}${name}\``,
-      ...patience(brake),
+      ...patience(suspension),
     })),
     ...ofProxmox.map(({ cluster, name }): Alert => ({
       key: `maintenance mode ${cluster}/${name}`,

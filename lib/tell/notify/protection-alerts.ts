@@ -3,7 +3,7 @@
 import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { freeingAdvice } from '../../decide/backups/archive-space.ts';
-import { copyProblemOf } from '../../decide/backups/keepers.ts';
+import { transferProblemOf } from '../../decide/backups/keepers.ts';
 import { tightDisks } from '../../decide/backups/tight-disks.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
@@ -75,10 +75,10 @@ export function jobAlerts(
 }
 
 /** Alerts for guests whose newest backup does not reach another node. */
-export function copyAlerts({ state }: RunResult, { guests }: Inventory): Alert[] {
+export function transferAlerts({ state }: RunResult, { guests }: Inventory): Alert[] {
   return Object.values(guests).flatMap((guest) => {
     const { name } = guest;
-    const problem = copyProblemOf(state, guest);
+    const problem = transferProblemOf(state, guest);
     if (problem?.isAlerted !== true) return [];
     return {
       key: `uncopied ${name}`,

@@ -112,18 +112,18 @@ function reconcileOpenAlert(
   const coversMore = parts?.some((part) => sent?.parts?.includes(part) === false) === true;
   // If the clock was set back, restart the timer.
   const since = Math.min(before?.since ?? now, now);
-  const toldAt = before?.toldAt == null || coversMore ? null : Math.min(before.toldAt, now);
+  const sentAt = before?.toldAt == null || coversMore ? null : Math.min(before.toldAt, now);
   const due =
-    toldAt === null
+    sentAt === null
       ? now - since >= delayMs
-      : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
+      : now - sentAt >= reminderInterval(sentAt - since, reminderMs, repeatMs);
   // A part may be missing after a failed read. Only what was seen to recover is news when it fails again.
   const lasting = sent?.parts?.filter(
     (part) => !isAnother && !up.has(part) && !up.has(content.container ?? part),
   );
   const wasUrgent = earlier?.wasUrgent === true || (due && !isHarmless);
   const entry = inheritSent(
-    { since, toldAt: due ? now : toldAt, ...stored, ...(wasUrgent ? { wasUrgent } : {}) },
+    { since, toldAt: due ? now : sentAt, ...stored, ...(wasUrgent ? { wasUrgent } : {}) },
     sent && { ...sent, parts: lasting },
   );
   if (!due) return { entry, notice: null };
@@ -131,7 +131,7 @@ function reconcileOpenAlert(
     ...content,
     ...(replacesDown === undefined ? {} : { replacesDown }),
     ...(action === undefined ? {} : { action }),
-    ...(toldAt === null ? { follows, joins } : reminderOf(content, Math.min(since, beganAt), now)),
+    ...(sentAt === null ? { follows, joins } : reminderOf(content, Math.min(since, beganAt), now)),
     // The outages of a guest that fails repeatedly have no messages of their own.
     ...(isHarmless && sent === undefined && kindOf(key) !== 'again' ? { isDispensable: true } : {}),
     claims: claimsOf({ ...stored, key }, isUnknown === true ? 'unknown' : 'present'),

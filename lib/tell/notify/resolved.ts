@@ -121,7 +121,7 @@ function nodeIsBack(place: string): Ending {
 
 function monitoringResumed(need: Need, present: Present): Ending {
   const { up, movedAt, hasNodeReturned, offlineNodes = [], silentNodes = [] } = present;
-  const { at: toldAt = 0, parts = [] } = sentOf(need) ?? {};
+  const { at: sentAt = 0, parts = [] } = sentOf(need) ?? {};
   const monitoring = { about: { state: 'ended' } } as const;
   if (silentNodes.length > 0)
     return {
@@ -131,7 +131,7 @@ function monitoringResumed(need: Need, present: Present): Ending {
       joins: 'recovery',
     };
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
-  if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > toldAt))
+  if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > sentAt))
     return { ...monitoring, follows: 'failover' };
   const place = parts.find((part) => part.includes('/') && up.has(part));
   if (place !== undefined) return nodeIsBack(place);

@@ -59,7 +59,7 @@ export function visibilityAlerts(
       ? UNKNOWN_QUORUM_DELAY_MS
       : ALERT_DELAY_MS;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
-  const about: KnownAbout = blind ? aboutSight(state, observation) : { kind: 'impaired' };
+  const about: KnownAbout = blind ? aboutVisibility(state, observation) : { kind: 'impaired' };
   return texts.length === 0
     ? []
     : [
@@ -83,7 +83,7 @@ export function visibilityAlerts(
  * A failed stand-alone node stays unreachable after its guests have left, and the last of two nodes has no quorum until
  * the failover. Every guest is still monitored then, so the title names only what is missing.
  */
-function aboutSight(
+function aboutVisibility(
   { containers, inconclusive }: RunResult['state'],
   { clusters }: RunResult['observation'],
 ): KnownAbout {

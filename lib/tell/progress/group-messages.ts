@@ -16,7 +16,7 @@ export interface MessageGroup<T extends GuestMessage> {
   /** The title up to the guests' names, `dns and web`; null if the message is not about a guest. */
   readonly subject: string | null;
   /** The rest of the title, in the singular. */
-  readonly said: string;
+  readonly rest: string;
   readonly all: readonly T[];
 }
 
@@ -28,16 +28,16 @@ export function groupMessages<T extends GuestMessage>(all: readonly T[]): Messag
     const predicate = predicateOf(first);
     const names = [...new Set(group.map(({ container }) => container ?? ''))];
     const subject = predicate === first.title ? null : listed(names);
-    return [{ subject, said: names.length > 1 ? pluralize(predicate) : predicate, all: group }];
+    return [{ subject, rest: names.length > 1 ? pluralize(predicate) : predicate, all: group }];
   });
 }
 
 /** The common title: `dns and web are down`. */
 export function groupHeadline({
   subject,
-  said,
-}: Pick<MessageGroup<GuestMessage>, 'subject' | 'said'>): string {
-  return `${subject ?? ''}${said}`;
+  rest,
+}: Pick<MessageGroup<GuestMessage>, 'subject' | 'rest'>): string {
+  return `${subject ?? ''}${rest}`;
 }
 
 /** The reasons, followed by the next steps. */

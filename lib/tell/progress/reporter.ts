@@ -114,7 +114,7 @@ function plainReporter({ io, clock, level, json, brief }: ReporterOptions): Plai
         io.shownFailures?.push(...causes.map(oneLine).filter((cause) => cause !== ''));
       }
       const rest = withoutRepeats(event, failed);
-      const text = brief === true && isSaidByStep(rest) ? null : formatEvent(rest, brief);
+      const text = brief === true && isReportedByStep(rest) ? null : formatEvent(rest, brief);
       if (text === null) return;
       const line = redact(`${formatStamp(now)} ${text}`);
       io.err(io.tty ? wrapLines(line, io.columns, true) : line);
@@ -124,7 +124,7 @@ function plainReporter({ io, clock, level, json, brief }: ReporterOptions): Plai
 }
 
 /** The failed step of these operations has their name, so its line reports their end. */
-function isSaidByStep(event: Event): boolean {
+function isReportedByStep(event: Event): boolean {
   return (
     event.kind === 'operation-ended' && ['backup', 'restore'].includes(event.of) && event.text === SEE_ABOVE
   );

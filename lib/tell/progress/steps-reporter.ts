@@ -75,7 +75,7 @@ export function stepsReporter({
   }
 
   /** Waiting for a slot is not drawn as a separate step, but as part of the next one. */
-  function waitsForTurn(event: Extract<Event, { readonly step: string }>): void {
+  function waitsForSlot(event: Extract<Event, { readonly step: string }>): void {
     const drawing = drawings.get(event.operation);
     const next = drawing?.next();
     if (drawing === undefined || next === undefined) return;
@@ -97,7 +97,7 @@ export function stepsReporter({
   }
 
   function report(event: Event): void {
-    if ('step' in event && event.step === SLOT_WAIT_STEP) return waitsForTurn(event);
+    if ('step' in event && event.step === SLOT_WAIT_STEP) return waitsForSlot(event);
     switch (event.kind) {
       case 'operation-started':
       case 'operation-resumed':

@@ -14,7 +14,7 @@ export interface TaskList {
 }
 
 const OPERATIONS = 32;
-const TURN_MS = 250;
+const FRAME_MS = 250;
 const ASCII_ICONS = {
   PENDING: '>',
   COMPLETED: 'v',
@@ -30,7 +30,7 @@ const ASCII_ICONS = {
 /** A slower spinner. Each frame redraws all lines in the process that runs the failover, and must not delay it. */
 class SlowSpinner extends Spinner {
   override start(turned?: () => void): void {
-    super.start(turned, TURN_MS);
+    super.start(turned, FRAME_MS);
   }
 }
 

@@ -22,10 +22,12 @@ export function changesSummary(changes: readonly InventoryChange[]): string {
     [count('gains'), 'gain protection', 'gains protection'],
     [count('changes'), 'have changed settings', 'has changed settings'],
   ] as const;
-  const said = parts.flatMap(([n, many, singular]) => (n === 0 ? [] : [`${n} ${n === 1 ? singular : many}`]));
+  const phrases = parts.flatMap(([n, many, singular]) =>
+    n === 0 ? [] : [`${n} ${n === 1 ? singular : many}`],
+  );
   const others = count('everything');
   return [
-    ...(said.length === 0 ? [] : [said.join(', ')]),
+    ...(phrases.length === 0 ? [] : [phrases.join(', ')]),
     ...(others === 0 ? [] : [counted(others, 'other change')]),
   ].join('; ');
 }

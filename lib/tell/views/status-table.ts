@@ -41,7 +41,7 @@ export interface StatusRow {
   readonly detail: string;
 }
 
-interface BrakesInput {
+interface SuspensionsInput {
   readonly state: State;
   readonly observation: Observation | null;
   readonly now: number;
@@ -102,7 +102,7 @@ function slowest(probes: readonly ProbeResult[]): number | null {
   return times.length === 0 ? null : Math.round(Math.max(...times));
 }
 
-function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: BrakesInput): string {
+function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: SuspensionsInput): string {
   const { state, now } = input;
   const record = state.containers[guest.name] ?? emptyGuestState();
   const stuck = op && stepsAt(op, 'rollback').find((s) => s.status === 'failed');
@@ -137,7 +137,10 @@ function answerText({ data: { verifiedAt } }: Operation, { verdict }: GuestState
   return verifiedAt === null || verdict?.kind !== 'healthy' ? '' : `up for ${formatSince(verifiedAt, now)}; `;
 }
 
-function maintenanceOf({ name }: ProtectedGuest, { state, observation, now }: BrakesInput): string | null {
+function maintenanceOf(
+  { name }: ProtectedGuest,
+  { state, observation, now }: SuspensionsInput,
+): string | null {
   const current = state.containers[name]?.current ?? null;
   const seen = observation ?? { clusters: {} };
   return maintenanceGate({ state, observation: seen, container: name, current, now })?.evidence ?? null;

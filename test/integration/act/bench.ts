@@ -135,7 +135,7 @@ export class ActBench {
       state: openState(dir, { clock: this.clock }),
       operations: openOperations(dir, { clock: this.clock }),
       reporter: { report: (event) => void this.events.push(event), end: () => Promise.resolve() },
-      turns: new SlotSignal(),
+      slotSignal: new SlotSignal(),
       signal: undefined,
     };
   }

@@ -4,7 +4,7 @@ import { randomFillSync } from 'node:crypto';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import type { ArchiveCopy, ShellCommand, ShellResult } from '../../../lib/model/runtime.ts';
+import type { ArchiveTransfer, ShellCommand, ShellResult } from '../../../lib/model/runtime.ts';
 import { parseCopyingStatus, type CopyingStatus } from '../../../lib/shell/copy-archive.ts';
 import { rootShell } from '../../../lib/shell/ssh.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
@@ -48,7 +48,7 @@ export class TwoDirectories {
   }
 
   /** Writes an archive of random data with its log, and returns the order that copies it. */
-  archive(vmid: number, mebibytes: number): ArchiveCopy {
+  archive(vmid: number, mebibytes: number): ArchiveTransfer {
     const stem = `vzdump-lxc-${vmid}-2026_11_22-21_00_03`;
     const block = Buffer.alloc(MIB);
     for (let n = 0; n < mebibytes; n += 1)
@@ -76,7 +76,7 @@ export class TwoDirectories {
   }
 
   /** The script's output, or why it has refused. */
-  async start(copy: ArchiveCopy): Promise<string> {
+  async start(copy: ArchiveTransfer): Promise<string> {
     const result = await this.run({ kind: 'copy-archive', ...copy });
     return result.kind === 'ended' ? result.output : result.kind === 'begun' ? '' : result.why;
   }

@@ -210,8 +210,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/cli/edit-inventory.ts': regular,
   'lib/features/setup/install/ssh-key.ts': regular,
   'lib/shell/console.ts': deadline('30 s', 'programs/root-key.test.ts'),
-  'lib/features/setup/cli/init/backups/copies-edits.ts': regular,
-  'lib/features/setup/cli/init/backups/copies-plan.ts': regular,
+  'lib/features/setup/cli/init/backups/keepers-edits.ts': regular,
+  'lib/features/setup/cli/init/backups/keepers-plan.ts': regular,
   'lib/features/setup/cli/init/backups/list-storages.ts': regular,
   'lib/features/setup/cli/init/connect/local-node.ts': ofRoot,
   'lib/features/setup/cli/init/replacement/host-keys.ts': regular,
@@ -274,7 +274,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/features/setup/install/managed-files.ts': regular,
   'lib/features/setup/cli/init/later/known-cluster.ts': regular,
-  'lib/features/setup/cli/init/backups/copies.ts': poll(
+  'lib/features/setup/cli/init/backups/keepers.ts': poll(
     'a minute',
     'integration/cli/init-without-nas.test.ts',
   ),

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sharesSpace } from '../../../lib/decide/backups/keepers.ts';
 import { notesOfCopiedArchive } from '../../../lib/decide/backups/notes.ts';
-import { afterFailure, dueCopy, msUntilRetry } from '../../../lib/features/keeper/decide/due.ts';
+import { afterFailure, dueArchive, msUntilRetry } from '../../../lib/features/keeper/decide/due.ts';
 import { placeOn } from '../../../lib/features/keeper/decide/layout.ts';
 import { surplusArchives } from '../../../lib/features/keeper/decide/surplus.ts';
 import type { BackupView, StorageDefinition, StorageView } from '../../../lib/model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../lib/model/inventory/inventory.ts';
-import type { CopyProblem } from '../../../lib/model/state/copying.ts';
+import type { TransferProblem } from '../../../lib/model/state/copying.ts';
 import { archivedOf, backupOf, containerOf, copyOf, GIB, HOUR, MAC, MINUTE, NOW } from '../decide/parts.ts';
 
 const guest = containerOf({
@@ -38,7 +38,7 @@ function storageOf(storage: string, patch: Partial<StorageView> = {}): StorageVi
 test('the keeper pulls the newest archive of the current copy that would fail with its node', () => {
   const due = (backups: readonly BackupView[], host = 'home/pve1'): string | undefined => {
     const storages = [storageOf('local'), storageOf('own'), storageOf('pbs', { shared: true, host })];
-    return dueCopy(backups, { storages }, 'keeper', RULES)?.archive.volid;
+    return dueArchive(backups, { storages }, 'keeper', RULES)?.archive.volid;
   };
   assert.equal(due([archive('local', 2), archive('own', 1), archive('keeper', 2)]), 'own:backup/1h');
   assert.equal(due([archive('local', 1, FOREIGN), archive('local', 2)]), 'local:backup/2h');
@@ -85,7 +85,7 @@ test('only our own surplus archives are deleted, and only once a good one replac
 
 test('a failed copy is repeated at once, and reported at its fourth failure, or if waiting would not help', () => {
   const failure = { text: 'failed', next: 'check', isUrgent: false };
-  let problem: CopyProblem | undefined;
+  let problem: TransferProblem | undefined;
   const series = [1, 2, 3, 4].map(() => {
     problem = afterFailure(problem, failure, NOW);
     return `${msUntilRetry(problem, NOW) / MINUTE} ${problem.isAlerted}`;
@@ -97,7 +97,7 @@ test('a failed copy is repeated at once, and reported at its fourth failure, or 
 test('a failure is urgent once the last good copy could expire during the next attempt', () => {
   const leadMinutes = (size: number): number => {
     const backups = [archive('local', 1, { size }), archive('keeper', 2, { size })];
-    const { urgentAt = NaN } = dueCopy(backups, { storages: [storageOf('local')] }, 'keeper', RULES) ?? {};
+    const { urgentAt = NaN } = dueArchive(backups, { storages: [storageOf('local')] }, 'keeper', RULES) ?? {};
     return Math.round((NOW - 2 * HOUR + guest.backup.maxAgeMs - urgentAt) / MINUTE);
   };
   assert.deepEqual([GIB / 10, 100 * GIB].map(leadMinutes), [15, 83]);

@@ -68,16 +68,16 @@ export async function replacesIncompleteCopy(
   const { node, vmid } = place;
   // A restore over the copy that has failed has also removed it.
   if (!(await api.resources({ signal })).guests.some((guest) => guest.vmid === vmid)) return false;
-  const there = await api.guestDetail(node, vmid, { signal });
+  const detail = await api.guestDetail(node, vmid, { signal });
   const tasks = await api.tasks(node, { vmid, since: 0 }, { signal });
   const isOwn = op.data.incomplete?.upids.includes(lastRestoreIn(tasks)?.upid ?? '') === true;
-  if (!isOwn || there.status !== 'stopped' || whyUnstartedIsKept(there, tasksSinceRestore(tasks)) !== null)
+  if (!isOwn || detail.status !== 'stopped' || whyUnstartedIsKept(detail, tasksSinceRestore(tasks)) !== null)
     throw new BlockedError(
-      `${guestLabel(there)} on ${node} was used after its incomplete restore, so it is not restored again`,
+      `${guestLabel(detail)} on ${node} was used after its incomplete restore, so it is not restored again`,
       { hint: 'destroy it manually if you do not need its data' },
     );
   // The protection flag was restored from the archive.
-  if (there.protection) await setConfig(context, api, there, { protection: false });
+  if (detail.protection) await setConfig(context, api, detail, { protection: false });
   return true;
 }
 

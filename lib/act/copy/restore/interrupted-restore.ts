@@ -48,10 +48,10 @@ export async function isTaskRunning(
 export async function ownRestoreStatus(
   context: OperationContext,
   copy: CopyLocation,
-  there: GuestDetail | null,
+  detail: GuestDetail | null,
 ): Promise<'running' | 'interrupted' | 'unproven' | null> {
   const task = requestedRestoreStep(context, copy)?.task;
-  if (task == null || there === null || !isHalfRestored(there) || there.node !== copy.node) return null;
+  if (task == null || detail === null || !isHalfRestored(detail) || detail.node !== copy.node) return null;
   const api = await quorateApi(context, copy.cluster);
   const listed = await api.tasks(copy.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal });
   // A failed deletion of ours leaves the partial copy unchanged.
@@ -79,7 +79,7 @@ export async function ownRestoreStatus(
 export async function isInterruptedRestore(
   context: OperationContext,
   copy: CopyLocation,
-  there: GuestDetail | null,
+  detail: GuestDetail | null,
 ): Promise<boolean> {
-  return (await ownRestoreStatus(context, copy, there)) === 'interrupted';
+  return (await ownRestoreStatus(context, copy, detail)) === 'interrupted';
 }

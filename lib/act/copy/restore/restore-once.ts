@@ -79,13 +79,13 @@ export async function restoreOnce(
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
-    const there = await readCopy(context, api, copy);
+    const detail = await readCopy(context, api, copy);
     // There is no copy, and the retired one that it was to replace is untouched.
-    if (there === null || (action.ownVmid !== undefined && isRetired(there) && there.lock === null))
+    if (detail === null || (action.ownVmid !== undefined && isRetired(detail) && detail.lock === null))
       throw error;
-    if ((await ownRestoreStatus(context, copy, there)) !== null) throw error;
-    assertOwnCopy(context, there, copy, error);
-    if (there.lock !== null || isIncomplete(context, copy)) throw error;
+    if ((await ownRestoreStatus(context, copy, detail)) !== null) throw error;
+    assertOwnCopy(context, detail, copy, error);
+    if (detail.lock !== null || isIncomplete(context, copy)) throw error;
   }
   const made = await readCopy(context, api, copy);
   if (made !== null) assertOwnCopy(context, made, copy);
@@ -101,7 +101,7 @@ export async function restoreOnce(
   markRestored(op);
   op.data.onboot ??= archived.onboot;
   operations.save(op);
-  context.turns.over();
+  context.slotSignal.over();
   const over = action.ownVmid?.over ?? null;
   return `${volid} restored on ${copy.node} as ${guestLabel(copy)}${over === null ? '' : `, replacing the older copy`}`;
 }
@@ -138,14 +138,14 @@ async function recordBackupCompleteness(
  */
 function assertOwnCopy(
   context: OperationContext,
-  there: GuestDetail,
+  detail: GuestDetail,
   copy: AttemptCopy,
   cause?: unknown,
 ): void {
   const { op } = context;
-  const line = parseLineage(there.description);
+  const line = parseLineage(detail.description);
   // Another host may be restoring from this backup, so it stays protected.
-  if (!isCopyOfOperation(context, there, copy)) op.data.weProtected = false;
+  if (!isCopyOfOperation(context, detail, copy)) op.data.weProtected = false;
   if (
     line !== null &&
     line.operation !== op.id &&
@@ -153,16 +153,16 @@ function assertOwnCopy(
     line.epoch === copy.epoch
   )
     throw new CancelledError(
-      `another ProxWarden host has already created ${guestLabel(copy)} on ${there.node} (generation ${line.epoch}, operation ${line.operation})`,
+      `another ProxWarden host has already created ${guestLabel(copy)} on ${detail.node} (generation ${line.epoch}, operation ${line.operation})`,
     );
   // A restore writes the description at its end. Until then the copy has that of the guest that it replaces.
-  if (isHalfRestored(there) && (line === null || isRetired(there)))
+  if (isHalfRestored(detail) && (line === null || isRetired(detail)))
     throw new CancelledError(
-      `${guestLabel(copy)} is already being created on ${there.node}, possibly by another ProxWarden host`,
+      `${guestLabel(copy)} is already being created on ${detail.node}, possibly by another ProxWarden host`,
     );
-  if (!isCopyOfOperation(context, there, copy))
+  if (!isCopyOfOperation(context, detail, copy))
     throw new BlockedError(
-      `${op.container}: vmid ${copy.vmid} is in use on ${there.node} by a guest that this operation did not create; another ProxWarden host may be active`,
+      `${op.container}: vmid ${copy.vmid} is in use on ${detail.node} by a guest that this operation did not create; another ProxWarden host may be active`,
       { cause },
     );
 }

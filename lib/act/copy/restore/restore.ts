@@ -44,8 +44,8 @@ async function clearPartialVm(context: OperationContext, copy: AttemptCopy): Pro
   // Finish an interrupted deletion first. Otherwise its task would be mistaken for the deletion of a later partial VM.
   const open = steps.find(({ status }) => status === 'started');
   if (open === undefined) {
-    const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
-    if (there?.lock !== null || !(await isInterruptedRestore(context, copy, there))) return;
+    const detail = await readCopy(context, await quorateApi(context, copy.cluster), copy);
+    if (detail?.lock !== null || !(await isInterruptedRestore(context, copy, detail))) return;
   }
   const name = open?.name ?? `${CLEAR_RESTORE_STEP} #${steps.length + 1}`;
   await runStep(context, {

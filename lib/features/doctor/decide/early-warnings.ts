@@ -1,6 +1,6 @@
 /** Words the alerts of the daily check: the failovers that would be blocked, and the other failures of `doctor`. Pure. */
 
-import { copyProblemOf } from '../../../decide/backups/keepers.ts';
+import { transferProblemOf } from '../../../decide/backups/keepers.ts';
 import { blockingGate, fail } from '../../../decide/gate.ts';
 import type { Gate } from '../../../model/decision.ts';
 import { ruleOf } from '../../../model/gate-rules.ts';
@@ -100,7 +100,7 @@ export function earlyWarnings(
     if (
       hasConflict(container) ||
       lacksSpace ||
-      (guest !== undefined && copyProblemOf(state, guest)?.isAlerted === true)
+      (guest !== undefined && transferProblemOf(state, guest)?.isAlerted === true)
     )
       obstacles.delete('backup');
     for (const [key, gate] of obstacles) blocked.push({ ...consequence, key, gate });

@@ -31,7 +31,7 @@ const SOURCES: readonly (readonly [id: RegExp, isUnread: (facts: ClusterFacts) =
 ];
 
 /** Whether the facts could not show the warning with this key, which is an id followed by its subject. */
-export function isOutOfSight(key: string, { clusters, observation }: DoctorFacts): boolean {
+export function isUnobservable(key: string, { clusters, observation }: DoctorFacts): boolean {
   const [id = '', subject] = key.split(' ');
   if (id.startsWith('backup') && observation.backups.length === 0 && observation.unlisted !== undefined)
     return true;

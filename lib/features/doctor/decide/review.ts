@@ -7,7 +7,7 @@ import type { Diagnosis } from './diagnose.ts';
 import { earlyWarnings, withFix, type EarlyWarning } from './early-warnings.ts';
 import type { DoctorFacts, ReadGap } from './facts.ts';
 import { withoutSuspensions } from './predictions/consequences.ts';
-import { gapAdvice, gapsOf, isOutOfSight } from './read-gaps.ts';
+import { gapAdvice, gapsOf, isUnobservable } from './read-gaps.ts';
 
 const UNVERIFIED = 'unverified';
 /** What a storage that does not respond looks like. */
@@ -59,7 +59,7 @@ export function reviewWarnings(input: ReviewInput, { facts, diagnosis }: Examina
     const guests = unchecked.filter((name) => earlier.guests?.includes(name) ?? true);
     const again = present.find(({ key }) => key === earlier.key);
     if (again?.guests !== undefined) again.guests = [...new Set([...again.guests, ...guests])];
-    if (again === undefined && (guests.length > 0 || isOutOfSight(earlier.key, facts)))
+    if (again === undefined && (guests.length > 0 || isUnobservable(earlier.key, facts)))
       present.push({ ...earlier, isUnknown: true });
   }
   return present;

@@ -1,6 +1,6 @@
 /** Reads the sizes for the budget of `backup.copy`: the archives on the nodes, and the data in thin volumes. Read-only. */
 
-import { copyProblemOf, nodeStoragesOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
+import { transferProblemOf, nodeStoragesOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest, ShellConfig } from '../../../model/inventory/inventory.ts';
@@ -92,7 +92,7 @@ export async function readUsualArchiveFacts(
 /** Whether the guest's newest archive is recent, and only on its own node although no copying has failed. */
 function isBeingCopied(guest: ProtectedGuest, state: State, measured: ArchiveFacts, now: number): boolean {
   const current = state.containers[guest.name]?.current ?? null;
-  if (current === null || guest.backup.copy?.keep === 0 || copyProblemOf(state, guest) !== undefined)
+  if (current === null || guest.backup.copy?.keep === 0 || transferProblemOf(state, guest) !== undefined)
     return false;
   const newestOn = (isOwn: boolean): number =>
     Math.max(

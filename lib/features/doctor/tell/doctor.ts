@@ -87,9 +87,9 @@ export function findingBlock(group: readonly DoctorFinding[], columns: number): 
   const many = names.length > 1;
   const kind = `${kindText(group)}${many ? 's' : ''}`;
   // Each subject is listed on a separate line below.
-  const said = names.length > MAX_NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
+  const words = names.length > MAX_NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
   const about =
-    first.kind === 'runner' ? 'ProxWarden host' : names[0] === first.kind ? first.kind : said.join(' ');
+    first.kind === 'runner' ? 'ProxWarden host' : names[0] === first.kind ? first.kind : words.join(' ');
   const lines = [`${LABEL[first.level].padEnd(5)} ${first.id}: ${about}${where}`];
   // If several findings have the same text, it is shown once.
   for (const alike of groupBy(group, ({ text, fix }) => JSON.stringify([text, same ? '' : fix])).values()) {

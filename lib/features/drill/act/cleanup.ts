@@ -72,11 +72,11 @@ async function findTestCopy(
   api: PveApi,
   copy: AttemptCopy,
 ): Promise<GuestDetail | null> {
-  const there = await readCopy(context, api, copy);
-  if (there === null || !isDrillOf(there.description, context.op.id)) return null;
-  if (mayBeBackupLock(there.lock) && context.inventory.clusters[copy.cluster]?.shell != null)
-    await removeBackupLock(context, { ...copy, node: there.node });
-  return there;
+  const detail = await readCopy(context, api, copy);
+  if (detail === null || !isDrillOf(detail.description, context.op.id)) return null;
+  if (mayBeBackupLock(detail.lock) && context.inventory.clusters[copy.cluster]?.shell != null)
+    await removeBackupLock(context, { ...copy, node: detail.node });
+  return detail;
 }
 
 /** Stops a copy if the operation created it. */
@@ -86,16 +86,16 @@ export async function stopTestCopy(
   copy: AttemptCopy,
 ): Promise<StepNote> {
   const { signal } = context;
-  const there = await findTestCopy(context, await quorateApi(context, copy.cluster), copy);
+  const detail = await findTestCopy(context, await quorateApi(context, copy.cluster), copy);
   // An interrupted backup leaves a QEMU process without a running guest.
-  if (there?.status !== 'running' && there?.savedStopped !== true)
+  if (detail?.status !== 'running' && detail?.savedStopped !== true)
     return { note: `${guestLabel(copy)} is not running`, result: 'skipped' };
   await runTask(context, record, {
     ...copy,
-    node: there.node,
+    node: detail.node,
     verb: 'stop',
     endsWithNode: true,
-    issue: (api) => api.stop(there.node, copy.vmid, { signal }),
+    issue: (api) => api.stop(detail.node, copy.vmid, { signal }),
   });
   return `${guestLabel(copy)} stopped`;
 }

@@ -208,9 +208,9 @@ async function verifyStaysUp(
   const begun = clock.now();
   for (;;) {
     yieldIfNeeded();
-    const there = await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
+    const detail = await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
     const elapsedMs = clock.now() - begun;
-    if (there?.status !== 'running')
+    if (detail?.status !== 'running')
       throw new DrillFailedError(`the copy started, but stopped within ${Math.ceil(elapsedMs / 1000)} s`);
     if (elapsedMs >= MIN_UPTIME_MS) return `${guestLabel(copy)} kept running`;
     reporter.report({

@@ -38,8 +38,8 @@ export async function cleanUpInterrupted(
 /** False for a node that has been removed from its cluster, so that nothing waits for it. */
 function isNodeUnreachable({ clusters }: Observation, { cluster, node }: Target): boolean {
   const view = clusters[cluster];
-  const there = view?.nodes.find(({ name }) => name === node);
-  return view?.quorate !== true || (there !== undefined && there.apiAnswers !== true);
+  const nodeView = view?.nodes.find(({ name }) => name === node);
+  return view?.quorate !== true || (nodeView !== undefined && nodeView.apiAnswers !== true);
 }
 
 async function cleanUpOperation(

@@ -24,16 +24,16 @@ export async function recordTestStart(
   upid: string,
 ): Promise<void> {
   const api = await quorateApi(context, copy.cluster);
-  const there = await readCopy(context, api, copy);
-  const standby = there?.standby;
+  const detail = await readCopy(context, api, copy);
+  const standby = detail?.standby;
   if (
-    there === null ||
+    detail === null ||
     standby === undefined ||
     standby.operation !== ownDataOf(context.op, 'drill').standbyOf
   )
     return;
   if (standby.tested !== upid)
-    await setConfig(context, api, there, { description: withTestStart(there.description, standby, upid) });
+    await setConfig(context, api, detail, { description: withTestStart(detail.description, standby, upid) });
 }
 
 /** Stops the standby, unless somebody has used it since its test was interrupted. */
@@ -49,20 +49,20 @@ export async function stopTestedStandby(
   if (test === null) return { note: `${guestLabel(copy)} was not started`, result: 'skipped' };
   await recordTestStart(context, copy, test.upid);
   const api = await quorateApi(context, cluster);
-  const there = await readCopy(context, api, copy);
-  if (there === null || there.standby?.operation !== ownDataOf(op, 'drill').standbyOf)
+  const detail = await readCopy(context, api, copy);
+  if (detail === null || detail.standby?.operation !== ownDataOf(op, 'drill').standbyOf)
     return `${guestLabel(copy)} is no longer a standby`;
-  if (there.status !== 'running')
+  if (detail.status !== 'running')
     return { note: `the standby ${guestLabel(copy)} is already stopped`, result: 'skipped' };
-  const tasks = await api.tasks(there.node, { vmid, since: 0 }, { signal });
+  const tasks = await api.tasks(detail.node, { vmid, since: 0 }, { signal });
   const started = startedSinceRestore(tasks, test.upid);
   if (started !== undefined) return `${guestLabel(copy)} is left running because ${started.user} started it`;
   await runTask(context, record, {
     ...copy,
-    node: there.node,
+    node: detail.node,
     verb: 'shutdown',
     endsWithNode: true,
-    issue: (to) => to.shutdown(there.node, vmid, SHUTDOWN_SECONDS, { signal, force: true }),
+    issue: (to) => to.shutdown(detail.node, vmid, SHUTDOWN_SECONDS, { signal, force: true }),
   });
   return `the standby ${guestLabel(copy)} is stopped again`;
 }

@@ -81,25 +81,25 @@ async function assertIsolated(
 ): Promise<void> {
   const { op, runtime, signal } = context;
   const readAt = runtime.clock.now();
-  const there = await readCopy(context, api, copy);
+  const detail = await readCopy(context, api, copy);
   const what = `refusing to start ${guestLabel(copy)} on ${copy.node}`;
-  const foreign = there === null ? 'it does not exist' : whyForeign(there, op);
-  if (there === null || foreign !== null) throw new BlockedError(`${what}: ${foreign ?? ''}`);
+  const foreign = detail === null ? 'it does not exist' : whyForeign(detail, op);
+  if (detail === null || foreign !== null) throw new BlockedError(`${what}: ${foreign ?? ''}`);
   // For example, a backup job for all guests is backing up the copy.
-  if (there.lock !== null) throw new BlockedError(`${what}: it is locked (${there.lock})`);
+  if (detail.lock !== null) throw new BlockedError(`${what}: it is locked (${detail.lock})`);
   const now = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
   const open = firstConnectedNet(now);
   const added = Object.keys(now).find((key) => !Object.hasOwn(nets, key));
   if (open !== null || added !== undefined)
     throw new BlockedError(`${what}: its ${open ?? added ?? ''} is not isolated from the network`);
-  const { config } = edits === undefined ? there : await applyFits(context, api, there, edits);
+  const { config } = edits === undefined ? detail : await applyFits(context, api, detail, edits);
   const path = config.mounts.find(({ kind }) => kind !== 'volume');
   const ofNode = path?.key ?? rootHookSetting(config);
   if (ofNode !== null) throw new BlockedError(`${what}: its ${ofNode} gives it access to the node`);
-  if (backup?.archived != null) assertRestoredAsShown(context, there, backup.archived.config);
+  if (backup?.archived != null) assertRestoredAsShown(context, detail, backup.archived.config);
   // The protection flag came from the archive. From now on it means that an operator wants to keep the copy.
-  if (there.protection) await setConfig(context, api, there, { protection: false });
-  await detachFromSource(context, api, there);
+  if (detail.protection) await setConfig(context, api, detail, { protection: false });
+  await detachFromSource(context, api, detail);
   if (isFresh(readAt, runtime.clock.now())) return;
   // On a slow API the first reads are stale by now.
   const lock = (await api.resources({ signal })).guests.find(({ vmid }) => vmid === copy.vmid)?.lock;

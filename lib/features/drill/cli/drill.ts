@@ -56,21 +56,21 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
     const [only] = problems;
     if (only !== undefined && guests.length === 1) throw only.error;
     await session.reporter.end();
-    const said = tested.map(({ container, result }) => ({
+    const results = tested.map(({ container, result }) => ({
       container,
       ...result,
       text: drillResultText(result, runtime.clock.now(), {
         lacksShell: lacksDrillShell(session.inventory, container, result),
       }),
     }));
-    if (args.json) io.out(toJson(said));
+    if (args.json) io.out(toJson(results));
     else {
-      for (const { container, text } of said) printOutcome(io, `${container}: ${text}`);
+      for (const { container, text } of results) printOutcome(io, `${container}: ${text}`);
       // A terminal has shown each result, but the first ones may have scrolled away.
-      const failed = said.filter(({ failure }) => failure !== null).map(({ container }) => container);
+      const failed = results.filter(({ failure }) => failure !== null).map(({ container }) => container);
       const which = failed.length === 0 ? '' : `; ${failed.join(', ')} failed`;
-      if (io.tty && said.length > 1)
-        printOut(io, `${said.length - failed.length} of ${said.length} test restores passed${which}`);
+      if (io.tty && results.length > 1)
+        printOut(io, `${results.length - failed.length} of ${results.length} test restores passed${which}`);
     }
     // With several problems, a thrown error would leave only the last one on the screen.
     printWarnings(io, [
@@ -79,7 +79,7 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
       ),
       ...(left.length === 0 ? [] : [`not tested in this run: ${left.join(', ')}`]),
     ]);
-    if (said.some(({ failure }) => failure !== null)) return EXIT.failed;
+    if (results.some(({ failure }) => failure !== null)) return EXIT.failed;
     // Some guests can never be tested, which must not make every nightly `--all` run fail.
     return args.all ? EXIT.ok : (only?.error.exitCode ?? EXIT.ok);
   });

@@ -68,7 +68,7 @@ export function whyNodeCannotRestore(
   if (view?.quorate !== true) return view?.problems[0] ?? `no node of cluster ${cluster} has quorum`;
   const [missed] = missedFailoversIn(view);
   if (missed !== undefined) return outdatedText(view, missed);
-  const there = view.nodes.find(({ name }) => name === node);
-  if (there?.online !== true || there.apiAnswers !== true) return `node ${node} does not respond`;
+  const nodeView = view.nodes.find(({ name }) => name === node);
+  if (nodeView?.online !== true || nodeView.apiAnswers !== true) return `node ${node} does not respond`;
   return nodeInMaintenance({ state, observation, now: observation.at }, place)?.why ?? null;
 }

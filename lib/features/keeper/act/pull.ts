@@ -14,10 +14,10 @@ import { FailedError, messageOf, rethrowUnlessStepFailed } from '../../../util/e
 import { getOwn } from '../../../util/lists.ts';
 import {
   afterFailure,
-  dueCopy,
+  dueArchive,
   msUntilRetry,
   withJobStorage,
-  type DueCopy,
+  type DueArchive,
   type KeptGuest,
 } from '../decide/due.ts';
 
@@ -47,9 +47,9 @@ export async function pullNext(
     const now = context.runtime.clock.now();
     const isWaiting = before !== undefined && msUntilRetry(before, now) > 0;
     if (started !== undefined || isWaiting) continue;
-    let due: DueCopy | null = null;
+    let due: DueArchive | null = null;
     try {
-      due = await findDueCopy(context, input.observation, kept);
+      due = await findDueArchive(context, input.observation, kept);
       if (due === null) {
         delete problems[guest.name];
         continue;
@@ -76,11 +76,11 @@ export async function pullNext(
 }
 
 /** Throws FailedError if a storage cannot be listed. */
-async function findDueCopy(
+async function findDueArchive(
   context: ActContext,
   polled: Observation,
   { guest, current, keeper, from }: KeptGuest,
-): Promise<DueCopy | null> {
+): Promise<DueArchive | null> {
   const { apis, runtime, signal } = context;
   const state = context.state.read();
   const observation = await withDueBackups({ ...context, state }, polled, [guest]);
@@ -101,7 +101,7 @@ async function findDueCopy(
   const unlisted = observation.unlisted?.find(({ storage }) => storage === keeper.storage)?.why;
   const due =
     unlisted === undefined
-      ? dueCopy([...observation.backups, ...ofJobs.backups], view, keeper.storage, rules)
+      ? dueArchive([...observation.backups, ...ofJobs.backups], view, keeper.storage, rules)
       : null;
   const problem = unlisted ?? (due === null ? ofJobs.problem : null);
   if (problem !== null) throw new FailedError(problem, { hint: 'run `proxwarden doctor`' });

@@ -6,7 +6,7 @@
 import { isSameDirectory } from '../../../act/backup/copy-archive.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import type { NodeStorage } from '../../../decide/backups/keepers.ts';
-import type { CopyProblem } from '../../../model/state/copying.ts';
+import type { TransferProblem } from '../../../model/state/copying.ts';
 import { rethrowUnlessStepFailed } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
 import type { KeptGuest } from '../decide/due.ts';
@@ -14,7 +14,7 @@ import type { KeptGuest } from '../decide/due.ts';
 export interface Sharing {
   /** The keepers that are proven to have another directory. */
   readonly separate: readonly string[];
-  readonly sharing: CopyProblem | undefined;
+  readonly sharing: TransferProblem | undefined;
 }
 
 /** `guests`: those with archives to delete. `before`: the last finding, which only a disproof ends. */
@@ -22,10 +22,10 @@ export async function findSharing(
   context: ActContext,
   own: NodeStorage,
   guests: readonly KeptGuest[],
-  before: CopyProblem | undefined,
+  before: TransferProblem | undefined,
 ): Promise<Sharing> {
   const separate: string[] = [];
-  let sharing: CopyProblem | undefined;
+  let sharing: TransferProblem | undefined;
   const others = groupBy(
     guests.filter(({ keeper }) => keeper.node !== own.node),
     ({ keeper }) => keeper.node,
@@ -55,7 +55,7 @@ async function compare(
   }
 }
 
-async function problemOf(context: ActContext, kept: KeptGuest, own: NodeStorage): Promise<CopyProblem> {
+async function problemOf(context: ActContext, kept: KeptGuest, own: NodeStorage): Promise<TransferProblem> {
   const { keeper, from } = kept;
   // The share may be mounted below `local`, which must never be marked as shared.
   const isFromShared = await compare(context, kept, { ...own, storage: from }, { ...keeper, storage: from });

@@ -10,7 +10,7 @@ import { archiveOf } from '../../../model/cluster/volid.ts';
 import type { Copy } from '../../../model/decision.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import type { CopyProblem } from '../../../model/state/copying.ts';
+import type { TransferProblem } from '../../../model/state/copying.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 
 export const RETRY_MS = 5 * MINUTE_MS;
@@ -27,7 +27,7 @@ export interface KeptGuest {
   readonly keeper: NodeStorage;
 }
 
-export interface DueCopy {
+export interface DueArchive {
   readonly archive: BackupView;
   /** From then on, the keeper's newest backup may reach `maxAge` before another attempt has failed. */
   readonly urgentAt: number;
@@ -49,12 +49,12 @@ export function newestOwn(backups: readonly BackupView[], rules: BackupRules): B
  * The newest archive on the guest's node, if the keeper's storage has nothing as new. Null too if a shared storage that
  * survives that node has a usable backup.
  */
-export function dueCopy(
+export function dueArchive(
   backups: readonly BackupView[],
   { storages }: Pick<ClusterView, 'storages'>,
   keeperStorage: string,
   rules: BackupRules,
-): DueCopy | null {
+): DueArchive | null {
   const { guest, current } = rules;
   const onNode = storages.filter(({ node }) => node === current.node);
   const on = (ids: readonly string[]): BackupView[] => backups.filter(({ storage }) => ids.includes(storage));
@@ -63,10 +63,10 @@ export function dueCopy(
     return null;
   const local = on(onNode.filter(({ shared }) => !shared).map(({ storage }) => storage));
   const archive = newestOwn(local, { ...rules, guest: withJobStorage(guest) });
-  const there = on([keeperStorage]);
-  if (archive === null || there.some(({ volid }) => archiveOf(volid) === archiveOf(archive.volid)))
+  const onKeeper = on([keeperStorage]);
+  if (archive === null || onKeeper.some(({ volid }) => archiveOf(volid) === archiveOf(archive.volid)))
     return null;
-  const kept = newestOwn(there, rules);
+  const kept = newestOwn(onKeeper, rules);
   // A guest without any backup has an alert of its own.
   if (kept === null) return { archive, urgentAt: Infinity };
   if (kept.at >= archive.at) return null;
@@ -76,16 +76,16 @@ export function dueCopy(
 }
 
 /** The time until the next attempt; 0: it is due. */
-export function msUntilRetry({ at, failures }: CopyProblem, now: number): number {
+export function msUntilRetry({ at, failures }: TransferProblem, now: number): number {
   return Math.max((QUIET_WAITS_MS[failures - 1] ?? RETRY_MS) - Math.abs(now - at), 0);
 }
 
 /** The problem after one more failed attempt. `isUrgent`: another attempt would fail too, or end too late. */
 export function afterFailure(
-  before: CopyProblem | undefined,
-  { text, next, isUrgent }: Pick<CopyProblem, 'text' | 'next'> & { readonly isUrgent: boolean },
+  before: TransferProblem | undefined,
+  { text, next, isUrgent }: Pick<TransferProblem, 'text' | 'next'> & { readonly isUrgent: boolean },
   now: number,
-): CopyProblem {
+): TransferProblem {
   const failures = (before?.failures ?? 0) + 1;
   const isAlerted = before?.isAlerted === true || isUrgent || failures > QUIET_WAITS_MS.length;
   return { at: now, failures, text, next, isAlerted };

@@ -40,7 +40,7 @@ export function isolatedContext(context: ActContext, guest: ProtectedGuest): Act
     inventory: { ...inventory, guests: { [guest.name]: guest }, keepApart: {} },
     state: inMemoryStateStore(state, nodeStateOnly(state.read(), emptyState())),
     operations: rehearsalJournals(context),
-    turns: new SlotSignal(),
+    slotSignal: new SlotSignal(),
     runtime: {
       ...runtime,
       probe: (spec, signal) =>

@@ -154,24 +154,24 @@ async function deleteRehearsalGuests(context: OperationContext, cluster: string)
       await removeGuard(context, api, copy);
       continue;
     }
-    const there = await readCopy(context, api, copy);
-    if (there === null) continue;
+    const detail = await readCopy(context, api, copy);
+    if (detail === null) continue;
     const name = `delete ${guestLabel(copy)}`;
-    const discard = await partialCopyRemover(context, api, copy, there);
+    const discard = await partialCopyRemover(context, api, copy, detail);
     if (discard !== null)
       await attempt({
         name,
         run: async (c, r) => {
-          const said = await discard(c, r);
+          const note = await discard(c, r);
           const { remains, disksLeftBy } = c.op.data;
           if (remains !== undefined && (disksLeftBy === vmid || (await readCopy(c, api, copy)) !== null))
             problems.push(remains);
-          return said;
+          return note;
         },
       });
-    if (discard !== null || !isDrillOf(there.description, op.id)) continue;
+    if (discard !== null || !isDrillOf(detail.description, op.id)) continue;
     await removeGuard(context, api, copy);
-    if (there.status === 'running' || there.savedStopped === true)
+    if (detail.status === 'running' || detail.savedStopped === true)
       await attempt({ name: `stop ${guestLabel(copy)}`, run: (c, r) => stopTestCopy(c, r, copy) });
     await attempt({ name, run: (c, r) => removeTestCopy(c, r, copy) });
   }
@@ -189,13 +189,14 @@ async function partialCopyRemover(
   context: OperationContext,
   api: PveApi,
   copy: AttemptCopy,
-  there: GuestDetail,
+  detail: GuestDetail,
 ): Promise<Step['run'] | null> {
-  if (there.lock === 'create') return (c) => discardPartialCopy(c, api, { ...copy, node: there.node }, false);
-  if (!isBareVm(there)) return null;
+  if (detail.lock === 'create')
+    return (c) => discardPartialCopy(c, api, { ...copy, node: detail.node }, false);
+  if (!isBareVm(detail)) return null;
   // Failovers of the rehearsal guest have separate journals.
   for (const op of context.operations.list().operations)
-    if (await isInterruptedRestore({ ...context, op }, copy, there))
+    if (await isInterruptedRestore({ ...context, op }, copy, detail))
       return (c, r) => removePartialVm(c, r, copy, { endsWithNode: true });
   return null;
 }

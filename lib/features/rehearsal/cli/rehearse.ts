@@ -72,8 +72,8 @@ type Askers = NonNullable<Invocation['asker']>;
 /** Null if prompting is not possible. */
 function askersOf({ asker }: Invocation): Askers | null {
   if (asker !== undefined) return asker;
-  const there = process.stdin.isTTY && process.stderr.isTTY;
-  return there ? (signal) => terminalPrompter(process.stdin, process.stderr, signal) : null;
+  const isInteractive = process.stdin.isTTY && process.stderr.isTTY;
+  return isInteractive ? (signal) => terminalPrompter(process.stdin, process.stderr, signal) : null;
 }
 
 function personAt(askers: Askers, { io, runtime }: Invocation): Operator {

@@ -56,8 +56,8 @@ export function rehearsalGuest(
       vmids,
     },
     elsewhere: Object.fromEntries(
-      Object.entries(like.elsewhere).flatMap(([name, there]) =>
-        nodes.some((target) => target.cluster === name) ? [[name, { ...there, vmids }]] : [],
+      Object.entries(like.elsewhere).flatMap(([name, remote]) =>
+        nodes.some((target) => target.cluster === name) ? [[name, { ...remote, vmids }]] : [],
       ),
     ),
     hooks: { before: [], after: [] },

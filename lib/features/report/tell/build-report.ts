@@ -17,11 +17,11 @@ import {
   requiredActionItems,
   type RequiredAction,
 } from '../../../tell/views/action-required.ts';
-import { pauseLines } from '../../../tell/views/brakes.ts';
 import { syncWarnings } from '../../../tell/views/checkout.ts';
 import { historyOf, type HistoryRow } from '../../../tell/views/history.ts';
 import { nodeRows, type NodeRow } from '../../../tell/views/node-table.ts';
 import { leftInventory, statusRows, type StatusRow } from '../../../tell/views/status-table.ts';
+import { pauseLines } from '../../../tell/views/suspensions.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { DAY_MS, formatDuration } from '../../../util/units.ts';
 import type { Consequence } from '../../doctor/decide/predictions/consequence.ts';

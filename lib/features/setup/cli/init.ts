@@ -22,7 +22,7 @@ import {
   offerAllNodes,
   sharedContext,
 } from './init/all-nodes.ts';
-import { offerBackupCopies } from './init/backups/copies.ts';
+import { offerKeepers } from './init/backups/keepers.ts';
 import { isRootIn } from './init/connect/local-root.ts';
 import { initDirectories } from './init/directories.ts';
 import { readinessLines } from './init/guided/readiness.ts';
@@ -129,7 +129,7 @@ async function extendInstallation(
   const single = await runSingleStep(args, shared);
   if (single !== null) return single;
   let diagnosed = await diagnoseSetup(shared, undefined);
-  if (await offerBackupCopies(diagnosed, shared)) diagnosed = await diagnoseSetup(shared, undefined);
+  if (await offerKeepers(diagnosed, shared)) diagnosed = await diagnoseSetup(shared, undefined);
   tellDone(context.invocation.io, readinessLines(diagnosed, false).join('\n'));
   return EXIT.ok;
 }

@@ -79,15 +79,15 @@ export async function planInstall(args: InstallArgs, invocation: Invocation): Pr
   const dir = args.dir ?? SERVICE_DIRS[kind];
   if (own && !args.print) assertRealRoot(dir, invocation);
   // A repeated `install` keeps the installed scheduler kind and settings.
-  const there = replaced.length > 0 ? null : readInstalledSettings(dir, kind);
+  const installed = replaced.length > 0 ? null : readInstalledSettings(dir, kind);
   if ((own || wanted === SYSTEM_DIRS.inventory) && !args.print && isRealRoot(invocation))
-    for (const user of new Set([SERVICE_USER, there?.user ?? SERVICE_USER]))
+    for (const user of new Set([SERVICE_USER, installed?.user ?? SERVICE_USER]))
       printWarnings(io, await repairOwners(runtime, user));
   const inventory = await openInventory(args, invocation);
-  const every = paceToInstall(args.every, there?.every, inventory);
+  const every = paceToInstall(args.every, installed?.every, inventory);
   const isNamed = args.state !== undefined || runtime.env['PROXWARDEN_STATE'] !== undefined;
-  const kept = isShared ? ALL_NODES_DIRS.state : isNamed ? undefined : there?.state;
-  const users = { named: args.user, installed: there?.user };
+  const kept = isShared ? ALL_NODES_DIRS.state : isNamed ? undefined : installed?.state;
+  const users = { named: args.user, installed: installed?.user };
   const job = { ...(await jobOf(users, kept ?? stateDir(args, invocation), invocation, inventory)), every };
   const wantsSync =
     args.sync ?? localPartOf(scheduledInventory(dir, kind) ?? '') === localPartOf(inventory.dir);

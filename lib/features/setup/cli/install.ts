@@ -180,8 +180,8 @@ async function verifyService(
 
 /** The user's uid. Creates the default service user if it is missing. Throws InputError. */
 async function idOf(runtime: Runtime, user: string, own: boolean): Promise<number> {
-  const there = await userId(runtime, user);
-  if (there !== null) return there;
+  const existingId = await userId(runtime, user);
+  if (existingId !== null) return existingId;
   if (user === SERVICE_USER && own) await createServiceUser(runtime);
   const made = await userId(runtime, user);
   if (made === null)

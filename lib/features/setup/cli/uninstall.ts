@@ -76,15 +76,15 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
   const kind = kindOf(args);
   const dir = args.dir ?? SERVICE_DIRS[kind];
   // All files are checked before the first one is removed.
-  const there = SERVICE_FILES[kind].filter(
+  const installedFiles = SERVICE_FILES[kind].filter(
     (name) => managedFileStatus(dir, { name, text: '' }) !== 'missing',
   );
-  const removed = [...there, ...installedSyncFiles(dir, kind)];
-  const isOwn = args.dir === undefined && there.length > 0;
+  const removed = [...installedFiles, ...installedSyncFiles(dir, kind)];
+  const isOwn = args.dir === undefined && installedFiles.length > 0;
   if (args.dir === undefined && removed.length > 0) assertRealRoot(dir, invocation);
   const service = {
     dir,
-    files: there,
+    files: installedFiles,
     scheduler: isOwn && (kind === 'cron' || isSystemdRunning()) ? kind : null,
   };
   // The service's guests matter, whichever inventory the working directory or the environment selects.

@@ -53,8 +53,8 @@ async function movedChecks(
   const moved = (text: string): string => text.replace(pattern, address);
   const affected = checks.filter((check) => probeHost(check) === old);
   if ((await passing(affected, deps)).includes(true)) return [];
-  const there = affected.map((check) => withHost(check, moved));
-  if ((await passing(there, deps)).includes(false)) return [];
+  const atNewAddress = affected.map((check) => withHost(check, moved));
+  if ((await passing(atNewAddress, deps)).includes(false)) return [];
   const edits = replacements(textOf(file), (value) => (pattern.test(value) ? moved(value) : undefined))
     .filter(({ path }) => path[1] === name && path[2] === 'checks')
     .map((edit) => ({ ...edit, file }));

@@ -42,13 +42,13 @@ export async function cleanUpRefresh(context: OperationContext): Promise<string 
   const { name, run } = standbyRemovalStep({ ...copy, operation: op.id });
   const removeOrExplain: Step['run'] = async (c, record) => {
     const api = await quorateApi(c, target.cluster);
-    const there = await readCopy(c, api, copy);
-    if (there !== null && isBareVm(there))
-      return (await isInterruptedRestore(c, copy, there))
+    const detail = await readCopy(c, api, copy);
+    if (detail !== null && isBareVm(detail))
+      return (await isInterruptedRestore(c, copy, detail))
         ? removePartialVm(c, record, copy, { endsWithNode: true })
-        : `${guestLabel(copy)} on ${there.node} is kept because this restore did not create it`;
-    const isPartial = there?.lock === 'create' && there.standby === undefined;
-    return isPartial ? discardPartialCopy(c, api, { ...copy, node: there.node }) : run(c, record);
+        : `${guestLabel(copy)} on ${detail.node} is kept because this restore did not create it`;
+    const isPartial = detail?.lock === 'create' && detail.standby === undefined;
+    return isPartial ? discardPartialCopy(c, api, { ...copy, node: detail.node }) : run(c, record);
   };
   return cleanUpOrDefer(context, { what: guestLabel(copy), by: 'restore', todo: 'delete' }, [
     { name, run: removeOrExplain },

@@ -47,8 +47,8 @@ export async function planStandby(
   if (current.cluster === target.cluster && current.node === target.node)
     return { make: null, old: own, none: `the guest itself is on the standby node ${target.node}` };
   const volid = volidInCluster(given, target.cluster, backup.volid);
-  const there = own.filter(({ node, lock }) => node === target.node && lock !== 'create');
-  const fresh = there.find(({ source, backupAt }) => source === volid || backupAt > backup.at);
+  const onTarget = own.filter(({ node, lock }) => node === target.node && lock !== 'create');
+  const fresh = onTarget.find(({ source, backupAt }) => source === volid || backupAt > backup.at);
   const unread = unreadNewestBackup(observation.backups, current);
   if (fresh !== undefined && unread !== undefined && unread.at > fresh.backupAt)
     throw new BlockedError(
@@ -76,7 +76,7 @@ export async function planStandby(
     bars,
     vmidOf: (taken) => standbyVmid(given, taken),
     // A refresh needs space for two standbys. One that could never be refreshed would soon be useless.
-    roomProblem: (input, to) => capacityProblem(input, to, there.length === 0 ? 2 : 1),
+    roomProblem: (input, to) => capacityProblem(input, to, onTarget.length === 0 ? 2 : 1),
     only: target,
   });
   const bytes = refreshBytes(backup, config, diskUsedBy(observation.clusters[current.cluster], current));

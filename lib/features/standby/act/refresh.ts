@@ -188,19 +188,19 @@ async function readBack(
   { copy, backup }: NonNullable<StandbyPlan['make']>,
 ): Promise<string> {
   const api = await quorateApi(context, copy.cluster);
-  const there = await readCopy(context, api, copy);
+  const detail = await readCopy(context, api, copy);
   const what = `${guestLabel(copy)} on ${copy.node}`;
-  if (there?.standby?.operation !== context.op.id)
+  if (detail?.standby?.operation !== context.op.id)
     throw new FailedError(`${what} is not the standby that this operation restored`);
-  const { standby, config } = there;
+  const { standby, config } = detail;
   if (standby.onboot || !standby.cutOff)
     throw new FailedError(`${what} ${standby.onboot ? 'has onboot=1' : 'is not isolated from the network'}`);
   const path = config.mounts.find(({ kind }) => kind !== 'volume');
   const foreign = path?.key ?? rootHookSetting(config);
   if (foreign !== null) throw new FailedError(`${what} has access to its node through ${foreign}`);
-  if (backup.archived !== null) assertRestoredAsShown(context, there, backup.archived.config);
+  if (backup.archived !== null) assertRestoredAsShown(context, detail, backup.archived.config);
   // The protection flag came from the archive. From now on it means that an operator wants to keep the standby.
-  if (there.protection) await setConfig(context, api, there, { protection: false });
-  await detachFromSource(context, api, there);
+  if (detail.protection) await setConfig(context, api, detail, { protection: false });
+  await detachFromSource(context, api, detail);
   return 'the standby is stopped, with onboot=0 and its network interfaces disconnected';
 }

@@ -30,11 +30,11 @@ async function remove(
 ): Promise<StepNote> {
   const name = guestLabel(standby);
   const found = { isChanged: false };
-  const release: CopyRemoval['release'] = async (there, api) => {
-    const why = await whyNotRemovable(context, api, there, standby.operation);
+  const release: CopyRemoval['release'] = async (detail, api) => {
+    const why = await whyNotRemovable(context, api, detail, standby.operation);
     found.isChanged = why !== null;
     // Earlier releases recognize this result by " stays: ". Never reword it.
-    return why === null ? null : `${name} on ${there.node} stays: ${why}`;
+    return why === null ? null : `${name} on ${detail.node} stays: ${why}`;
   };
   const instead = await removeCopy(context, record, { copy: standby, release, endsWithNode: true });
   if (instead === null) return `deleted ${name}`;
@@ -44,14 +44,14 @@ async function remove(
 async function whyNotRemovable(
   { signal }: ActContext,
   api: PveApi,
-  there: GuestDetail,
+  detail: GuestDetail,
   operation: string,
 ): Promise<string | null> {
-  const { node, vmid, standby, protection, lock } = there;
+  const { node, vmid, standby, protection, lock } = detail;
   if (standby?.operation !== operation) return 'it is no longer a standby';
   const why = standbyModification({ standby, protection });
   if (why !== null) return why;
   if (lock !== null) return `it is locked (${lock}) and will be deleted later`;
   const tasks = await api.tasks(node, { vmid, since: 0 }, { signal });
-  return whyUnstartedIsKept(there, tasksSinceRestore(tasks, standby.tested));
+  return whyUnstartedIsKept(detail, tasksSinceRestore(tasks, standby.tested));
 }

@@ -61,8 +61,8 @@ export async function startDueStandbyRefresh(session: Session, result: RunResult
   // A guest on its standby's node gets no standby, so its backups need no refresh once the old one is gone.
   const hasNothingToRefresh = (name: string, { cluster, node }: Target): boolean => {
     const current = result.state.containers[name]?.current;
-    const isThere = current?.cluster === cluster && current.node === node;
-    return isThere && standbyRecord.standbys.every(({ container }) => container !== name);
+    const isOnNode = current?.cluster === cluster && current.node === node;
+    return isOnNode && standbyRecord.standbys.every(({ container }) => container !== name);
   };
   const ready = wanted.filter(
     ({ name, standby }) =>

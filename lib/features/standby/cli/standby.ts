@@ -93,14 +93,14 @@ async function refresh(
   await cleanUpInterruptedRefreshes(session);
   const refreshed = await refreshStandbys(session, guests);
   const { standbys } = await findStandbys(session);
-  if (named.length > 0 || refreshed.left.length > 0) return told(session, refreshed);
+  if (named.length > 0 || refreshed.left.length > 0) return reportSeries(session, refreshed);
   const unwanted = standbys.filter(
     (standby) => standby.kept === null && !isWanted(inventory.guests, standby),
   );
-  if (unwanted.length === 0) return told(session, refreshed);
+  if (unwanted.length === 0) return reportSeries(session, refreshed);
   const dropped = await removeStandbys(session, unwanted);
   await findStandbys(session);
-  return told(session, {
+  return reportSeries(session, {
     done: [...refreshed.done, ...dropped.done],
     failed: [...refreshed.failed, ...dropped.failed],
     left: dropped.left,
@@ -157,13 +157,16 @@ async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolea
     );
     return going.length > 0 ? EXIT.unhealthy : EXIT.ok;
   }
-  const code = await told(session, await removeStandbys(session, going));
+  const code = await reportSeries(session, await removeStandbys(session, going));
   await findStandbys(session);
   return code === EXIT.ok && kept.length > 0 ? EXIT.blocked : code;
 }
 
 /** Prints the results. If there was only one guest, its error is thrown in the usual way. */
-async function told(session: Session, { done, failed, left }: StandbySeriesResult): Promise<ExitCode> {
+async function reportSeries(
+  session: Session,
+  { done, failed, left }: StandbySeriesResult,
+): Promise<ExitCode> {
   const { io } = session.invocation;
   const [only] = failed;
   if (only !== undefined && done.length + failed.length === 1) throw only.error;

@@ -39,8 +39,8 @@ export function withoutModifiedStandbys(
     // A standby that has taken over is expected to be running.
     if (states[container]?.current?.vmid === vmid) return true;
     if (view === undefined || !apiResponds(view, node)) return kept === null;
-    const there = guestsAt(view, vmid)[0];
-    return kept === null && there?.node === node && there.status !== 'running';
+    const listedGuest = guestsAt(view, vmid)[0];
+    return kept === null && listedGuest?.node === node && listedGuest.status !== 'running';
   };
   return Object.fromEntries(
     Object.entries(containers).filter(([name, { problem }]) => {

@@ -143,8 +143,8 @@ function checkArchived(
 /** The storage for a disk: the one in the call, otherwise the original one, otherwise `local`. */
 function targetOf({ storages }: World, request: RestoreVmRequest, source: Source, volid: string): string {
   const [was = ''] = volid.split(':', 1);
-  const there = storages.on(request.node).some(({ id }) => id === was);
-  const id = request.storage ?? (there ? was : 'local');
+  const exists = storages.on(request.node).some(({ id }) => id === was);
+  const id = request.storage ?? (exists ? was : 'local');
   if (!allowsContent(storages.demand(id, request.node), 'images'))
     throw source.failed(`Content type 'images' is not available on storage '${id}'`);
   return id;

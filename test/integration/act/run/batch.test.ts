@@ -64,14 +64,14 @@ function batch(t: TestContext, change: (w: World) => unknown = () => undefined):
     log.push(`${op.container}.`);
     op.data.restored = true;
     context.operations.save(op);
-    context.turns.over();
+    context.slotSignal.over();
     await clock.sleep(60_000);
     log.push(`-${op.container}`);
     op.status = 'done';
     op.endedAt = clock.now();
     context.operations.save(op);
   };
-  const carry = (op: Operation): Promise<void> => context.turns.carrying(op.id, () => steps(op));
+  const carry = (op: Operation): Promise<void> => context.slotSignal.carrying(op.id, () => steps(op));
   const notes = (): string[] =>
     bench.events.flatMap((e) => (e.kind === 'note' ? [`${e.container ?? ''}: ${e.text}`] : []));
   return { bench, decisions: w.decisions(), log, carry, notes };
@@ -178,7 +178,7 @@ test('operations get a restore slot one at a time, in the order in which they st
   const [a, , c] = made;
   assert.ok(a !== undefined && c !== undefined);
   const take = (op: Operation): Promise<void> =>
-    bench.context.turns.carrying(op.id, () =>
+    bench.context.slotSignal.carrying(op.id, () =>
       acquireRestoreSlot({ ...bench.context, op, guest }, actionOf(op), () => Promise.resolve()),
     );
   const waiting = take(c);

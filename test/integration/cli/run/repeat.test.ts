@@ -8,7 +8,7 @@ import {
   scheduleFromIntervals,
   repeatWithoutGaps,
 } from '../../../../lib/cli/run/repeat.ts';
-import { Series, type IterationResult, type Turn } from '../../../../lib/cli/run/series.ts';
+import { Series, type IterationResult, type SeriesRun } from '../../../../lib/cli/run/series.ts';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../../../lib/util/errors.ts';
 import { containerOf } from '../../../unit/decide/parts.ts';
@@ -143,13 +143,13 @@ test('the service leaves no gap of 20 s, whichever stage of whichever run is slo
           await clock.sleep(usualMs, signal);
         };
         const deps = { clock, signal: new AbortController().signal, failed: assert.ifError, interimPoll };
-        const done = repeatWithoutGaps(PACE, deps, async (turn) => {
+        const done = repeatWithoutGaps(PACE, deps, async (seriesRun) => {
           const isSlow = runs++ === slow;
           polls.push(clock.now() - begun);
           assert.equal(++acting, 1);
           await clock.sleep(usualMs + (isSlow ? actMs : 0));
           acting -= 1;
-          turn.markActed();
+          seriesRun.markActed();
           await clock.sleep(isSlow ? restMs : 0);
           return { code: EXIT.ok, soonMs: slow % 2 === 0 ? 5000 : undefined };
         });
@@ -233,12 +233,12 @@ test('a run is overtaken once a later one has acted, and not before', async () =
     signal: new AbortController().signal,
     failed: assert.fail,
   });
-  const turns: Turn[] = [];
+  const turns: SeriesRun[] = [];
   const startAndAct = (): Promise<IterationResult> =>
-    series.start((turn) => {
-      turns.push(turn);
+    series.start((seriesRun) => {
+      turns.push(seriesRun);
       assert.ok(!turns.some(({ isOvertaken }) => isOvertaken()));
-      turn.markActed();
+      seriesRun.markActed();
       return Promise.resolve({ code: EXIT.ok });
     });
   await Promise.all([startAndAct(), startAndAct()]);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { trackOperations } from '../../../../lib/act/run/operations.ts';
 import { resumeBeside } from '../../../../lib/cli/run/run-once.ts';
-import { onlyTurn } from '../../../../lib/cli/run/series.ts';
+import { singleRun } from '../../../../lib/cli/run/series.ts';
 import { ActBench } from '../../act/bench.ts';
 import { draftOperation } from '../../state/fixtures.ts';
 
@@ -17,7 +17,7 @@ for (const overlaps of [false, true])
     const executed: string[] = [];
     const run: Parameters<typeof resumeBeside>[0] = {
       session,
-      options: { dryRun: false, only: undefined, detach: true, turn: { ...onlyTurn(), overlaps } },
+      options: { dryRun: false, only: undefined, detach: true, seriesRun: { ...singleRun(), overlaps } },
       operations: { ...trackOperations(session, true), execute: (op) => void executed.push(op.id) },
     };
     await bench.run(resumeBeside(run, () => Promise.resolve(null)));

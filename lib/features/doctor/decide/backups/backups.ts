@@ -37,10 +37,10 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
   // The jobs and storages that matter are those of the cluster that the guest is in now.
   return context.clusters.flatMap((cluster) => {
     if (cluster.view === null) return [];
-    const there = guests.filter(({ at }) => at?.cluster === cluster.name);
-    const copies = there.flatMap(({ guest, at }) => (at === null ? [] : [{ guest, copy: at }]));
+    const inCluster = guests.filter(({ at }) => at?.cluster === cluster.name);
+    const copies = inCluster.flatMap(({ guest, at }) => (at === null ? [] : [{ guest, copy: at }]));
     const gaps = findUncoveredCopies(copies, cluster.facts.jobs ?? []);
-    return there.flatMap((guestContext) => {
+    return inCluster.flatMap((guestContext) => {
       const { guest, at } = guestContext;
       const { name } = guest;
       const about: Subject = { cluster: guest.cluster, kind: 'container', name };

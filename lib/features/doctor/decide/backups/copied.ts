@@ -2,7 +2,7 @@
 
 import { chooseBackup } from '../../../../decide/backups/choose.ts';
 import { knownMacs } from '../../../../decide/backups/identity.ts';
-import { keeperOf, copyProblemOf } from '../../../../decide/backups/keepers.ts';
+import { keeperOf, transferProblemOf } from '../../../../decide/backups/keepers.ts';
 import { apiResponds } from '../../../../model/cluster/node-online.ts';
 import { finding, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
@@ -18,7 +18,7 @@ export function checkCopiedBackup(
   const keeper = at?.cluster === guest.cluster ? keeperOf(guest, view, at.node) : null;
   // A keeper that is down has its own finding.
   if (at === null || keeper === null || !apiResponds(view, keeper.node)) return [];
-  const problem = copyProblemOf(state, guest);
+  const problem = transferProblemOf(state, guest);
   if (problem !== undefined)
     return [
       finding(

@@ -127,12 +127,18 @@ function obstacleOf(
     return `backup.storage has no active Proxmox Backup Server that would survive ${at.node}`;
   // A plan from a partial view would miss the jobs or the storage entries that a copy needs.
   for (const name of clustersOf(guest, undefined)) {
-    const there = clusters.find((cluster) => cluster.name === name);
-    if (there?.view == null || there.facts.jobs === null || there.view.nodes.some(({ online }) => !online))
+    const context = clusters.find((cluster) => cluster.name === name);
+    if (
+      context?.view == null ||
+      context.facts.jobs === null ||
+      context.view.nodes.some(({ online }) => !online)
+    )
       return `not all nodes of ${name} could be read`;
-    if (typeOf(there, storageInCluster(guest, name, site.base)) !== 'pbs')
+    if (typeOf(context, storageInCluster(guest, name, site.base)) !== 'pbs')
       return `${name} has no storage ${storageInCluster(guest, name, site.base)} that the token can see`;
-    const old = there.facts.nodes.find(({ version }) => version !== null && !isAtLeast(version, MIN_VERSION));
+    const old = context.facts.nodes.find(
+      ({ version }) => version !== null && !isAtLeast(version, MIN_VERSION),
+    );
     if (old !== undefined) return `${old.name} runs a version before Proxmox VE ${MIN_VERSION}`;
   }
   return costOfGuest(subject, site.cluster) ?? costOnSite(subject, site);

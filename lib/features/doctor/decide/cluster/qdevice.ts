@@ -40,19 +40,19 @@ export function qdeviceRecipe({ nodes, runner }: QDeviceInput): QDeviceRecipe {
   const isNode = nodes.some(({ ip }) => ip !== null && addresses.includes(ip));
   const isGuest = macs.some((mac) => mac.startsWith(GUEST_MAC_PREFIX));
   const here = isNode || isGuest ? null : nearestAddress(addresses, nodes[0]?.ip ?? '');
-  const there = here === null ? 'the QDevice host' : 'this machine';
+  const deviceHost = here === null ? 'the QDevice host' : 'this machine';
   const steps: readonly (readonly [string, string])[] = [
-    ['apt install corosync-qnetd', `on ${there}`],
+    ['apt install corosync-qnetd', `on ${deviceHost}`],
     ['apt install corosync-qdevice', `on ${listed(names)}`],
     [`pvecm qdevice setup ${here ?? 'ADDRESS'}`, `on ${first}`],
   ];
   const width = Math.max(...steps.map(([command]) => command.length));
   return {
-    fix: `set up ${here === null ? 'a small machine outside the cluster' : 'this machine'} as a QDevice, so that the cluster keeps quorum when a node fails. Run these commands as root while all nodes are online (the last one asks for the root password of ${there}):`,
+    fix: `set up ${here === null ? 'a small machine outside the cluster' : 'this machine'} as a QDevice, so that the cluster keeps quorum when a node fails. Run these commands as root while all nodes are online (the last one asks for the root password of ${deviceHost}):`,
     commands: steps.map(([command, where]) => `${command.padEnd(width)}  # ${where}`),
     troubles: [
-      `“Permission denied”: ${there} allows root logins only by key. Append /root/.ssh/id_rsa.pub of ${first} to /root/.ssh/authorized_keys on ${there}, and repeat the last command`,
-      `“Host key verification failed”: ${first} does not know the host key of ${there}. Run \`ssh root@${here ?? 'ADDRESS'}\` on ${first}, verify and accept the key, and repeat the last command`,
+      `“Permission denied”: ${deviceHost} allows root logins only by key. Append /root/.ssh/id_rsa.pub of ${first} to /root/.ssh/authorized_keys on ${deviceHost}, and repeat the last command`,
+      `“Host key verification failed”: ${first} does not know the host key of ${deviceHost}. Run \`ssh root@${here ?? 'ADDRESS'}\` on ${first}, verify and accept the key, and repeat the last command`,
       '“corosync-qdevice-net-certutil: command not found”: a node lacks corosync-qdevice',
       '“store already initialised”: repeat the last command with --force',
     ],

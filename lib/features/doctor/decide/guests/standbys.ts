@@ -111,10 +111,10 @@ function checkFreshness(
     if (row === undefined) return [];
     const about: Subject = { cluster, kind: 'container', name };
     const touched = row.others.flatMap((other) => {
-      const there = view?.guests.find(({ vmid }) => vmid === other.vmid);
+      const listedGuest = view?.guests.find(({ vmid }) => vmid === other.vmid);
       // This was recorded by the last refresh, and the standby may have been deleted since.
-      const isGone = view !== null && view.cluster === other.cluster && there === undefined;
-      return other.kept === null || isGone ? [] : [{ ...other, status: there?.status }];
+      const isGone = view !== null && view.cluster === other.cluster && listedGuest === undefined;
+      return other.kept === null || isGone ? [] : [{ ...other, status: listedGuest?.status }];
     });
     const newest = choice?.chosen ?? null;
     const lagMs = row.ready === null ? Infinity : standbyLagMs(row.ready, newest);
@@ -130,7 +130,7 @@ function checkFreshness(
     );
     const why = problem ?? (row.ready === null ? unusable : null);
     // This is normal after a failover to the standby. A new standby is created once the guest has left that node.
-    const runsThere =
+    const runsOnTarget =
       standby !== undefined && at?.cluster === standby.target.cluster && at.node === standby.target.node;
     return [
       ...touched.map(({ vmid, node, kept, status, type }) =>
@@ -142,7 +142,7 @@ function checkFreshness(
           [destroyStandbyCommand({ vmid, type, kept }, status)],
         ),
       ),
-      ...(standby !== undefined && !runsThere && (isLate || why !== null)
+      ...(standby !== undefined && !runsOnTarget && (isLate || why !== null)
         ? [
             finding(
               'standby-old',

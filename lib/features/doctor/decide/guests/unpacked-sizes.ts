@@ -15,10 +15,10 @@ export function unverifiedSizes({ clusters }: DoctorContext): NotVerified[] {
       if (!context.isProtected || backup === null) return [];
       const config = backup.archived?.config ?? null;
       const isMeasured = isPbsSnapshot(backup.volid) || backup.unpackedBytes !== undefined;
-      const doubtful = clusters.flatMap((there) =>
-        usableTargets(context, there).filter((target) => {
-          const { guest } = diskLayout({ guest: context.guest, config }, target, there.view ?? undefined);
-          const storages = there.view?.storages.filter(({ node }) => node === target.node) ?? [];
+      const doubtful = clusters.flatMap((candidate) =>
+        usableTargets(context, candidate).filter((target) => {
+          const { guest } = diskLayout({ guest: context.guest, config }, target, candidate.view ?? undefined);
+          const storages = candidate.view?.storages.filter(({ node }) => node === target.node) ?? [];
           return isMeasured
             ? compressedVolumeIssues(guest, config, storages, backup).some(
                 ({ severity }) => severity === 'tight',

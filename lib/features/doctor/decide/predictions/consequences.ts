@@ -117,7 +117,7 @@ export function withoutSuspensions(
   facts: DoctorFacts,
   found: readonly Consequence[],
 ): readonly Consequence[] {
-  const isSuspensionGate = (gate: Gate): boolean => !gate.ok && ruleOf(gate).isBrake === true;
+  const isSuspensionGate = (gate: Gate): boolean => !gate.ok && ruleOf(gate).isSuspension === true;
   if (!found.some(({ decision }) => decision.gates.some(isSuspensionGate))) return found;
   const { observation, state } = facts;
   const clusters = Object.fromEntries(

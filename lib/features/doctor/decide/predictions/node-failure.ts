@@ -25,8 +25,8 @@ export function lossesWithNode(
   { cluster, node }: Target,
   hasRecovered: (machine: Machine) => boolean = () => false,
 ): Loss[] {
-  const isThere = (machine: Machine): boolean => machine.cluster === cluster && machine.node === node;
-  const all = lossesWhile(inventory, facts, (machine) => isThere(machine) && !hasRecovered(machine));
+  const isOnNode = (machine: Machine): boolean => machine.cluster === cluster && machine.node === node;
+  const all = lossesWhile(inventory, facts, (machine) => isOnNode(machine) && !hasRecovered(machine));
   return all.filter(({ kind, machine }) => kind === 'qdevice' || !isRestartedByHa(facts, machine));
 }
 

@@ -27,7 +27,7 @@ export function withRecoveryTimes(
   const sizes = new Map(facts.observation.backups.map(({ volid, size }) => [volid, size]));
   // While all guests are healthy, services are polled between runs, and a run starts as soon as one stops responding.
   const pollIntervalMs = facts.state.everyMs ?? measuredIntervalMs(facts.state.recentRuns) ?? 0;
-  const turns = new Map<string, QueuedFailover[]>();
+  const queues = new Map<string, QueuedFailover[]>();
   const estimates = new Map<Consequence, QueuedFailover['way']>();
   // A manual failover starts when the operator confirms it, after the alert.
   const keyOf = ({ cluster, node, outcome }: Consequence): string => `${cluster}/${node} ${outcome}`;
@@ -54,7 +54,7 @@ export function withRecoveryTimes(
       fences.some(({ driver }) => driver === 'ha-watchdog') && !fences.some(switchesPower);
     // One poll starts the watchdog's timer, and another finds it expired.
     const fencedMs = awaitsWatchdog ? FENCED_AFTER_MS + 2 * everyMs : 0;
-    addTo(turns, keyOf(consequence), {
+    addTo(queues, keyOf(consequence), {
       container: consequence.container,
       priority: guest.priority,
       startup,
@@ -68,7 +68,7 @@ export function withRecoveryTimes(
     });
   }
   const recoveryTimes = new Map(
-    [...turns].map(([key, those]) => [key, estimateRecoveryTimes(those, inventory.limits)]),
+    [...queues].map(([key, those]) => [key, estimateRecoveryTimes(those, inventory.limits)]),
   );
   return found.map((consequence) => {
     const ms = recoveryTimes.get(keyOf(consequence))?.get(consequence.container);

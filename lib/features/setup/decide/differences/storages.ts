@@ -92,15 +92,17 @@ export function restoreStorageDifferences(facts: StorageFacts, { restoreStorage 
     const [first] = same;
     if (first === undefined) continue;
     const { node, storage, source } = first;
-    const there = usableOn(facts, node);
+    const usable = usableOn(facts, node);
     // The guests share one setting, so it must suit the VMs among them too.
     const contents = facts.surveyed.guests.flatMap(({ vmid, type }) =>
       same.some(({ guest }) => guest.vmid === vmid) ? (type === 'qemu' ? 'images' : 'rootdir') : [],
     );
     const chosen = same.find(({ drafted }) =>
-      there.some((each) => each.storage === drafted && contents.every((type) => each.content.includes(type))),
+      usable.some(
+        (each) => each.storage === drafted && contents.every((type) => each.content.includes(type)),
+      ),
     )?.drafted;
-    if (!there.some(({ active }) => active)) found.unread.push(`${node} reports no storage yet`);
+    if (!usable.some(({ active }) => active)) found.unread.push(`${node} reports no storage yet`);
     else if (chosen === undefined)
       found.notes.push(
         `Action required: ${node} lacks ${storage}. Add a storage for guest disks there, and run \`proxwarden init\` again.`,

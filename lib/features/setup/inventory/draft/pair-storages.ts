@@ -202,10 +202,10 @@ export function withRestoreStoragesOn(
   const match = ({ storage }: NodeStorages, guests: readonly SurveyedGuest[]): string => {
     const like = surveyed.storages.find((view) => view.storage === storage);
     const contents = guests.length === 0 ? ['rootdir'] : guests.map(diskContent);
-    const there = other.surveyed.storages.filter(
+    const remoteStorages = other.surveyed.storages.filter(
       ({ active, content }) => active && contents.every((type) => content.includes(type)),
     );
-    return (like && storageForNode(there, like, contents)) ?? fallback;
+    return (like && storageForNode(remoteStorages, like, contents)) ?? fallback;
   };
   const guests = includedGuests(surveyed);
   const own = choice.byGuest ?? new Map<number, NodeStorages>();

@@ -173,10 +173,10 @@ function storagesByNode(
   const onNodes = nodes.flatMap(({ name, online }): [string, string][] => {
     // A storage without a node list is listed on all nodes, even where its pool does not exist. A share may be
     // temporarily down.
-    const there = storages.filter(
+    const onNode = storages.filter(
       (entry) => entry.node === name && (entry.active || entry.shared || !online),
     );
-    const found = like === undefined ? undefined : storageForNode(there, like, guests.map(diskContent));
+    const found = like === undefined ? undefined : storageForNode(onNode, like, guests.map(diskContent));
     return found === undefined || found === storage || !isValidName('node', name) ? [] : [[name, found]];
   });
   return onNodes.length === 0 ? { storage } : { storage, onNodes: Object.fromEntries(onNodes) };
@@ -184,13 +184,13 @@ function storagesByNode(
 
 /** The storage of one node that best matches `like` and accepts these content types; undefined: there is none. */
 export function storageForNode(
-  there: readonly StorageView[],
+  onNode: readonly StorageView[],
   like: Pick<StorageView, 'storage' | 'type' | 'shared'>,
   contents: readonly string[],
 ): string | undefined {
-  if (there.some(({ storage }) => storage === like.storage)) return like.storage;
+  if (onNode.some(({ storage }) => storage === like.storage)) return like.storage;
   const first = (a: boolean, b: boolean): number => Number(b) - Number(a);
-  return there
+  return onNode
     .filter(
       ({ storage, content }) =>
         isValidName('storage', storage) &&

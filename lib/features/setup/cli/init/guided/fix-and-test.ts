@@ -5,7 +5,7 @@ import { listed } from '../../../../../util/text.ts';
 import { FINDINGS } from '../../../../doctor/decide/facts.ts';
 import { findingBlock, groupedFindings } from '../../../../doctor/tell/doctor.ts';
 import { askOrDefault } from '../ask.ts';
-import { offerBackupCopies } from '../backups/copies.ts';
+import { offerKeepers } from '../backups/keepers.ts';
 import { diagnoseSetup, testableGuests, type GuidedSetup, type SetupDiagnosis } from './setup.ts';
 
 /** Commands that are harmless and quick, and stop no guest. */
@@ -23,10 +23,12 @@ export async function fixAndTest(
   const planSpace = async (): Promise<void> => {
     // New guests share the space with the others.
     const whole = added === undefined ? diagnosed : await diagnoseSetup(context, undefined);
-    if (await offerBackupCopies(whole, context)) diagnosed = await diagnoseSetup(context, added);
+    if (await offerKeepers(whole, context)) diagnosed = await diagnoseSetup(context, added);
   };
-  const hasCopies = Object.values(diagnosed.inventory.guests).some(({ backup }) => backup.copy !== undefined);
-  if (added === undefined || hasCopies) await planSpace();
+  const hasKeepers = Object.values(diagnosed.inventory.guests).some(
+    ({ backup }) => backup.copy !== undefined,
+  );
+  if (added === undefined || hasKeepers) await planSpace();
   const isAgreed = await offerFixes(diagnosed, setup);
   if (isAgreed) diagnosed = await diagnoseSetup(context, added);
   // The first archives may be larger than their estimate.

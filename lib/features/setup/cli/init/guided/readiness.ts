@@ -1,7 +1,7 @@
 /** The closing lines of the setup: which guests are ready, and why the others are not. Pure. */
 
 import { jobsCovering, writesToBackupStorage } from '../../../../../decide/backups/job-coverage.ts';
-import { copyProblemOf } from '../../../../../decide/backups/keepers.ts';
+import { transferProblemOf } from '../../../../../decide/backups/keepers.ts';
 import { isNightly } from '../../../../../decide/backups/nightly.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { groupBy } from '../../../../../util/lists.ts';
@@ -15,7 +15,7 @@ const SPACE_FINDINGS: readonly FindingId[] = ['archives-no-space', 'archives-tig
 /** Why a guest that may recover today would not for long; undefined: new backups keep arriving. */
 function whyNotLasting({ diagnosis, facts }: SetupDiagnosis, guest: ProtectedGuest): string | undefined {
   const lack = diagnosis.findings.find(({ id, name }) => name === guest.name && SPACE_FINDINGS.includes(id));
-  const problem = copyProblemOf(facts.state, guest);
+  const problem = transferProblemOf(facts.state, guest);
   if (lack !== undefined || problem?.isAlerted === true) return (lack ?? problem)?.text;
   const from = diagnosis.consequences.find(
     ({ container, action }) => container === guest.name && action !== null,

@@ -7,7 +7,7 @@ import type { Cluster, Inventory } from '../../../../../model/inventory/inventor
 import type { PveApi } from '../../../../../pve/api.ts';
 import { selectCluster, withRootClient } from '../access/update-privileges.ts';
 import { offerBackupJob } from '../backups/backup-job.ts';
-import { offerBackupCopies } from '../backups/copies.ts';
+import { offerKeepers } from '../backups/keepers.ts';
 import { isRootIn } from '../connect/local-root.ts';
 import { offerAlertTarget } from '../devices/alerts.ts';
 import { secretPlaceOf } from '../devices/device-entry.ts';
@@ -59,7 +59,7 @@ export async function offerWhatGuestsLack({ draft }: InitResult, context: InitCo
   const hasNewCopies =
     cluster.shell?.kind === 'local' &&
     !isPlannedNext &&
-    (await offerBackupCopies(await diagnoseSetup(context, undefined), context));
+    (await offerKeepers(await diagnoseSetup(context, undefined), context));
   const hasNewTarget =
     whyNobodyIsAlerted(inventory, state) !== null && (await askAgainForTarget(cluster, inventory, context));
   return hasNewJob || hasNewCopies || hasNewTarget;

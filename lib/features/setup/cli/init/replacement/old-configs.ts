@@ -83,9 +83,10 @@ async function whyLost(
   const storages = new Set(
     file?.config.mounts.flatMap(({ kind, source }) => (kind === 'volume' ? storageOf(source) : [])),
   );
-  const there = view.storages.filter((each) => each.node === node && (each.active || each.shared));
+  const onNode = view.storages.filter((each) => each.node === node && (each.active || each.shared));
   const isKnown = [...storages].every((id) => view.storages.some(({ storage }) => storage === id));
-  const isAbsent = there.some(({ active }) => active) && !there.some(({ storage }) => storages.has(storage));
+  const isAbsent =
+    onNode.some(({ active }) => active) && !onNode.some(({ storage }) => storages.has(storage));
   if (newNodes.has(node) && storages.size > 0 && isKnown && isAbsent)
     return `${node} lacks ${listed([...storages])}`;
   unread.push(`the disks of ${guestLabel(place)} on ${node} could not be listed`);

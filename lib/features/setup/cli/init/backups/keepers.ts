@@ -30,12 +30,12 @@ import { askOrDefault } from '../ask.ts';
 import type { SetupDiagnosis } from '../guided/setup.ts';
 import { mayBackUpNightly, mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext } from '../types.ts';
-import { copiesEdits } from './copies-edits.ts';
-import { disabling, planWithoutJobs } from './copies-jobs.ts';
-import { exposedGuests, lacksCopies, planCopies, surveyCopies, type CopiesPlan } from './copies-plan.ts';
+import { keeperEdits } from './keepers-edits.ts';
+import { disabling, planWithoutJobs } from './keepers-jobs.ts';
+import { exposedGuests, lacksKeeper, planKeepers, surveyKeepers, type KeeperPlan } from './keepers-plan.ts';
 
 /** Plans the space again each time. Returns whether anything was changed. The setup continues whatever happens. */
-export async function offerBackupCopies(
+export async function offerKeepers(
   { inventory, facts }: SetupDiagnosis,
   context: InitContext,
 ): Promise<boolean> {
@@ -44,7 +44,7 @@ export async function offerBackupCopies(
   let hasChanged = false;
   for (const cluster of doctor.clusters) {
     const exposed = exposedGuests(doctor, cluster);
-    const names = exposed.flatMap((each) => (lacksCopies(cluster, each) ? each.guest.name : []));
+    const names = exposed.flatMap((each) => (lacksKeeper(cluster, each) ? each.guest.name : []));
     const { view } = cluster;
     const isWhole = view?.nodes.every(({ name }) => apiResponds(view, name)) === true;
     if (names.length > 0)
@@ -80,7 +80,7 @@ async function offer(
   context: InitContext,
 ): Promise<boolean> {
   const { invocation, log } = context;
-  const survey = await surveyCopies(root, doctor, cluster, invocation);
+  const survey = await surveyKeepers(root, doctor, cluster, invocation);
   const { exposed, sites, jobs, from } = survey;
   const usesNewKeys =
     exposed.some(({ guest }) => guest.backup.copy?.nightly === true) ||
@@ -92,8 +92,8 @@ async function offer(
   // Without nightly backups, only the archives of a job could be copied.
   const hasJob = exposed.some(({ at }) => jobsCovering(at, jobs).some(({ storage }) => storage === from));
   if (!usesNewKeys && !hasJob) return false;
-  const plan = usesNewKeys ? await planWithoutJobs(survey, context) : planCopies(survey, []);
-  const edits = copiesEdits(plan, usesNewKeys);
+  const plan = usesNewKeys ? await planWithoutJobs(survey, context) : planKeepers(survey, []);
+  const edits = keeperEdits(plan, usesNewKeys);
   const hasWork = edits.length + plan.disabled.length > 0 || sites.some(({ params }) => params !== null);
   const refusal = whyNotEditable(edits);
   if (refusal !== null) throw new BlockedError(refusal);
@@ -115,7 +115,7 @@ async function offer(
   return hasWork;
 }
 
-function planLines(plan: CopiesPlan, usesNewKeys: boolean): string[] {
+function planLines(plan: KeeperPlan, usesNewKeys: boolean): string[] {
   const { survey, keepsOne, disabled } = plan;
   return [
     usesNewKeys
@@ -128,7 +128,7 @@ function planLines(plan: CopiesPlan, usesNewKeys: boolean): string[] {
   ];
 }
 
-function tellWhatDoesNotFit(plan: CopiesPlan, hasWork: boolean, { invocation, log }: InitContext): void {
+function tellWhatDoesNotFit(plan: KeeperPlan, hasWork: boolean, { invocation, log }: InitContext): void {
   for (const [name, shortages] of plan.shortages)
     log(`There is no space for ${name}: ${shortageText(shortages)}.`);
   const leftOver = namesWithOldCopies(plan);
@@ -144,14 +144,14 @@ function tellWhatDoesNotFit(plan: CopiesPlan, hasWork: boolean, { invocation, lo
   for (const command of commands) invocation.io.err(`  ${command}`);
 }
 
-function namesWithOldCopies({ survey }: CopiesPlan): string[] {
+function namesWithOldCopies({ survey }: KeeperPlan): string[] {
   return survey.exposed.flatMap(({ guest, copies }) =>
     copies.superseded.length + copies.kept.length > 0 ? guest.name : [],
   );
 }
 
 /** The storages exist by now. A mount elsewhere would not be used. */
-function tellHowToAddSpace(plan: CopiesPlan, { invocation, log }: InitContext): void {
+function tellHowToAddSpace(plan: KeeperPlan, { invocation, log }: InitContext): void {
   const { survey, shortages, withVolumes, withDisks } = plan;
   const helped = [...shortages.keys()].filter((name) => withVolumes.keepers.has(name));
   for (const site of namesWithOldCopies(plan).length > 0 ? [] : survey.sites) {
@@ -181,7 +181,7 @@ function tellHowToAddSpace(plan: CopiesPlan, { invocation, log }: InitContext): 
 /** Each step can be repeated after an interruption. Throws FailedError and PveError. */
 async function createStorages(
   root: PveApi,
-  { survey: { from, sites: places } }: CopiesPlan,
+  { survey: { from, sites: places } }: KeeperPlan,
   tokenId: string,
   { invocation: { runtime, signal } }: InitContext,
 ): Promise<void> {

@@ -28,7 +28,7 @@ import { placeOn, type NodePlace } from '../../../../keeper/decide/layout.ts';
 import { readReplaceable } from '../../../observe/replaceable.ts';
 
 /** What `init` has read as root. */
-export interface CopiesSurvey extends SpaceFacts {
+export interface KeeperSurvey extends SpaceFacts {
   readonly context: DoctorContext;
   readonly cluster: ClusterContext;
   readonly sites: readonly NodePlace[];
@@ -39,8 +39,8 @@ export interface CopiesSurvey extends SpaceFacts {
   readonly exposed: readonly PlacedGuest[];
 }
 
-export interface CopiesPlan extends ReturnType<typeof bestBudget> {
-  readonly survey: CopiesSurvey;
+export interface KeeperPlan extends ReturnType<typeof bestBudget> {
+  readonly survey: KeeperSurvey;
   readonly guests: readonly BudgetGuest[];
   /** The jobs that nightly backups replace. */
   readonly disabled: readonly BackupJob[];
@@ -58,19 +58,19 @@ export function exposedGuests(context: DoctorContext, cluster: ClusterContext): 
 }
 
 /** Whether the copying, a node's storage, or a source of new backups is missing. */
-export function lacksCopies({ view, facts }: ClusterContext, { guest, at }: PlacedGuest): boolean {
+export function lacksKeeper({ view, facts }: ClusterContext, { guest, at }: PlacedGuest): boolean {
   if (view === null || view.nodes.some(({ name }) => storageOfNode(guest, view, name) === undefined))
     return true;
   return !isNightly(guest) && protectingJobs(guest, at, facts.jobs ?? [], view).length === 0;
 }
 
 /** Throws BlockedError if the nodes cannot keep backups as they are, and PveError. */
-export async function surveyCopies(
+export async function surveyKeepers(
   root: PveApi,
   context: DoctorContext,
   cluster: ClusterContext,
   { runtime, signal }: Pick<ShellReadDeps, 'runtime'> & { readonly signal: AbortSignal },
-): Promise<CopiesSurvey> {
+): Promise<KeeperSurvey> {
   const [{ guests, storages: views }, definitions, listedJobs] = await Promise.all([
     root.resources({ signal }),
     root.inspect.storages({ signal }),
@@ -149,7 +149,7 @@ export async function surveyCopies(
   };
 }
 
-export function planCopies(survey: CopiesSurvey, disabled: readonly BackupJob[]): CopiesPlan {
+export function planKeepers(survey: KeeperSurvey, disabled: readonly BackupJob[]): KeeperPlan {
   const { context, cluster, exposed, measured } = survey;
   const jobs = survey.jobs.filter((job) => !disabled.includes(job));
   const input = budgetInput(context, cluster, exposed, { ...survey, jobs });
@@ -185,7 +185,7 @@ export function planCopies(survey: CopiesSurvey, disabled: readonly BackupJob[])
 }
 
 /** Whether the owner has turned the guest's nightly backups off, which `init` leaves as it is. */
-export function optsOut({ file, name, backup }: ProtectedGuest, { cluster }: CopiesSurvey): boolean {
+export function optsOut({ file, name, backup }: ProtectedGuest, { cluster }: KeeperSurvey): boolean {
   const isOff = (at: string, ...path: string[]): boolean =>
     valueIn(readRegularText(at), [...path, 'backup', 'copy', 'nightly']) === false;
   return (
@@ -195,8 +195,8 @@ export function optsOut({ file, name, backup }: ProtectedGuest, { cluster }: Cop
 }
 
 /** The names of the job's guests that would get no nightly backups if it were disabled beside the others. */
-export function guestsDependingOn(job: BackupJob, { survey, disabled }: CopiesPlan): string[] {
-  const { keepers } = planCopies(survey, [...disabled, job]);
+export function guestsDependingOn(job: BackupJob, { survey, disabled }: KeeperPlan): string[] {
+  const { keepers } = planKeepers(survey, [...disabled, job]);
   const isReplaced = (vmid: number): boolean =>
     survey.exposed.some(
       ({ guest }) =>

@@ -8,7 +8,7 @@ import { valueIn } from '../../../../../inventory/edit.ts';
 import type { YamlPath } from '../../../../../inventory/problems.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { readRegularText } from '../../../../../util/read-file.ts';
-import { optsOut, type CopiesPlan } from './copies-plan.ts';
+import { optsOut, type KeeperPlan } from './keepers-plan.ts';
 
 interface Place {
   readonly file: string;
@@ -17,7 +17,7 @@ interface Place {
 type Setting = Place & { readonly set: unknown; readonly comment?: string };
 
 /** `usesNewKeys`: every node accepts `nightly` and `keep: 0`. */
-export function copiesEdits(plan: CopiesPlan, usesNewKeys: boolean): FileEdit[] {
+export function keeperEdits(plan: KeeperPlan, usesNewKeys: boolean): FileEdit[] {
   const settings = [...plan.survey.lists.keys()].flatMap((guest) => sharedSettings(plan, guest, usesNewKeys));
   for (const sized of plan.guests) {
     const guest = plan.survey.context.inventory.guests[sized.name];
@@ -34,7 +34,7 @@ function valueAt({ file, path }: Place): unknown {
 
 /** These go where the guest gets `backup.storage` from: its own entry, or the defaults in its file or the cluster's. */
 function sharedSettings(
-  { survey, keepsOne }: CopiesPlan,
+  { survey, keepsOne }: KeeperPlan,
   guest: ProtectedGuest,
   usesNewKeys: boolean,
 ): Setting[] {
@@ -63,7 +63,7 @@ function sharedSettings(
 
 /** The archives of a guest that does not fit would take the space of the others. None loses the copies that it gets. */
 function retention(
-  { keepers, keepsOne }: CopiesPlan,
+  { keepers, keepsOne }: KeeperPlan,
   { file, name, backup }: ProtectedGuest,
   { keep, isServed }: BudgetGuest,
   usesNewKeys: boolean,
@@ -76,7 +76,7 @@ function retention(
 
 /** A guest's keeper is its first target. */
 function keeperFirst(
-  { keepers }: CopiesPlan,
+  { keepers }: KeeperPlan,
   { file, name, cluster, nodes }: ProtectedGuest,
   { targets }: BudgetGuest,
 ): Setting[] {

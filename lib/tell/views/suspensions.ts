@@ -32,10 +32,10 @@ export interface MaintenanceRow {
 
 /** Everything in maintenance, including nodes that Proxmox VE itself had in maintenance when they were last seen. */
 export function maintenanceRows({ maintenance }: State, observation: Observation | null): MaintenanceRow[] {
-  const own = Object.entries(maintenance).map(([name, brake]): MaintenanceRow => ({
+  const own = Object.entries(maintenance).map(([name, suspension]): MaintenanceRow => ({
     kind: name.includes('/') ? 'node' : 'container',
     name,
-    ...brake,
+    ...suspension,
   }));
   const theirs = Object.values(observation?.clusters ?? {}).flatMap(({ cluster, nodes }) =>
     nodes
@@ -71,8 +71,8 @@ export function maintenanceTable(rows: readonly MaintenanceRow[], now: number, w
 }
 
 /** Describes a maintenance: `web is in maintenance for another 2 h (new disk)`. */
-export function maintenanceLine(name: string, brake: Suspension, now: number): string {
-  return `${name.includes('/') ? `node ${name}` : name} is in maintenance ${suspensionEndText(brake, now)}`;
+export function maintenanceLine(name: string, suspension: Suspension, now: number): string {
+  return `${name.includes('/') ? `node ${name}` : name} is in maintenance ${suspensionEndText(suspension, now)}`;
 }
 
 export interface RunningOperationInfo {

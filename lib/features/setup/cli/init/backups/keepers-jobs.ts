@@ -7,20 +7,20 @@ import { counted, listed } from '../../../../../util/text.ts';
 import { jobRetention, retentionText } from '../../../../doctor/decide/backups/retention.ts';
 import { askOrDecline } from '../ask.ts';
 import type { InitContext } from '../types.ts';
-import { guestsDependingOn, planCopies, type CopiesPlan, type CopiesSurvey } from './copies-plan.ts';
+import { guestsDependingOn, planKeepers, type KeeperPlan, type KeeperSurvey } from './keepers-plan.ts';
 
 export function disabling({ id }: BackupJob): JobChange {
   return { id, isNew: false, params: { enabled: '0' } };
 }
 
 /** The job of version 0.3.0 goes with the plan. An owner's job goes only if the owner says so. */
-export async function planWithoutJobs(survey: CopiesSurvey, context: InitContext): Promise<CopiesPlan> {
+export async function planWithoutJobs(survey: KeeperSurvey, context: InitContext): Promise<KeeperPlan> {
   const { log } = context;
   const unguarded = survey.jobs.filter(
     (job) =>
       job.enabled && job.storage === survey.from && (job.storage === SYSTEM_STORAGE || isCreatedByInit(job)),
   );
-  let plan = planCopies(survey, []);
+  let plan = planKeepers(survey, []);
   for (const job of unguarded) {
     const depending = guestsDependingOn(job, plan);
     const hazard = `The backup job ${job.id} writes to ${survey.from}, and nothing stops it before that disk is full.`;
@@ -29,7 +29,7 @@ export async function planWithoutJobs(survey: CopiesSurvey, context: InitContext
         `${hazard} It stays enabled, because ${listed(depending)} would get no other backups. To disable it anyway, run \`${jobCommand(disabling(job))}\`.`,
       );
     else if (isCreatedByInit(job) || (await isAgreed(job, hazard, plan, context)))
-      plan = planCopies(survey, [...plan.disabled, job]);
+      plan = planKeepers(survey, [...plan.disabled, job]);
   }
   return plan;
 }
@@ -37,10 +37,10 @@ export async function planWithoutJobs(survey: CopiesSurvey, context: InitContext
 function isAgreed(
   job: BackupJob,
   hazard: string,
-  { survey, disabled }: CopiesPlan,
+  { survey, disabled }: KeeperPlan,
   context: InitContext,
 ): Promise<boolean> {
-  const { keepsOne, guests } = planCopies(survey, [...disabled, job]);
+  const { keepsOne, guests } = planKeepers(survey, [...disabled, job]);
   const keep = keepsOne ? 1 : Math.min(...guests.map((guest) => guest.keep));
   const policy = jobRetention(job, survey.definitions);
   const history = policy === null ? 'keeps all of its archives' : `has ${retentionText(policy)}`;
