@@ -135,6 +135,19 @@ test('a failback may use the reserve, and one that cannot fit is refused in its 
   assert.ok(home.lowest('pve2') > 3.5);
 });
 
+test('a job that would use up the reserve only until it prunes is named in advance', async (t) => {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'cloud', 'pve1', 10)],
+    jobs: [{ id: 'mine', storage: 'local', schedule: '21:00', prune: { 'keep-last': 1 } }],
+    backups: [{ vmid: 101, storage: 'local', age: '3h' }],
+  });
+  await home.init();
+  await home.polls(4);
+  await home.steps('expect no finding backup-job-unguarded');
+  home.squeeze('pve1', RESERVE + 3);
+  await home.steps('expect finding backup-job-unguarded');
+});
+
 test('a job that takes a system disk near its reserve is named, with the archives that can go', async (t) => {
   const home = await archiveHome(t, {
     containers: [ct(101, 'cloud', 'pve1', 5)],

@@ -314,7 +314,7 @@ export const FINDINGS = {
   'archives-tight': ['warn', 'the space for archives would not last through an outage'],
   'archives-of-old-job': ['warn', 'a disabled backup job has left archives'],
   'backup-job-keeps-all': ['warn', 'a backup job without retention writes to a system disk'],
-  'backup-job-unguarded': ['warn', 'the backup job of an earlier setup can fill a system disk'],
+  'backup-job-unguarded': ['warn', 'a backup job, such as that of an earlier setup, can fill a system disk'],
   'backup-not-copied': ['warn', 'a backup has not been copied to another node'],
   'backup-damaged': ['warn', 'restores from a backup failed partway'],
   'backup-leaves-out': ['fail', 'the node or a backup job excludes paths from backups'],

@@ -1,10 +1,11 @@
 /** Checks that the archives of `backup.copy` have the space to keep arriving, also during an outage. Pure. */
 
-import { deleteCommand, spareArchives } from '../../../../decide/backups/archive-space.ts';
+import { deleteCommand, spareArchives, STOP_MARGIN } from '../../../../decide/backups/archive-space.ts';
 import { bestBudget, budget, shortageText } from '../../../../decide/backups/budget.ts';
 import { isCreatedByInit } from '../../../../decide/backups/job-coverage.ts';
 import { nodeStoragesOf } from '../../../../decide/backups/keepers.ts';
 import { sum } from '../../../../util/lists.ts';
+import { listed } from '../../../../util/text.ts';
 import { formatSize } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
@@ -24,6 +25,7 @@ export function checkArchiveSpace(context: DoctorContext): DoctorFinding[] {
     return [
       ...checkUnkept(cluster, unkept, input),
       ...checkKept(cluster, unkept, input),
+      ...checkOwnersJobs(cluster, from, input),
       ...checkOldJob(cluster, from, space),
     ];
   });
@@ -96,6 +98,26 @@ function checkKept(
       INIT,
     ),
   );
+}
+
+/** A job writes before it prunes, so it may use up the reserve each night between two polls. */
+function checkOwnersJobs({ name, facts }: ClusterContext, from: string, { nodes }: Input): DoctorFinding[] {
+  const subject: Subject = { cluster: name, kind: 'cluster', name };
+  const jobs = (facts.jobs ?? []).filter(
+    (job) => job.enabled && job.storage === from && !isCreatedByInit(job),
+  );
+  return nodes.flatMap(({ name: node, hasJobs, free }) => {
+    const ids = jobs.flatMap((job) => ((job.node ?? node) === node ? job.id : []));
+    return !hasJobs || ids.length === 0 || free + STOP_MARGIN >= 0
+      ? []
+      : finding(
+          'backup-job-unguarded',
+          subject,
+          `the backup job ${listed(ids)} needs more space than ${from} on ${node} can spare, and nothing stops it before that disk is full`,
+          `free ${formatSize(-free)} on ${node}, or let the job keep fewer archives; to see whether ProxWarden can replace it, run:`,
+          INIT,
+        );
+  });
 }
 
 /** The job that `init` created in version 0.3.0. Once it is disabled, nothing prunes its archives. */
