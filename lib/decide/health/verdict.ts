@@ -203,12 +203,16 @@ function verdictOnOnlineNode(
   if (!probesFail(guest, probes))
     return { kind: 'inconclusive', reason: `${failed}, so the state of the service is unknown` };
   const isFull = detailOfCopy(observation, current)?.standstill === 'no-room';
-  if (run.massFailure && !isFull && !run.byThemselves.has(guest.name))
-    return doubted(
-      failed,
-      `${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on online nodes are failing, so the problem is probably at the ProxWarden host`,
-    );
-  return { kind: 'unhealthy', reason: failed };
+  if (!run.massFailure || isFull || run.byThemselves.has(guest.name))
+    return { kind: 'unhealthy', reason: failed };
+  const node = observation.clusters[current.cluster]?.nodes.find(({ name }) => name === current.node);
+  const hasBooted = (node?.uptimeSeconds ?? Infinity) * 1000 < guest.rebootGraceMs;
+  return doubted(
+    failed,
+    hasBooted
+      ? `${current.node} has just booted, so its services may still be starting`
+      : `${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on online nodes are failing, so the problem is probably at the ProxWarden host`,
+  );
 }
 
 /** Whether the inventory's vmid does not exist, and no cluster that could have a copy of the guest is out of sight. */

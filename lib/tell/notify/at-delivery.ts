@@ -149,7 +149,10 @@ function refresh(notice: Notice, { state }: Progress): Notice | null {
   if (key === undefined) {
     const guest = getOwn(state.containers, notice.container ?? '');
     if (guest?.verdict?.kind === 'healthy') return guest.down ? notice : null;
-    return notice.topic === 'down' ? { ...notice, text: guest?.verdict?.reason ?? notice.text } : notice;
+    // A doubt about the last poll does not explain the outage.
+    const isExplained =
+      notice.topic === 'down' && guest?.verdict != null && guest.verdict.kind !== 'inconclusive';
+    return isExplained ? { ...notice, text: guest.verdict?.reason ?? notice.text } : notice;
   }
   const need = getOwn(state.needs, key);
   if (need === undefined || need.since > notice.at || isEndedByReturn(key, state)) return null;

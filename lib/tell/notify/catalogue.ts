@@ -5,7 +5,7 @@ import type { ConditionKind } from '../../model/conditions.ts';
 import { getOwn } from '../../util/lists.ts';
 import { counted, listed } from '../../util/text.ts';
 import { formatMoment } from '../../util/units.ts';
-import { arrivalLines, failbackLines, failoverCost } from './costs.ts';
+import { arrivalLines, downtimeLines, failbackLines, failoverCost } from './costs.ts';
 import { RISKS } from './risks.ts';
 
 /** A lock screen shows this much of a title. */
@@ -210,6 +210,12 @@ const CAUSES = {
         ? ''
         : `Until then, ${facts.n('it', 'they')} would not survive a node failure.`,
   },
+  obstacle: {
+    ...OF_DAILY_CHECK,
+    title: (facts) => namedRisk(facts) ?? `${facts.guests} would not be failed over`,
+    effect: (facts) =>
+      namedRisk(facts) === undefined ? '' : `Until then, ${facts.n('it', 'they')} would not be failed over.`,
+  },
   'no-quorum': {
     title: (facts) => `${facts.state === 'past' ? `${facts.name} had` : nodesHave(facts)} no quorum`,
     over: (facts) => `${nodesHave(facts)} quorum again`,
@@ -234,7 +240,7 @@ const CAUSES = {
 } as const satisfies Record<string, Wording & Partial<Alarm>>;
 
 const EVENTS = {
-  up: { title: (facts) => `${are(facts)} up` },
+  up: { title: (facts) => `${are(facts)} up`, effect: (_, now, each) => downtimeLines(each, now) },
   fixed: { title: ({ guests }) => `the problem with ${guests} is gone` },
   'without-node': { title: ({ name }) => `the cluster works again, without ${name}` },
   'node-back': {
@@ -367,9 +373,10 @@ export function defaultStep(about: About | undefined): string | null {
   return about === undefined || todo === undefined ? SEE_STATUS : todo(factsOf(about));
 }
 
-/** Empty unless the condition is known to be present. */
+/** Empty unless the condition is known to be present, or has cost a downtime. */
 export function effectOf(about: About, now: number, each: readonly About[]): string[] {
-  const effect = about.state === undefined ? getOwn(WORDINGS, about.kind)?.effect : undefined;
+  const effect =
+    about.state === undefined || about.kind === 'up' ? getOwn(WORDINGS, about.kind)?.effect : undefined;
   return [effect?.(factsOf(about), now, each) ?? []].flat().flatMap((line) => line.trim() || []);
 }
 

@@ -1,6 +1,7 @@
 /** Words what a failover costs. What several guests share is stated once. `each`: the facts of one guest each. Pure. */
 
 import type { About } from '../../model/about.ts';
+import { groupBy } from '../../util/lists.ts';
 import { listed, plainText } from '../../util/text.ts';
 import {
   DAY_MS,
@@ -49,6 +50,18 @@ export function arrivalLines(each: readonly About[], now: number): [string, ...s
       : `${guestsOf([about])} ${facts.join(', ').replace(/, (?=[^,]*$)/, ', and ')}.`;
   };
   return [worst && isShared ? `The changes ${lostPeriod(worst, now)} are missing.` : '', ...each.map(lineOf)];
+}
+
+/** One line for the guests that were down equally long. */
+export function downtimeLines(each: readonly About[], now: number): string[] {
+  const downtime = ({ downMs, downSince, isUpTo }: About): string =>
+    `${isUpTo === true ? 'up to ' : ''}${downtimeOf(downMs ?? 0)}${downSince === undefined ? '' : ` (from ${timeOf(downSince, now)})`}`;
+  const known = each.filter(({ downMs }) => downMs !== undefined);
+  return [...groupBy(known, downtime)].map(([text, group]) =>
+    group.length === each.length
+      ? `Downtime: ${text}.`
+      : `${guestsOf(group)} ${group.length > 1 ? 'were' : 'was'} down for ${text}.`,
+  );
 }
 
 export function failbackLines(each: readonly About[], now: number): string[] {

@@ -70,19 +70,19 @@ export function withDowntime(
           ]
         : [];
     if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
+    // The failure may be older than the doubt: one poll is slow, or all guests of a node are still booting.
+    const node = observation.clusters[current?.cluster ?? '']?.nodes.find(
+      ({ name }) => name === current?.node,
+    );
+    const bootedAt = now - (node?.uptimeSeconds ?? Infinity) * 1000;
     if (visibility !== undefined) {
-      unseen.set(container, isOverdue);
+      unseen.set(container, isOverdue && now >= bootedAt + PATIENCE_MS);
       return [];
     }
     if (current === null && isVmidMissing(guest, observation)) {
       const next = `correct its vmid (${guest.file}:${guest.line}), or remove the entry`;
       return hasAlert || !isOverdue ? [] : [alert('unprotected', verdict.reason, next)];
     }
-    // The failure may be older than the doubt: one poll is slow, or all guests of a node are still booting.
-    const node = observation.clusters[current?.cluster ?? '']?.nodes.find(
-      ({ name }) => name === current?.node,
-    );
-    const bootedAt = now - (node?.uptimeSeconds ?? Infinity) * 1000;
     const next = 'run `proxwarden check` to find the cause; ProxWarden takes no action';
     return now >= Math.max(dueAt, bootedAt + PATIENCE_MS) - MINUTE_MS
       ? [{ ...alert('maybe-down', verdict.reason, next), delayMs: QUORUM_ALERT_DELAY_MS }]

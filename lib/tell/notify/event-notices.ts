@@ -22,10 +22,20 @@ export function noticeOf(event: Event, at: number): Notice | null {
           joins: 'outage',
           ...(event.isAnnounced === true ? { unless: 'failover' } : {}),
         };
-      const from = since === null ? '' : ` (from ${formatMoment(since - (uncountedMs ?? 0), at)})`;
+      const downSince = since === null ? undefined : since - (uncountedMs ?? 0);
+      const from = downSince === undefined ? '' : ` (from ${formatMoment(downSince, at)})`;
       const text = lastedMs === null ? '' : `Downtime: ${outageText(lastedMs, uncountedMs)}${from}.`;
+      const downtime =
+        lastedMs === null
+          ? {}
+          : {
+              downMs: lastedMs + (uncountedMs ?? 0),
+              downSince,
+              isUpTo: uncountedMs !== undefined,
+              omitted: [text],
+            };
       return {
-        ...createNotice(at, 'up', 'info', container, { kind: 'up', state: 'resolved' }, text),
+        ...createNotice(at, 'up', 'info', container, { kind: 'up', state: 'resolved', ...downtime }, text),
         claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
         joins: 'recovery',
         ...(failedOver === true ? { unless: 'failover' } : {}),

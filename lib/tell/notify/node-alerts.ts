@@ -193,15 +193,22 @@ function describeIsolation(
   const steps = advice`${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}${gain}`;
   const failed = failedNode(state, peer, moves || isWorthIt ? steps : null);
   const hasButton = guests.length + waiting.length > 0 && !needsAttestation(state, bootedAt);
+  const unkept = guests.filter((name) => inventory.guests[name]?.backup.copy?.keep === 0);
+  const kept = guests.filter((name) => !unkept.includes(name));
+  const cost =
+    kept.length === 0 && unkept.length > 0
+      ? { obstacle: 'backup' }
+      : lastBackupOf(state, kept, observation.at);
+  const stranded = unkept.length === 0 ? '' : `. No other node keeps a backup of ${listed(unkept, LIST_MAX)}`;
   return {
     title: guests.length === 0 ? title : `${other} is down (${counted(guests.length, 'guest')})`,
     about:
       guests.length === 0 && waiting.length > 0
         ? { kind: 'awaits-node', name: other, guests: waiting }
-        : { ...failed.about, guests, omitted: [whose], ...lastBackupOf(state, guests, observation.at) },
+        : { ...failed.about, guests, omitted: [whose], ...cost },
     text: hasRebooted(state, bootedAt)
-      ? `${lacks}. It has booted, and starts no guest without quorum`
-      : `${lacks}${moves ? '' : '. Without quorum, it can neither start nor back up a guest'}`,
+      ? `${lacks}. It has booted, and starts no guest without quorum${stranded}`
+      : `${lacks}${moves ? '' : '. Without quorum, it can neither start nor back up a guest'}${stranded}`,
     ...nextStep(advice`${failed.next}${unlistedText({ inventory, state, observation }, peer)}`),
     parts: [nodeKey(peer)],
     ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),

@@ -30,13 +30,14 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
   return found.map(({ key, title, text, next, guests, awaitsNode, isUnknown }) => {
     const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
     // The title of an obstacle says that the guests would not be failed over, and that of a silent node names it.
-    const isObstacle = isBlocked && !key.includes(' ') && awaitsNode !== true;
+    const isObstacle = guests !== undefined && !key.includes(' ') && key !== 'unverified';
+    const kind = isBlocked ? 'no-failover' : isObstacle ? 'obstacle' : 'ahead';
     const omitted = isObstacle || title === riskOf({ kind: 'ahead', obstacle: key }) ? [title] : undefined;
     const alert = {
       key: `ahead ${key}` as const,
       container: null,
       title,
-      about: { kind: isBlocked ? 'no-failover' : 'ahead', guests, obstacle: key, omitted } as const,
+      about: { kind, guests, obstacle: key, omitted } as const,
       ...(next?.endsWith(text) === true ? { text: '', next } : splitOffStep({ text, next })),
       // A missing node is one piece of news, however many guests have recovered since.
       parts: awaitsNode === true ? undefined : guests,

@@ -44,7 +44,10 @@ export class Script {
 
   /** The owner has run this command. */
   notice(command: string): void {
-    if (this.#isActive && this.#fault.endedBy?.test(command) === true) this.dueAt = 0;
+    if (!this.#isActive || this.#fault.endedBy?.test(command) !== true) return;
+    this.dueAt = 0;
+    // The fault's own end would only repeat that command.
+    this.#actions.splice(0, this.#actions.indexOf(command.replace(/^proxwarden /, () => '$ ')) + 1);
   }
 
   /** Continues up to the next wait. */

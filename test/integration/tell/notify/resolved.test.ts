@@ -78,7 +78,9 @@ test('guests that recover together share a title, and each has its downtime', ()
   };
   const { title, text } = composeMessage([...up('dns', 631_000), ...up('web', 65_000)], NOW);
   assert.equal(title, 'Resolved: dns and web are up');
-  assert.match(text, /dns: Downtime: 10 min 31 s \(from 11:00\)\.\nweb: Downtime: 1 min 5 s/);
+  assert.match(text, /\ndns was down for 11 min \(from 11:00\)\.\nweb was down for 2 min \(from 11:00\)\.$/);
+  const same = composeMessage([...up('dns', 110_000), ...up('web', 65_000)], NOW);
+  assert.equal(same.text, 'Nothing to do.\nDowntime: 2 min (from 11:00).');
 });
 
 test('regained quorum is no all-clear while a node is offline, even if another has just returned', () => {
