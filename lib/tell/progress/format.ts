@@ -29,7 +29,7 @@ const formatters: Formatters = {
   decision: (e) => formatDecision(e.decision, e.dryRun === true),
   // The preceding decision has already described the action.
   'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,
-  'operation-resumed': (e) => `${e.container}: ${e.operation} resumed after ${stepLabel(e.after)}`,
+  'operation-resumed': (e) => `${e.container}: ${e.operation} resumed after the step "${stepLabel(e.after)}"`,
   // The step has already reported this.
   answers: () => null,
   'step-started': () => null,
@@ -48,7 +48,7 @@ const briefFormatters: Formatters = {
   decision: (e) => decisionLine(e.decision, e.dryRun === true),
   'operation-started': (e) => `${e.container}: ${kindLabel(e)} started${purposeOf(e)}`,
   'operation-resumed': (e) =>
-    `${e.container}: ${e.steps.includes(e.after) ? `resumed after ${stepLabel(e.after)}` : 'continuing the operation'}`,
+    `${e.container}: ${e.steps.includes(e.after) ? `resumed after the step "${stepLabel(e.after)}"` : 'continuing the operation'}`,
   'operation-ended': (e) =>
     `${e.container}: ${kindLabel(e)} ${e[INTERNAL]?.statusLabel ?? e.status}: ${e.text}`,
 };

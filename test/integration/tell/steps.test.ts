@@ -302,7 +302,7 @@ test('a resumed operation shows what was done earlier', async () => {
     EVENTS['operation-ended'],
   ]);
   assert.deepEqual(lines, [ENDED]);
-  assert.match(screen, /dns: op-1 resumed after restore/);
+  assert.match(screen, /dns: op-1 resumed after the step "restore"/);
   assert.match(screen, /restore: done earlier/);
 });
 

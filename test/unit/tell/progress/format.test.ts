@@ -20,7 +20,7 @@ test('formats each event as one line', () => {
     verdict: 'dns: healthy → unhealthy (refused)',
     availability: 'dns is down: no answer',
     'operation-started': 'dns: op-1 started',
-    'operation-resumed': 'dns: op-1 resumed after restore',
+    'operation-resumed': 'dns: op-1 resumed after the step "restore"',
     'step-started': null,
     'step-progress': 'dns: restore [##########----------]  50% 5 s',
     'step-done': 'dns: restore: restored',
