@@ -10,10 +10,12 @@ import { frequent } from './frequent.ts';
 import { isMet, ms, type Bench, type Measure } from './measure.ts';
 import { outages } from './outage.ts';
 import { daily, standbys } from './resources.ts';
+import { safety } from './safety.ts';
 import { sized } from './sized.ts';
 
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
+  Safety: { safety },
   'One guest': { outage: outages, failover },
   'A whole node, 1 GiB per container': { batch, large },
   'Six containers with 120 GB': { sized },

@@ -45,12 +45,12 @@ export const sized: Bench = async ({ quick }) => {
     const errors = announced.map(({ container, upInMs }): Measure => {
       const actualMs = (upAt.get(container) ?? NaN) - first.createdAt;
       return {
-        what: 'the least accurate of the announced times',
+        what: 'error of the least accurate announced time',
         ours: ms(upInMs),
         against: `actual: ${ms(actualMs)}`,
-        value: 1 + Math.abs(upInMs - actualMs) / actualMs,
-        goal: 1.25,
-        unit: '×',
+        value: (100 * Math.abs(upInMs - actualMs)) / actualMs,
+        goal: 25,
+        unit: '%',
       };
     });
     assert.equal(errors.length, usedMiB.length);

@@ -11,17 +11,7 @@ import * as fc from 'fast-check';
 import * as z from 'zod';
 import { count } from '../../integration/contract/count.ts';
 import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
-import { NIGHTS, ordinaryStory, playDeath, playOrdinary, type Pace } from './ordinary.ts';
-
-const QUICK = '--for 55s --every 10s';
-const PACES = {
-  minute: { defaults: 'interval: 60s', flags: '' },
-  quick: { defaults: 'interval: 10s', flags: QUICK },
-  'quick without grace periods': {
-    defaults: 'interval: 10s\n  serviceGrace: 0s\n  nodeGrace: 0s',
-    flags: QUICK,
-  },
-} as const satisfies Record<string, Pace>;
+import { NIGHTS, ordinaryStory, PACES, playDeath, playOrdinary } from './ordinary.ts';
 
 /** Nights after which the container stays down, and the reported reason. */
 const MISSED: Readonly<Record<string, RegExp>> = {

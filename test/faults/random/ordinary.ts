@@ -27,6 +27,16 @@ export interface Pace {
   readonly flags: string;
 }
 
+const QUICK = '--for 55s --every 10s';
+export const PACES = {
+  minute: { defaults: 'interval: 60s', flags: '' },
+  quick: { defaults: 'interval: 10s', flags: QUICK },
+  'quick without grace periods': {
+    defaults: 'interval: 10s\n  serviceGrace: 0s\n  nodeGrace: 0s',
+    flags: QUICK,
+  },
+} as const satisfies Record<string, Pace>;
+
 function inventoryOf(defaults: string): string {
   const plug = (node: string): string =>
     `  ${node}: { fence: [{ http: { off: { url: 'http://10.0.0.8/plug/${node}/relay?turn=off' }, status: { url: 'http://10.0.0.8/plug/${node}/relay', field: ison, off: false } } }] }`;
