@@ -3,6 +3,7 @@
 import { mayBeBackupLock, refusingLockOf } from '../model/cluster/backup-lock.ts';
 import { guestCommand, guestLabel, isTask } from '../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../model/cluster/guest-lookup.ts';
+import { knownTask } from '../model/cluster/last-task.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { GuestDetail } from '../model/cluster/observation.ts';
 import type { Copy, Decision, Gate } from '../model/decision.ts';
@@ -154,7 +155,8 @@ function forbidsManualFailover(gate: Gate): boolean {
   return !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true;
 }
 
-function startError({ lastTask }: GuestDetail): string | null {
+function startError(detail: GuestDetail): string | null {
+  const lastTask = knownTask(detail);
   if (lastTask?.error === undefined || !isTask(lastTask, 'start')) return null;
   return `Proxmox VE could not start it (${plainText(lastTask.error, 200)})`;
 }
@@ -214,7 +216,7 @@ export function startAfterBackupLockReason({ guest, copies, observation, record 
   if (guest.mode !== 'protect' || current === null) return null;
   const detail = detailOfCopy(observation, current);
   if (detail?.status !== 'stopped' || detail.starting !== undefined) return null;
-  const { lastTask, lock, onboot } = detail;
+  const [{ lock, onboot }, lastTask] = [detail, knownTask(detail)];
   if (lock !== null || !onboot || !isTask(lastTask, 'start')) return null;
   const wasRefused = mayBeBackupLock(refusingLockOf(lastTask.error));
   const isRecent = Math.abs(observation.at - lastTask.endedAt) < UNLOCKED_WITHIN_MS;

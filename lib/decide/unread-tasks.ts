@@ -5,6 +5,7 @@
 
 import { guestCommand, guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf, listedAt } from '../model/cluster/guest-lookup.ts';
+import { isUnread } from '../model/cluster/last-task.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { Copy, Gate } from '../model/decision.ts';
@@ -18,13 +19,8 @@ import { failOver } from './remedies/failed-node.ts';
 export function whyStopIsUnknown(view: ClusterView, copy: Copy): string | null {
   const detail = detailOf(view, copy);
   const isStopped = (detail?.status ?? listedAt(view, copy)?.status) === 'stopped';
-  const why =
-    detail?.unreadTasks ??
-    (!isStopped
-      ? undefined
-      : detail?.status == null
-        ? 'its state was not read'
-        : view.unreadTasks?.[copy.node]);
+  const ofNode = detail?.status == null ? 'its state was not read' : view.unreadTasks?.[copy.node];
+  const why = isUnread(detail?.lastTask) ? detail.lastTask.unread : isStopped ? ofNode : undefined;
   return why === undefined
     ? null
     : `cannot determine whether an operator has stopped ${guestLabel(copy)} (${why})`;

@@ -123,7 +123,6 @@ const GUEST: Lifetimes<GuestDetail> = {
   storages: 'evidence',
   config: 'evidence',
   lastTask: 'evidence',
-  unreadTasks: 'evidence',
   start: 'evidence',
   neverRan: 'evidence',
   starting: 'evidence',

@@ -5,6 +5,7 @@
 
 import type * as z from 'zod';
 import { isTask } from '../model/cluster/guest-kind.ts';
+import { type LastTask } from '../model/cluster/last-task.ts';
 import type { GuestDetail } from '../model/cluster/observation.ts';
 import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
@@ -58,7 +59,7 @@ export async function isBackupOnlyQemu(
     lock,
     lastTask,
     startedAt = 0,
-  }: Pick<GuestDetail, 'node' | 'vmid' | 'lock' | 'lastTask' | 'startedAt'>,
+  }: Pick<GuestDetail, 'node' | 'vmid' | 'lock' | 'startedAt'> & { readonly lastTask: LastTask | null },
   { runningTasks, taskLog, isEmpty }: Reads,
   callOptions?: CallOptions,
 ): Promise<boolean> {
@@ -91,11 +92,7 @@ export async function isBackupOnlyQemu(
  * stopped it.
  */
 export async function isStoppedForBackup(
-  {
-    node,
-    vmid,
-    last,
-  }: { readonly node: string; readonly vmid: number; readonly last: GuestDetail['lastTask'] },
+  { node, vmid, last }: { readonly node: string; readonly vmid: number; readonly last: LastTask | null },
   own: readonly TaskListEntry[],
   { tasks, taskLog }: Pick<PveReads, 'tasks' | 'taskLog'>,
   callOptions?: CallOptions,

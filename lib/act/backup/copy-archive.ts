@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import type { NodeStorage } from '../../decide/backups/keepers.ts';
 import { notesOfCopiedArchive } from '../../decide/backups/notes.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -135,11 +136,12 @@ export function moveTransferSteps({ from, target, takes }: FailoverAction): Step
     // The copy may take an hour, in which the owner or a reboot can start the source.
     const assertWanted = async (): Promise<void> => {
       const api = await quorateApi(context, from.cluster);
-      const { status, lastTask, unreadTasks } = await api.guestDetail(from.node, from.vmid, {
+      const { status, lastTask } = await api.guestDetail(from.node, from.vmid, {
         signal: context.signal,
       });
-      if (status === null || unreadTasks !== undefined)
-        throw new PveError(unreadTasks ?? `the state of ${guestLabel(from)} is unknown`, {
+      if (isUnread(lastTask)) throw new PveError(lastTask.unread, { outcome: 'unknown' });
+      if (status === null)
+        throw new PveError(`the state of ${guestLabel(from)} is unknown`, {
           outcome: 'unknown',
         });
       if (status === 'running' || (lastTask?.startedAt ?? 0) > (data.backupAt ?? Infinity))

@@ -6,6 +6,7 @@
 import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { isStopTask } from '../../decide/nodes/shutdown.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { isUnread, knownTask } from '../../model/cluster/last-task.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -98,7 +99,8 @@ function isStartAfterBoot({ name }: StepRecord): boolean {
 }
 
 function wasStoppedOnRequest(detail: GuestDetail | null): boolean {
-  return detail?.lastTask?.ok === true && isStopTask(detail.lastTask);
+  const task = knownTask(detail);
+  return task?.ok === true && isStopTask(task);
 }
 
 /** Counts from 1. */
@@ -131,7 +133,8 @@ function isStoppedSince(
   bootedAt: number,
 ): boolean {
   if (detail?.status !== 'stopped' || !isCopyOfOperation(context, detail, copy)) return false;
-  return detail.lastTask === null || detail.lastTask.endedAt < bootedAt || !detail.lastTask.ok;
+  const { lastTask } = detail;
+  return !isUnread(lastTask) && (lastTask === null || lastTask.endedAt < bootedAt || !lastTask.ok);
 }
 
 /** Deletes what the restore has left, if this node is the guest's last chance. Returns whether the vmid is free. */

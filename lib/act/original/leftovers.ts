@@ -4,6 +4,7 @@ import { attemptOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { copyName, copyKey } from '../../decide/copies/names.ts';
 import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
@@ -70,7 +71,7 @@ export function unstartedCopyFinding(
   if (op === undefined) return unknown;
   const use = signOfUse(op, pending, detail);
   if (use !== null) return toFinding(use, `keep ${guestLabel(pending)} or destroy it manually`);
-  if (detail?.status == null || detail.unreadTasks !== undefined)
+  if (detail?.status == null || isUnread(detail.lastTask))
     return {
       ...toFinding(`is left over from ${op.id}, and ${node} does not report whether it has been used since`),
       later: true,
@@ -95,7 +96,7 @@ function signOfUse(op: Operation, copy: Copy, detail: GuestDetail | undefined): 
   if (op.steps.some(({ task }) => isTask(task, 'start') && task.vmid === copy.vmid))
     return `was started by ${op.id}, but its lineage says that it was never started`;
   if (detail?.status === 'running') return `is left over from ${op.id}, and was started outside ProxWarden`;
-  if (detail?.status == null || detail.unreadTasks !== undefined) return null;
+  if (detail?.status == null || isUnread(detail.lastTask)) return null;
   const { lastTask } = detail;
   return lastTask !== null && lastTask.endedAt >= copy.since
     ? `is left over from ${op.id}, and ${lastTask.user} has used it since (${lastTask.type})`

@@ -9,6 +9,7 @@ import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
 import { rejectedNodes } from '../../decide/nodes/replaced.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
@@ -286,7 +287,7 @@ async function stopReturned(
     everyMs: POLL_INTERVAL_MS,
     limitMs: STARTING_MS,
     read: () => api.guestDetail(old.node, old.vmid, { signal }),
-    isDone: ({ starting, unreadTasks }) => (starting ?? unreadTasks) === undefined,
+    isDone: ({ starting, lastTask }) => starting === undefined && !isUnread(lastTask),
   });
   if (running !== null && record.task === null) await assertStillRunning(context, running);
   const stopped = await stopSource(context, record, { from: old, hard: true });

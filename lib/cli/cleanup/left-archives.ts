@@ -26,7 +26,9 @@ export async function leftArchiveLines({ inventory, apis, state, signal }: Sessi
       (guest) => guest.cluster === cluster && guest.backup.copy !== undefined,
     );
     if (copied.length === 0) continue;
-    const { guests = [], storages = [] } = (await orUnknown(api.resources({ signal }), signal)) ?? {};
+    const resources = await orUnknown(api.resources({ signal }), signal);
+    if (resources === undefined) lines.push(`cannot check cluster ${cluster} for archives of deleted guests`);
+    const { guests = [], storages = [] } = resources ?? {};
     const own = copied.flatMap((guest) =>
       nodeStoragesOf(guest, { cluster, storages }).map(({ storage }) => storage),
     );

@@ -2,6 +2,7 @@
 
 import { storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { knownTask } from '../../model/cluster/last-task.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 import { isVolid } from '../../model/cluster/volid.ts';
@@ -262,7 +263,7 @@ export function isListed(copy: Copy, observation: Observation): boolean {
 export function wasStarted(copy: Copy, observation: Observation): boolean {
   const listed = listedAt(observation.clusters[copy.cluster], copy);
   const detail = detailOfCopy(observation, copy);
-  const task = detail?.lastTask ?? null;
+  const task = knownTask(detail);
   return (
     // The cluster's list shows a stopped VM as running during its backup.
     (detail?.status ?? listed?.status) === 'running' || (task !== null && task.endedAt >= copy.since)

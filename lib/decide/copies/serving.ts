@@ -4,6 +4,7 @@
  */
 
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { knownTask } from '../../model/cluster/last-task.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
@@ -141,14 +142,14 @@ function ranBeforeBoot({ observation }: Seen, old: Copy, current: Copy): boolean
 function hasServed({ guest, observation, record }: Seen, old: Copy, current: Copy): boolean {
   const [view, detail] = [observation.clusters[old.cluster], detailOfCopy(observation, old)];
   if (view === undefined || detail === undefined) return false;
-  const { start, startedAt = Infinity, lastTask } = detail;
+  const { start, startedAt = Infinity } = detail;
   // An autostart block turns an operator's start into a request to the HA manager.
   if (start?.by === 'operator' || isHaStartRequested(findGuard(view, old)?.entry)) return true;
   // An operator who puts a lost config back has chosen that copy.
   if (record?.configLostAt !== undefined && record.repairedEpoch !== current.epoch) return false;
   if ((detailOfCopy(observation, current)?.startedAt ?? view.at) - startedAt >= SERVED_MS) return true;
   // No boot starts such a guest. A host that did not know of the current copy has, after a confirmation.
-  const usedAt = detail.startedAt ?? lastTask?.endedAt ?? 0;
+  const usedAt = detail.startedAt ?? knownTask(detail)?.endedAt ?? 0;
   return (
     guest.failover.autostart === 'proxwarden' &&
     !detail.onboot &&

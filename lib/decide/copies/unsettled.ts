@@ -5,6 +5,7 @@
 
 import { guestCommand, guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { knownTask } from '../../model/cluster/last-task.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -36,7 +37,7 @@ export function rivalProblem(subject: Subject, current: Copy, { copy, standing }
   const [old, newer] = [copyName(copy, guest.cluster), copyName(current, guest.cluster)];
   const detail = detailOfCopy(observation, current);
   const startedAt = detailOfCopy(observation, copy)?.start?.at;
-  const stoppedAt = detail?.status === 'stopped' ? detail.lastTask?.endedAt : undefined;
+  const stoppedAt = detail?.status === 'stopped' ? knownTask(detail)?.endedAt : undefined;
   const time = (at: number): string => formatStamp(at).slice(0, -3);
   const until = stoppedAt === undefined || stoppedAt < current.since ? '' : ` until ${time(stoppedAt)}`;
   const overlap =

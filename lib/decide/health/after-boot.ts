@@ -2,6 +2,7 @@
 
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -23,7 +24,7 @@ export function unusedSinceBoot(
 ): number | null {
   const [bootedAt, detail] = [bootTimeOf(observation, current), detailOfCopy(observation, current)];
   if (bootedAt === null || detail?.status !== 'stopped' || detail.starting !== undefined) return null;
-  if (detail.unreadTasks !== undefined) return null;
+  if (isUnread(detail.lastTask)) return null;
   // The task log is the better evidence, since an older copy may have passed the checks.
   const usedAt = detail.lastTask?.endedAt ?? Math.max(lastHealthyAt ?? 0, current.since);
   return usedAt < bootedAt ? bootedAt : null;

@@ -2,14 +2,13 @@
 
 import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { knownTask, type LastTask } from '../../model/cluster/last-task.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { isGuardInPlace, hasGuardComment } from '../copies/ha-guard.ts';
 import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
-
-type LastTask = NonNullable<ReturnType<typeof lastListedTask>>;
 
 /** The clocks of the nodes and this host may differ, and a service still responds while it shuts down. */
 const SHUTDOWN_SLACK_MS = 5 * MINUTE_MS;
@@ -51,7 +50,7 @@ export function manualStopReason(
   const view = observation.clusters[cluster];
   if (view === undefined || mayBeRunning(view, current)) return null;
   const detail = detailOf(view, current);
-  const task = detail?.lastTask ?? lastListedTask(view, node, vmid);
+  const task = knownTask(detail) ?? lastListedTask(view, node, vmid);
   if (detail?.lock === 'suspended')
     return isTask(task, 'suspend') ? `hibernated by ${task.user}` : 'hibernated';
   if (task !== null && rulesOutManualStop(task, current, lastHealthyAt)) return null;

@@ -5,6 +5,7 @@
 
 import { isTask, isEffectiveRestore } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { knownTask } from '../../model/cluster/last-task.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Handover, LastRun } from '../../model/copies/handover.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
@@ -83,7 +84,7 @@ function handoverInLog(
   next: Lineage | null,
 ): Pick<Handover, 'kind' | 'at' | 'usedBy'> | null {
   const unusedUntil = hasNeverRun({ observation }, old)
-    ? detailOfCopy(observation, old)?.lastTask?.startedAt
+    ? knownTask(detailOfCopy(observation, old))?.startedAt
     : undefined;
   if (unusedUntil !== undefined) return { kind: 'unstarted', at: unusedUntil };
   if (old.phase === 'restored') {

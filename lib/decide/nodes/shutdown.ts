@@ -4,6 +4,7 @@
  */
 
 import { isTask } from '../../model/cluster/guest-kind.ts';
+import { isUnread, type LastTask } from '../../model/cluster/last-task.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/observation.ts';
@@ -147,6 +148,7 @@ function isStillRebooting(stop: NodeStop, detail: GuestDetail | undefined, now: 
   if (detail?.status == null) return hasReturned || now <= goneBy(stop);
   if (detail.status !== 'stopped') return hasReturned || stop.endedAt === null;
   const { lastTask } = detail;
+  if (isUnread(lastTask)) return hasReturned || now <= goneBy(stop);
   const startedSince = lastTask !== null && !isStopTask(lastTask) && lastTask.endedAt > at;
   if (startedSince) return false;
   return hasReturned || (lastTask !== null && isDuringStop(lastTask, stop) && now <= goneBy(stop));
@@ -158,7 +160,7 @@ function isStillRebooting(stop: NodeStop, detail: GuestDetail | undefined, now: 
  * still go down.
  */
 export function stoppedWithNode(
-  task: NonNullable<GuestDetail['lastTask']>,
+  task: LastTask,
   { kept, view, node, now }: Pick<NodeStopInput, 'kept' | 'view' | 'node' | 'now'>,
 ): boolean {
   const last = nodeStop(kept, view, node, now);
@@ -170,10 +172,7 @@ export function stoppedWithNode(
   return index !== -1 && next?.type === 'startall';
 }
 
-function isDuringStop(
-  task: NonNullable<GuestDetail['lastTask']>,
-  stop: Pick<PowerTask, 'startedAt' | 'endedAt'>,
-): boolean {
+function isDuringStop(task: LastTask, stop: Pick<PowerTask, 'startedAt' | 'endedAt'>): boolean {
   const began = task.startedAt ?? task.endedAt;
   return began >= stop.startedAt && began <= (stop.endedAt ?? Number.POSITIVE_INFINITY);
 }
@@ -193,7 +192,7 @@ const TASK_LIST_OVERFLOW = 20;
 /**
  * A guest's newest start or stop in the cluster's task list, which survives a node failure; null: none, or uncertain.
  */
-export function lastListedTask(view: ClusterView, node: string, vmid: number): GuestDetail['lastTask'] {
+export function lastListedTask(view: ClusterView, node: string, vmid: number): LastTask | null {
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node);
   if (
     tasks.filter((t) => t.vmid !== null).length >= TASK_LIST_OVERFLOW &&

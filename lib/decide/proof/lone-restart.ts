@@ -6,6 +6,7 @@
 
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -30,8 +31,8 @@ export function mayRestartAlone(
   const knownAt = [state.lastSeenOnline[place], state.fenceConfirmed[place]?.at, state.fenced[place]?.at];
   if (!knownAt.some((at) => at !== undefined && at >= bootedAt)) return false;
   if (isOwnStop || detail.status === 'running') return true;
-  const { lastTask, status, unreadTasks } = detail;
-  if (status === null || unreadTasks !== undefined) return false;
+  const { lastTask, status } = detail;
+  if (status === null || isUnread(lastTask)) return false;
   // Any other stop may be that of the other instance, in favor of its own copy.
   return lastTask === null
     ? (state.containers[guest.name]?.lastHealthyAt ?? -Infinity) >= bootedAt

@@ -2,6 +2,7 @@
 
 import { guestLabel, haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import type { ClusterView, GuestDetail, NodeView } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
@@ -73,8 +74,10 @@ function gapsInDetail(detail: GuestDetail, now: number): EvidenceGap[] {
   if (detail.starting !== undefined)
     missing.push(contradicted(`a ${detail.starting} task of ${guestLabel(detail)} is in progress`));
   // A guest is reported as stopped until its start has finished.
-  if (detail.unreadTasks !== undefined)
-    missing.push(unconfirmed(`a start of ${guestLabel(detail)} may be in progress (${detail.unreadTasks})`));
+  if (isUnread(detail.lastTask))
+    missing.push(
+      unconfirmed(`a start of ${guestLabel(detail)} may be in progress (${detail.lastTask.unread})`),
+    );
   if (detail.onboot) missing.push(contradicted(`${guestLabel(detail)} has onboot=1`));
   return missing;
 }

@@ -5,6 +5,7 @@ import type { Immutable } from '../../util/immutable.ts';
 import { ObservedStandby } from '../copies/standby.ts';
 import { ArchivedConfig } from './guest-config.ts';
 import { GuestKind } from './guest-kind.ts';
+import { LastTask, UnreadTasks } from './last-task.ts';
 
 export const GuestView = z.object({
   vmid: z.number().int(),
@@ -60,28 +61,8 @@ export const GuestDetail = z.object({
   storages: z.array(z.string()).optional(),
   /** The parts of the guest's config that can make a restore fail. */
   config: ArchivedConfig,
-  /**
-   * The guest's last start, stop or shutdown task, and its user. Read if the guest is stopped; null: none, unless
-   * `unreadTasks` is set.
-   */
-  lastTask: z
-    .object({
-      type: z.string(),
-      user: z.string(),
-      /** By the node's own clock, as `endedAt`. */
-      startedAt: z.number().optional(),
-      endedAt: z.number(),
-      ok: z.boolean(),
-      /** Why the task has failed. */
-      error: z.string().optional(),
-      /** The task was requested with ProxWarden's own token, so not by an operator. */
-      ours: z.boolean().optional(),
-      /** A backup in mode `stop` has shut the VM down, and nobody has stopped it since. */
-      forBackup: z.boolean().optional(),
-    })
-    .nullable(),
-  /** Why the stopped guest's tasks could not be read. `lastTask`, `starting` and `neverRan` are then unknown. */
-  unreadTasks: z.string().optional(),
+  /** Read if the guest is stopped; null: there is none. If it is unread, so are `starting` and `neverRan`. */
+  lastTask: z.union([LastTask, UnreadTasks]).nullable(),
   /**
    * Who started the running guest, and when. `system`: its node's boot, the HA manager, a backup or ProxWarden. Read
    * only where an older copy may have taken the current one's place.

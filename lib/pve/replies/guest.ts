@@ -2,6 +2,7 @@
 
 import type * as z from 'zod';
 import { GuestKind, isTask, storedKind, isEffectiveRestore } from '../../model/cluster/guest-kind.ts';
+import { type LastTask } from '../../model/cluster/last-task.ts';
 import { firstConnectedNet } from '../../model/cluster/nets.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -29,7 +30,6 @@ export function guestDetailFrom(input: {
   status: string | null;
   startedAt: number | undefined;
   lastTask: GuestDetail['lastTask'];
-  unreadTasks?: string | undefined;
   starting: string | undefined;
   standby: ObservedStandby | undefined;
   savedStopped: boolean;
@@ -37,7 +37,7 @@ export function guestDetailFrom(input: {
   diskBytes: number | undefined;
 }): GuestDetail {
   const { node, vmid, type, readAt, facts, status, startedAt, lastTask, starting, standby } = input;
-  const { savedStopped, standstill, diskBytes, digest, unreadTasks } = input;
+  const { savedStopped, standstill, diskBytes, digest } = input;
   return {
     vmid,
     ...storedKind({ type }),
@@ -60,7 +60,6 @@ export function guestDetailFrom(input: {
     storages: [...facts.storages],
     config: facts.config,
     lastTask,
-    ...(unreadTasks === undefined ? {} : { unreadTasks }),
     ...(starting === undefined ? {} : { starting }),
     ...(savedStopped ? { savedStopped } : {}),
     ...(standstill === undefined ? {} : { standstill }),
@@ -108,7 +107,7 @@ export function standbyFrom(
 export function lastPowerTask(
   tasks: readonly TaskListEntry[],
   { alone }: { readonly alone: boolean },
-): GuestDetail['lastTask'] {
+): LastTask | null {
   const ended = tasks
     .filter((task) => isTask(task, 'restore', ...POWER_TASKS) && task.endedAt !== null)
     .toSorted((a, b) => b.startedAt - a.startedAt);

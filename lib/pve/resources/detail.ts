@@ -2,6 +2,7 @@
 
 import type * as z from 'zod';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
 import type { Clock } from '../../util/clock.ts';
@@ -24,7 +25,7 @@ import { neverRanFrom } from '../replies/never-ran.ts';
 import { configFacts, configFromReply, configFromText, netLines } from '../replies/parse.ts';
 import { ConfigReply, ExtractedConfigReply, GuestStatusReply } from '../replies/schemas.ts';
 
-interface PowerTasks extends Pick<GuestDetail, 'lastTask' | 'unreadTasks'> {
+interface PowerTasks extends Pick<GuestDetail, 'lastTask'> {
   readonly starting: string | undefined;
   readonly tasks: readonly TaskListEntry[];
 }
@@ -70,7 +71,7 @@ export function detailMethods(
       return { lastTask, starting: runningStartTask(newest), tasks: newest };
     } catch (error) {
       rethrowUnlessRequestFailed(error, options?.signal);
-      return { ...NO_TASKS, unreadTasks: error.message };
+      return { ...NO_TASKS, lastTask: { unread: error.message } };
     }
   }
 
@@ -108,7 +109,7 @@ export function detailMethods(
       };
       const savedStopped =
         isPrelaunch &&
-        power.unreadTasks === undefined &&
+        !isUnread(power.lastTask) &&
         (await isBackupOnlyQemu(
           { node, vmid, lock: facts.lock, lastTask: power.lastTask, startedAt },
           { runningTasks, taskLog, isEmpty: isStillPrelaunch },

@@ -3,6 +3,7 @@
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
 import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../decide/target/boot-order.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { knownTask } from '../../../model/cluster/last-task.ts';
 import type { GuestView } from '../../../model/cluster/observation.ts';
 import { dataOf } from '../../../model/operation.ts';
 import { lastObservation } from '../../../state/observation.ts';
@@ -29,13 +30,14 @@ export function watchOnbootGuests(context: OperationContext): () => Promise<stri
   );
   const isAhead = async ({ node, vmid }: GuestView): Promise<boolean> => {
     try {
-      const { onboot, config, startedAt, lastTask } = await api.guestDetail(node, vmid, { signal });
+      const detail = await api.guestDetail(node, vmid, { signal });
+      const { onboot, config, startedAt } = detail;
       if (!onboot || !startsBefore({ priority: 0, startup: config.startup }, { priority: 0, startup }))
         return false;
       const now = runtime.clock.now();
       if (startedAt !== undefined) return now < startedAt + (config.startup?.up ?? 0) * 1000;
       // A task since the boot is a failed start, or a stop.
-      return (lastTask?.endedAt ?? 0) < bootedAt && now < bootedAt + BOOT_ORDER_WAIT_MAX_MS;
+      return (knownTask(detail)?.endedAt ?? 0) < bootedAt && now < bootedAt + BOOT_ORDER_WAIT_MAX_MS;
     } catch (error) {
       // A guest that cannot be read must not keep this one down.
       rethrowUnlessRequestFailed(error, signal);

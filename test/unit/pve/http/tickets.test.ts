@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { knownTask } from '../../../../lib/model/cluster/last-task.ts';
 import { labDispatcher } from '../../../../lib/lab/dispatcher.ts';
 import { Lab } from '../../../../lib/lab/lab.ts';
 import type { UserSpec } from '../../../../lib/lab/spec.ts';
@@ -281,7 +282,7 @@ test('a stop by the login user does not count as ours, because an operator may s
   const { api, run, clock } = bench(t);
   await run(api.stop('pve1', 101));
   await clock.advance(MINUTE);
-  const { lastTask } = await run(api.guestDetail('pve1', 101));
+  const lastTask = knownTask(await run(api.guestDetail('pve1', 101)));
   assert.equal(lastTask?.user, 'proxwarden@pve');
   assert.equal(lastTask?.ours, undefined);
 });

@@ -9,6 +9,7 @@ import { probesPass } from '../../../../decide/health/verdict.ts';
 import { removeHaEntryCommand } from '../../../../decide/remedies/ha-entries.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import type { HaEntry } from '../../../../model/cluster/ha.ts';
+import { knownTask } from '../../../../model/cluster/last-task.ts';
 import type { GuestDetail } from '../../../../model/cluster/observation.ts';
 import { isRetired } from '../../../../model/copies/lineage.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
@@ -127,13 +128,14 @@ function checkCondition(
   // Restoring a hibernated virtual machine is blocked (target/vm-issues.ts), and unlocking or starting it doesn't help.
   const isHibernated = detail.lock === 'suspended';
   if (detail.lock !== null && !isHibernated && isProtected) found.push(lockFinding(cluster, detail, about));
+  const task = knownTask(detail);
   const mayBeReplaced = isRetired(detail) || copies.problems.length > 0;
   if (detail.status === 'stopped' && !isHibernated && !detail.template)
     found.push(
       finding(
         'container-stopped',
         about,
-        `${guestLabel(detail)} is stopped${detail.lastTask === null ? '' : ` (${detail.lastTask.type} by ${detail.lastTask.user})`}; ProxWarden does not restart or fail over a manually stopped guest`,
+        `${guestLabel(detail)} is stopped${task === null ? '' : ` (${task.type} by ${task.user})`}; ProxWarden does not restart or fail over a manually stopped guest`,
         mayBeReplaced
           ? `do not start it while another copy may be in use; \`proxwarden decide ${guest.name} --explain\` shows what is known`
           : `set mode: off, or start the guest on ${at?.node ?? 'its node'}:`,
