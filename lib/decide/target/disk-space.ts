@@ -92,7 +92,7 @@ function isMeasuredOn(
   isHere: (mount: Mount) => boolean,
   isVm: boolean,
 ): boolean {
-  if (isVm) return saved.every(isHere) && !isCompressing(storage);
+  if (isVm) return saved.every((disk) => isHere(disk) && disk.dumped !== true) && !isCompressing(storage);
   // A plain directory without a size reports the use of the node's whole file system.
   return saved.some((mount) => mount.key === 'rootfs' && isHere(mount) && !mount.source.endsWith('.subvol'));
 }

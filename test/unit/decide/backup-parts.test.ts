@@ -160,7 +160,12 @@ test('a running source is not stopped for a backup that does not fit', () => {
     room(free(11)).evidence,
     /11 GiB free, and the new backup may need 12 GiB \(the last one was 10 GiB\)/,
   );
-  assert.match(room(free(11)).flip ?? '', /backup list dns/);
+  assert.equal(room(free(11)).flip, 'free 1 GiB on nas');
+  const older = backupOf({ volid: 'nas:backup/old', at: 1, size: 10 * GIB });
+  assert.equal(
+    room(free(11), [older, backupOf({ size: 10 * GIB })]).flip,
+    'free 1 GiB on nas; to delete 10 GiB of older archives, run `pvesm free nas:backup/old` on pve1',
+  );
 });
 
 test('without an earlier backup the disk usage counts, and an unknown size does not block', () => {

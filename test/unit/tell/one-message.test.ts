@@ -154,7 +154,7 @@ test('the warning about a missing node waits for the recovery, comes once, and e
     return notices.map((each) => composeMessage([each], NOW).title);
   };
   assert.deepEqual(poll(['dns'], [failover]), []);
-  assert.deepEqual(poll(['dns'], []), ['the protection of dns is at risk']);
+  assert.deepEqual(poll(['dns'], []), ['dns would not be failed over']);
   assert.deepEqual(poll(['dns', 'cloud'], []), []);
   state.returned = { 'home/pve1': { at: NOW } };
   assert.deepEqual(poll(['dns', 'cloud'], [], 'home/pve1'), ['pve1 is back online']);

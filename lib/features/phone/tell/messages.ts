@@ -15,6 +15,7 @@ import type { Situation } from '../../../model/situation.ts';
 import { isClose } from '../../../tell/notify/costs.ts';
 import type { Message } from '../../../tell/notify/message.ts';
 import { worded, type Notice } from '../../../tell/notify/notices.ts';
+import { groupBy } from '../../../util/lists.ts';
 import { redact } from '../../../util/redact.ts';
 import { counted, listed, plainText } from '../../../util/text.ts';
 import { formatMoment, formatSpan } from '../../../util/units.ts';
@@ -70,13 +71,15 @@ export function questionOf(
     };
   const moves = decisions.flatMap(({ action }) => action ?? []);
   const times = forecast({ ...situation, estimator, running: [] }, moves);
-  const placeOf = ({ container }: Decision): number =>
+  const placeOf = ({ container }: FailoverAction): number =>
     times.guests.findIndex((guest) => guest.container === container);
   const sharedMs = sharedLossMs(situation, moves);
-  // Blocked guests have no place in the queue, and so come first.
-  const guests = decisions
-    .toSorted((a, b) => placeOf(a) - placeOf(b))
-    .map((decision) => guestLine(situation, decision, times, sharedMs === null));
+  const guests = [
+    ...blockedLines(decisions.filter(({ action }) => action === null)),
+    ...moves
+      .toSorted((a, b) => placeOf(a) - placeOf(b))
+      .map((move) => moveLine(situation, move, times, sharedMs === null)),
+  ];
   const starts = choices.find((choice) => choice.kind === 'failover')?.starts ?? [];
   const maintenance = nodeInMaintenance(situation, at);
   const more = guests.length - MAX_GUEST_LINES;
@@ -188,12 +191,26 @@ function sharedLossMs(situation: Situation, moves: readonly FailoverAction[]): n
     : null;
 }
 
-function guestLine(situation: Situation, decision: Decision, times: Forecast, statesLoss: boolean): string {
-  const { container, action, gates, why } = decision;
-  if (action === null) {
-    const gate = blockingGate(gates);
-    return `${container} is blocked: ${plainText(gate === undefined ? why : gate.evidence, 200)}.`;
-  }
+/** One line for the guests that have the same obstacle. */
+function blockedLines(decisions: readonly Decision[]): string[] {
+  const obstacleOf = ({ gates, why }: Decision): string =>
+    plainText(blockingGate(gates)?.evidence ?? why, 200);
+  return [...groupBy(decisions, obstacleOf)].map(
+    ([obstacle, group]) =>
+      `${listed(
+        group.map(({ container }) => container),
+        Infinity,
+      )} ${group.length > 1 ? 'are' : 'is'} blocked: ${obstacle}.`,
+  );
+}
+
+function moveLine(
+  situation: Situation,
+  action: FailoverAction,
+  times: Forecast,
+  statesLoss: boolean,
+): string {
+  const { container } = action;
   const { lostMs, isOld } = lossOf(situation, action);
   const loss = `, and loses ${formatSpan(lostMs)} of data${isOld ? ', if you accept its old backup (backup.maxAge)' : ''}`;
   const { lacks = [] } = action;

@@ -83,7 +83,10 @@ const SUPERFLUOUS: readonly Fault[] = [
           !openAlarms(trace, at - 1).some((alarm) => labelOf(alarm) === labelOf(item)),
       ),
   ],
-  ['the failures of several endpoints', ({ text }) => /:8006.*:8006|last log line/.test(text)],
+  [
+    'the failures of several endpoints',
+    ({ text }) => /:8006.*:8006|last log line/.test(text.replace(/add to api\.endpoints: .*/, '')),
+  ],
   [
     'an alarm about the outage that the owner has confirmed',
     ({ at, urgency, items, text }, trace) =>

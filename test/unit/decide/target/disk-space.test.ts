@@ -66,6 +66,12 @@ const NEEDS: readonly (readonly [title: string, row: Row, gib: number])[] = [
     3,
   ],
   ['all volumes in full on plain LVM', { config: DATA, backup: FILE, storage: { type: 'lvm' } }, 150],
+  ["a VM's data, by the log of its last backup", { config: VM, backup: FILE }, 8],
+  [
+    'only its archive on ZFS, which compresses',
+    { config: VM, backup: FILE, storage: { type: 'zfspool' } },
+    3,
+  ],
   ["a VM's archive", { config: VM, backup: FILE, used: null }, 3],
   ["not a VM's size on a backup server, which is nominal", { config: VM, backup: PBS, used: null }, 0],
   [
