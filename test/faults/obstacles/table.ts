@@ -199,7 +199,7 @@ export const OBSTACLES: Readonly<Record<GateName, string | readonly [Obstacle, .
       blocks: 'failback',
       cause: [addLine('lock: snapshot'), backupStorages('fill')],
       says: /is locked.*backup/s,
-      manual: [[/free space on/, backupStorages('drain')]],
+      manual: [[/free [\d.]+ \w+ on/, backupStorages('drain')]],
     },
   ],
   clusters: [
@@ -283,7 +283,7 @@ export const OBSTACLES: Readonly<Record<GateName, string | readonly [Obstacle, .
       ],
       manual: [
         [
-          /free space on local-lvm of pve2/,
+          /free [\d.]+ \w+ on local-lvm of pve2/,
           ({ home }) => home.stage.labs.of('pve2').drain('local-lvm', 'pve2'),
         ],
       ],

@@ -8,7 +8,7 @@
 - back up 102 on nas
 - wait 12h
 - cron
-- expect mail /\] no recent backup available for web.*`proxwarden backup web`.*web would not be failed over/
+- expect mail /\] no recent backup available for web.*`proxwarden backup web`.*it would not be failed over/
 - expect required web would not be failed over if its node failed now
 - expect page warn
 - wait 16h

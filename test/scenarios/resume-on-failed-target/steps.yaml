@@ -9,6 +9,6 @@
 - wait 5m
 - cron
 - expect not said /web is running on pve2/
-- expect said /pve2 no longer reports it as running/
+- expect said /pve2 does not report its state/
 - expect verdict of web unhealthy
 - expect exit 3

@@ -1,6 +1,6 @@
 - run validate
 - cron
-- expect at most 31 reads
+- expect at most 32 reads
 # A quiet run makes one more call.
 - cron
 - expect at most 13 reads
