@@ -62,9 +62,9 @@ export function volumeCommands(
   ].map((command, index, all) => (index < all.length - 1 ? `${command} &&` : command));
 }
 
-/** This works while the volume is mounted. */
-export function enlargeCommand(pool: string, gib: number): string {
-  return `lvextend -r -L ${gib}G ${deviceIn(pool)}`;
+/** This works while the volume is mounted. It adds to the volume, since other files may take a part of it. */
+export function enlargeCommand(pool: string, missingBytes: number): string {
+  return `lvextend -r -L +${volumeGiB(missingBytes)}G ${deviceIn(pool)}`;
 }
 
 function deviceIn(pool: string): string {

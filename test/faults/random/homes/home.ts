@@ -108,18 +108,16 @@ export class Home {
   async init(round = 1): Promise<string> {
     const replies: Replies = [[/Disable the job/, this.layout.givesUpJob ? 'yes' : 'no'], ...PHONE];
     const { text } = await this.type('init', replies);
-    const volumes = [...text.matchAll(/run this on (pve\d), .*?(lvcreate|lvextend) .*?-[VL] (\d+)G/g)];
+    const lastPlan = text.replace(/^.*replace those above/s, '');
+    const volumes = [...lastPlan.matchAll(/run this on (pve\d), .*?(lvcreate|lvextend) .*?-[VL] \+?(\d+)G/g)];
     assert.ok(volumes.length === 0 || round < MAX_INITS, `init keeps asking for volumes: ${text}`);
     for (const [, node = '', command, gib] of volumes) {
       const storage = this.stage.lab.storages.demand(`proxwarden-${node}`, node);
-      const isPossible =
-        storage.within === undefined
-          ? command === 'lvcreate'
-          : command === 'lvextend' && mib(Number(gib)) > (storage.sizeMiB ?? 0);
-      assert.ok(isPossible, `${command} fails on ${node}: ${text}`);
+      const hasVolume = storage.within !== undefined;
+      assert.equal(command, hasVolume ? 'lvextend' : 'lvcreate', `on ${node}: ${text}`);
       Object.assign(storage, {
         within: poolOf(this.layout),
-        sizeMiB: mib(Number(gib)),
+        sizeMiB: mib(Number(gib)) + (hasVolume ? (storage.sizeMiB ?? 0) : 0),
         sizeMiBOn: undefined,
       });
     }

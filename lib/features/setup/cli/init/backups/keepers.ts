@@ -167,7 +167,7 @@ function tellHowToAddSpace(plan: KeeperPlan, { invocation, log }: InitContext): 
         `To make space for ${listed(helped, Infinity)}, give ${storage} a ${hasVolume ? 'larger ' : ''}volume in the thin pool. While no backup runs, run this on ${node}, and then \`proxwarden init\`:`,
       );
       for (const line of hasVolume
-        ? [enlargeCommand(pool, volumeGiB(need))]
+        ? [enlargeCommand(pool, need - available)]
         : volumeCommands({ ...site, path }, pool, volumeGiB(need)))
         invocation.io.err(`  ${line}`);
     } else if (helped.length === 0 && withDisks.keepers.size > plan.keepers.size && wanted > available) {

@@ -31,8 +31,12 @@ export async function fixAndTest(
   if (added === undefined || hasKeepers) await planSpace();
   const isAgreed = await offerFixes(diagnosed, setup);
   if (isAgreed) diagnosed = await diagnoseSetup(context, added);
-  // The first archives may be larger than their estimate.
-  if (isAgreed && diagnosed.diagnosis.findings.some(({ id }) => id === 'archives-tight')) await planSpace();
+  if (isAgreed && diagnosed.diagnosis.findings.some(({ id }) => id === 'archives-tight')) {
+    log(
+      '\nThe first archives are larger than estimated. The following plan and its commands replace those above.',
+    );
+    await planSpace();
+  }
   const names = testableGuests(diagnosed).slice(0, added?.size ?? 1);
   if (names.length === 0) {
     log('\nA test restore is not possible yet, because there is no usable backup or no other node.');
