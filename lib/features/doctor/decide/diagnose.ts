@@ -45,6 +45,7 @@ import { splitBrainExposures } from './guests/split-brain-exposure.ts';
 import { checkStandbys } from './guests/standbys.ts';
 import { checkStoragesAndTargets, usableTargets } from './guests/storages-and-targets.ts';
 import { unverifiedSizes } from './guests/unpacked-sizes.ts';
+import { unverifiedVmSizes } from './guests/vm-sizes.ts';
 import { doubtfulPredictions, unverifiedSettings, type NotVerified } from './not-verified.ts';
 import type { Consequence } from './predictions/consequence.ts';
 import { predictConsequences } from './predictions/consequences.ts';
@@ -128,6 +129,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
       ...unverifiedSettings(context),
       ...unverifiedDependencies(context),
       ...unverifiedSizes(context),
+      ...unverifiedVmSizes(context, consequences),
       ...unverifiedInstances(context),
     ],
     blind: context.clusters.every((c) => c.view === null),

@@ -8,6 +8,7 @@ import { poolOf, type Guest } from './layout.ts';
 
 const Audit = z.object({
   nodes: z.array(z.object({ containers: z.array(z.object({ container: z.string(), outcome: z.string() })) })),
+  notVerified: z.array(z.object({ container: z.string(), key: z.string() })),
 });
 const Jobs = z.object({ data: z.array(z.record(z.string(), z.unknown())) });
 
@@ -51,6 +52,8 @@ class Life {
   readonly #home: Home;
   /** The guests that `init` has called ready, and whose conditions have not changed since. */
   #promised: readonly string[] = [];
+  /** The guests whose size `audit` could not verify. They do not count as protected, but may recover. */
+  #doubtful: readonly string[] = [];
   /** By guest: since when it has had no backup of the last two days that would survive its node. */
   readonly #exposedSince = new Map<string, number>();
 
@@ -110,7 +113,11 @@ class Life {
   async predicted(): Promise<Set<string>> {
     const { stage } = this.#home;
     stage.who = 'pve2';
-    const all = Audit.parse(await stage.json(['audit'])).nodes.flatMap(({ containers }) => containers);
+    const { nodes, notVerified } = Audit.parse(await stage.json(['audit']));
+    this.#doubtful = notVerified.flatMap(({ container, key }) => (key === 'size' ? container : []));
+    const all = nodes
+      .flatMap(({ containers }) => containers)
+      .filter(({ container }) => !this.#doubtful.includes(container));
     return new Set(all.flatMap(({ container, outcome }) => (outcome === 'stays-down' ? [] : container)));
   }
 
@@ -131,7 +138,7 @@ class Life {
     await home.work();
     for (const { name } of this.#ofFailing()) {
       const isUp = home.running(name) !== undefined;
-      if (isUp !== recovering.has(name))
+      if (isUp !== recovering.has(name) && !this.#doubtful.includes(name))
         this.faults.add(`13: ${name} ${isUp ? 'recovers' : 'stays down'}, against the prediction of audit`);
       if (!isUp && !this.#toldSince(since).includes(name))
         this.faults.add(`17: ${name} is down, and no alert names it`);
