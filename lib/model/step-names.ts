@@ -71,6 +71,9 @@ export function stepLabel(stored: string): string {
   return attempt === undefined ? label : `${label} (attempt ${attempt})`;
 }
 
+/** Stands for the last step of an operation that is resumed before it has completed any. */
+export const NO_STEP = 'its start';
+
 /** How versions without `data.failback` began the reason of a failback. Never reword it. */
 const LEGACY_FAILBACK = 'back home: ';
 

@@ -19,7 +19,7 @@ import {
 } from '../../model/phase.ts';
 import { hintOf, nextStep } from '../../model/remedy.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
-import { stepLabel } from '../../model/step-names.ts';
+import { NO_STEP, stepLabel } from '../../model/step-names.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { hasJobEnded } from '../../state/lock/job.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
@@ -233,7 +233,7 @@ export function hasLeftGuestStopped(op: Operation): boolean {
 }
 
 function lastCompletedStep(op: Operation): string {
-  return op.steps.findLast((s) => s.status === 'done')?.name ?? 'its start';
+  return op.steps.findLast((s) => s.status === 'done')?.name ?? NO_STEP;
 }
 
 function resumeHint(op: Operation): string {

@@ -8,7 +8,7 @@ import { PROOF_NAMES, type Decision, type Gate } from '../../model/decision.ts';
 import type { Event } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Operation } from '../../model/operation.ts';
-import { stepLabel } from '../../model/step-names.ts';
+import { NO_STEP, stepLabel } from '../../model/step-names.ts';
 import { failureCount, oneLine } from '../../util/text.ts';
 
 type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
@@ -29,7 +29,7 @@ const formatters: Formatters = {
   decision: (e) => formatDecision(e.decision, e.dryRun === true),
   // The preceding decision has already described the action.
   'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,
-  'operation-resumed': (e) => `${e.container}: ${e.operation} resumed after the step "${stepLabel(e.after)}"`,
+  'operation-resumed': (e) => `${e.container}: ${e.operation} ${resumedText(e.after)}`,
   // The step has already reported this.
   answers: () => null,
   'step-started': () => null,
@@ -48,7 +48,7 @@ const briefFormatters: Formatters = {
   decision: (e) => decisionLine(e.decision, e.dryRun === true),
   'operation-started': (e) => `${e.container}: ${kindLabel(e)} started${purposeOf(e)}`,
   'operation-resumed': (e) =>
-    `${e.container}: ${e.steps.includes(e.after) ? `resumed after the step "${stepLabel(e.after)}"` : 'continuing the operation'}`,
+    `${e.container}: ${e.steps.includes(e.after) ? resumedText(e.after) : 'continuing the operation'}`,
   'operation-ended': (e) =>
     `${e.container}: ${kindLabel(e)} ${e[INTERNAL]?.statusLabel ?? e.status}: ${e.text}`,
 };
@@ -160,4 +160,8 @@ export function explainCopies(copies: readonly CopyProof[], { gates }: Pick<Deci
     ];
   });
   return lines.map(oneLine);
+}
+
+function resumedText(after: string): string {
+  return `resumed after ${after === NO_STEP ? after : `the step "${stepLabel(after)}"`}`;
 }
