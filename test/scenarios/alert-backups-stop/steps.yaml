@@ -13,7 +13,7 @@
 - expect page warn
 - wait 16h
 - cron
-- expect mail /web and db would not be failed over/
+- expect mail /for web and db.*they would not be failed over/
 - start 103 by hand
 - run maintenance end dns
 - run backup web db dns
