@@ -144,6 +144,48 @@ for (const failure of FAILURES)
           'expect running web on pve3',
         ]));
 
+    test('of the status stops no guest for a move', () =>
+      play('node-dies', [
+        'cron',
+        'always /GET .*lxc.101.status.current/ answers 595 No route to host',
+        MOVE,
+        'expect exit 4',
+        NO_STOP,
+      ]));
+
+    test('does not use up the restart of a paused VM', () =>
+      play('vm-disk-full', [
+        'cron',
+        'fill local on pve1',
+        'cron 2',
+        'drain local on pve1',
+        fail('typefilter=qmresume'),
+        'cron 3',
+        'no faults',
+        'cron 3',
+        NO_STOP,
+        'expect running home on pve1',
+      ]));
+
+    test('of its node does not make the shutdown by a backup a manual stop', () =>
+      play('vm-stop-backup-killed', [
+        'cron',
+        'always /GET .*pve1.netstat/ answers nothing',
+        'api POST /nodes/pve1/vzdump storage=nas compress=zstd vmid=201 mode=stop',
+        'wait 4s',
+        'kill the vzdump of 201',
+        'cron',
+        'expect health home unhealthy',
+      ]));
+
+    test('of the config refuses a prune', () =>
+      play('backup-prune', [
+        fail('lxc.101.config'),
+        'run backup prune web',
+        'expect exit 4',
+        'expect not said /set .macs/',
+      ]));
+
     for (const command of ['cleanup web --now --yes web', 'cleanup --node pve1 --now --yes pve1'])
       test(`does not let \`${command}\` report that there are no old copies`, () =>
         play('node-dies', [

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
-import { LOCAL, LVM } from './init-node-stage.ts';
+import { LOCAL, LVM, NAS } from './init-node-stage.ts';
 
 process.umask(0o077);
 
@@ -65,6 +65,39 @@ test('a failback whose test copy of a VM cannot fit is refused in its plan', asy
   assert.deepEqual([refused.code, home.stage.labs.calls.slice(calls)], [4, []]);
   const { text } = await home.run('failback cloud --yes --accept-loss unverified');
   assert.equal(home.running('cloud')?.node, 'pve1', text);
+});
+
+for (const [pool, summary] of [
+  [141, /1 of 1 guest is ready/],
+  [21, /may recover, but could not be verified:\s+cloud: its data may not fit on local-lvm of pve2/],
+] as const)
+  test(`a VM of 30 GiB on a backup server is ready only if its disks fit: a pool of ${pool} GiB`, async (t) => {
+    const home = await archiveHome(t, {
+      outside: ['10.0.0.1:0', '10.0.0.9:0', '10.0.0.9:8007'],
+      storages: [LOCAL, { ...LVM, sizeMiB: pool * 1024 }, { ...NAS, id: 'pbs', type: 'pbs' }],
+      vms: [vm(101, 'cloud', 'pve1', 30, 10)],
+    });
+    assert.match((await home.init()).text, summary);
+  });
+
+test('a guest that is added later is not ready if the others use up the memory of its target', async (t) => {
+  const home = await archiveHome(t, {
+    nodes: [
+      { name: 'pve1', memoryMiB: 32_768 },
+      { name: 'pve2', memoryMiB: 8_192 },
+    ],
+    vms: [vm(101, 'cloud', 'pve1', 1, 0.01, 5)],
+  });
+  await home.init();
+  await home.steps(
+    'api POST /nodes/pve1/qemu vmid=102 name=wiki memory=5120 onboot=1 net0=virtio,bridge=vmbr0 scsi0=local-lvm:2',
+    'wait 20s',
+    'start 102 by hand',
+    'wait 1m',
+  );
+  home.grow('wiki', 1);
+  const { text } = await home.run('init --add 102', [[/Make these changes/, 'yes']]);
+  assert.match(text, /0 of 1 guest is ready:\s+wiki: .*memory/);
 });
 
 for (const [when, ...faults] of [

@@ -119,6 +119,17 @@ INFO: Finished Backup of VM 105 (01:00:00)`;
   ]);
 });
 
+test("a VM's data is what its backup has transferred, without the zeros", () => {
+  const log = `INFO: Starting Backup of VM 201 (qemu)
+INFO: creating vzdump archive '/mnt/nas/dump/vzdump-qemu-201.vma.zst'
+INFO: backup is sparse: 3.00 GiB (75%) total zero data
+INFO: transferred 4.00 GiB in 23 seconds (178.1 MiB/s)
+INFO: archive file size: 512MB
+INFO: Finished Backup of VM 201 (00:00:24)`;
+  const [{ bytes, unpacked } = {}] = parseBackupResults('pve1', log.split('\n'));
+  assert.deepEqual([bytes, unpacked?.bytes], [2 ** 29, 2 ** 30]);
+});
+
 async function steps(plant: (patient: Patient) => void): Promise<DoctorFinding[]> {
   const { diagnosis } = await visit(plant);
   return diagnosis.findings.filter(({ id }) => id === 'backup-more-often');
