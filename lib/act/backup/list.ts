@@ -6,6 +6,7 @@ import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { detailOf, lineAt } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { Lineage } from '../../model/copies/lineage.ts';
@@ -77,14 +78,7 @@ export async function listGuestBackups(
   if (view === undefined || api === undefined)
     throw new FailedError(`${name}: cluster ${cluster} is no longer in the inventory`);
   const macs = knownMacs(guest, current, observation, record);
-  const isUnread = macs.length === 0 && detour === null && detailOf(view, current) === undefined;
-  const unread = isUnread ? [`the config of ${copyName(current)} cannot be read`] : [];
-  const remoteVmids = Object.values(guest.elsewhere).flatMap((remote) => remote.vmids);
-  // The vmids that copies may have had. Earlier versions cycled through the first nine.
-  const pool = Array.from({ length: Math.min(current.epoch, poolSize(guest)) }, (_, index) =>
-    vmidOfEpoch(guest, index + 1),
-  );
-  const vmids = new Set([vmid, current.vmid, ...guest.failover.vmids, ...pool, ...remoteVmids]);
+  const vmids = vmidsEverUsed(guest, current);
   const search = {
     guest,
     current,
@@ -130,10 +124,25 @@ export async function listGuestBackups(
   const line = lineAt(view, current) ?? null;
   return {
     current,
-    problems: [...problems, ...unread],
+    problems: [...problems, ...unreadConfigProblems(view, current, macs)],
     macs,
     line,
     backups: backups.toSorted(byPreference(guest)),
     nodes,
   };
+}
+
+/** The vmids that copies may have had. Earlier versions cycled through the first nine. */
+function vmidsEverUsed(guest: ProtectedGuest, current: Copy): Set<number> {
+  const remoteVmids = Object.values(guest.elsewhere).flatMap((remote) => remote.vmids);
+  const pool = Array.from({ length: Math.min(current.epoch, poolSize(guest)) }, (_, index) =>
+    vmidOfEpoch(guest, index + 1),
+  );
+  return new Set([guest.vmid, current.vmid, ...guest.failover.vmids, ...pool, ...remoteVmids]);
+}
+
+/** Without a MAC address no backup can be matched, and that does not mean that the guest has none. */
+function unreadConfigProblems(view: ClusterView, current: Copy, macs: readonly string[]): string[] {
+  const isUnread = macs.length === 0 && detailOf(view, current) === undefined;
+  return isUnread ? [`the config of ${copyName(current)} cannot be read`] : [];
 }

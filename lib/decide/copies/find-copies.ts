@@ -220,8 +220,8 @@ function accountForKnownCopy(subject: Subject, known: Copy, found: Copy[]): bool
         ) === true),
   );
   if (isReplaced || view === undefined) return true;
-  const isListed = listedAt(view, known) !== undefined && identifyGuest(subject, known, true) !== 'standby';
-  if (isListed || outdatedAt(view, known) !== undefined) found.push(known);
+  const isPresent = listedAt(view, known) !== undefined && identifyGuest(subject, known, true) !== 'standby';
+  if (isPresent || outdatedAt(view, known) !== undefined) found.push(known);
   // A higher epoch in the cluster always overrides the state.
   return (
     !view.quorate ||

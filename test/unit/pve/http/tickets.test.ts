@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { knownTask } from '../../../../lib/model/cluster/last-task.ts';
 import { labDispatcher } from '../../../../lib/lab/dispatcher.ts';
 import { Lab } from '../../../../lib/lab/lab.ts';
 import type { UserSpec } from '../../../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../../../lib/lab/types.ts';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
+import { knownTask } from '../../../../lib/model/cluster/last-task.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { createPveClient } from '../../../../lib/pve/client.ts';
 import { RequestError } from '../../../../lib/pve/http/failure.ts';
