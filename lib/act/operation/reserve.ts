@@ -76,7 +76,8 @@ export async function refuseBackup(
   const [last, tried] = [lastArchiveBytes(all, place.vmid) ?? 0, Math.max(free - floor - temporary, 0)];
   // If the last archive would have fitted, the guest has grown.
   const bytes = Math.ceil(last > tried ? last : Math.max(dataBytes * ARCHIVE_SHARE, tried * GROWTH_FACTOR));
-  const refusal = spaceRefusal(place, { free, floor, bytes, temporary }, spare);
+  // The temporary files come first, so a stop tells little about the archive. It is no larger than they are.
+  const refusal = spaceRefusal(place, { free, floor, bytes: Math.max(bytes, temporary), temporary }, spare);
   // The backups of a move or a cleanup are no part of the guest's protection, and their operation reports the failure.
   const isOfCurrentCopy = op.kind === 'backup' || (op.kind === 'failover' && op.data.verifiedAt !== null);
   if (isOfCurrentCopy)

@@ -90,7 +90,8 @@ export function spaceRefusal(
   spare: readonly BackupView[],
 ): SpaceRefusal {
   const missing = floor + bytes + temporary - free;
-  const archive = bytes > 0 ? `an archive of about ${formatSize(bytes)}` : 'an archive';
+  const archive =
+    bytes > 0 ? `an archive of ${temporary > 0 ? 'up to' : 'about'} ${formatSize(bytes)}` : 'an archive';
   const more = temporary > 0 ? `, with ${formatSize(temporary)} of temporary files,` : '';
   return {
     text: `${archive}${more} does not fit on ${storage}, because ${node} has ${formatSize(free)} free there and keeps ${formatSize(floor)} as a reserve`,

@@ -37,9 +37,10 @@ test('the amount for a stopped backup in suspend mode includes its temporary fil
       { ...LOCAL, sizeMiB: 69_300 },
       { ...LVM, type: 'lvm', sizeMiB: 141 * 1024 },
     ],
-    containers: [ct(101, 'cloud', 'pve1', 8)],
+    containers: [ct(101, 'cloud', 'pve1', 1, { diskMiB: 13_000 })],
   });
   await home.init();
+  home.grow('cloud', 8);
   const deleteFiles = home.squeeze('pve1', RESERVE + 2 + 6);
   await home.nights(2);
   const [, missing] = /Free ([\d.]+) GiB on pve1.*8 GiB of temporary files/.exec(home.inbox.join()) ?? [];
