@@ -123,8 +123,8 @@ function sentence(text: string): string {
 
 function stepLines(steps: readonly string[], { about }: Section): string[] {
   return steps.map((step) => {
-    // Names keep their case.
-    const [word = ''] = step.split(/[ ,;:]/);
+    // Names and URLs keep their case.
+    const [word = ''] = step.split(/[ ,;]|: /);
     const isName = !/^[a-z]+$/.test(word) || about?.guests?.includes(word) === true;
     return `→ ${sentence(isName ? step : capitalize(step))}`;
   });
