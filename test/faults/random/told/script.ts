@@ -11,7 +11,7 @@ export interface Timing {
 }
 
 const RETRY_SECONDS = 12 * 3600;
-const LOCK_SECONDS = 30;
+const LOCK_SECONDS = 600;
 
 type Terminal = (command: string) => Promise<unknown>;
 
@@ -20,6 +20,7 @@ export class Script {
   dueAt: number;
   #isActive = false;
   #copy = '';
+  #locksMet = 0;
   readonly #home: Home;
   readonly #fault: Fault;
   readonly #place: Place;
@@ -71,7 +72,7 @@ export class Script {
         actions.unshift(...(action.when(home, this.#place) ? action.actions : []));
       else if (action.startsWith('$ ')) await type(`proxwarden ${this.#filledIn(action.slice(2))}`);
       else if (action.startsWith('# ')) await type(this.#filledIn(action.slice(2)));
-      else if (await this.#findsLock(action)) actions.unshift(LOCK_SECONDS, action);
+      else if (await this.#findsLock(action)) this.#retryLater(action);
     }
     this.#isActive = false;
   }
@@ -107,6 +108,13 @@ export class Script {
       if (!/^Error: PUT .* is locked/.test(String(error))) throw error;
       return true;
     }
+  }
+
+  /** An interrupted restore keeps its lock for good, and the owner then gives up. */
+  #retryLater(step: string): void {
+    this.#locksMet += 1;
+    if (this.#locksMet > 3) this.#actions.length = 0;
+    else this.#actions.unshift(LOCK_SECONDS, step);
   }
 
   async #step(step: string): Promise<void> {
