@@ -241,6 +241,15 @@ function rangesOf(
   return [[last.from - backupAt, (isOff ? last.from : told.at) - backupAt]];
 }
 
+/** Whether a late message reports a planned move from before the guest's last outage, which has replaced no copy. */
+function isEarlierMove(trace: Trace, { at, text }: Told, guest: string): boolean {
+  const { before, to } = outagesOf(trace, guest).findLast(({ from }) => from <= at) ?? {};
+  const after = trace.truths.find((truth) => truth.at === to)?.copies?.[guest];
+  return (
+    text.includes(`${guest} has moved`) && after !== undefined && after.vmid === before?.copies?.[guest]?.vmid
+  );
+}
+
 /** Each downtime, data loss and waiting time is the lab's, and a failover's report states its loss. */
 export function* figures(trace: Trace): Found {
   for (const told of notifications(trace)) {
@@ -257,7 +266,9 @@ export function* figures(trace: Trace): Found {
     }
     const hasFailedOver = told.items.some(
       ({ condition, subject }) =>
-        condition === 'failover-done' && rangesOf(trace, told, 'loss', subject ?? '') !== null,
+        condition === 'failover-done' &&
+        !isEarlierMove(trace, told, subject ?? '') &&
+        rangesOf(trace, told, 'loss', subject ?? '') !== null,
     );
     if (hasFailedOver && !told.items.some(isAlarm) && !all.some(({ kind }) => kind === 'loss'))
       yield [told.at, 'the data loss is not stated'];
