@@ -9,6 +9,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { isUnread, knownTask } from '../../model/cluster/last-task.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { hasCopy, phaseOf, stepsAt } from '../../model/phase.ts';
@@ -85,7 +86,9 @@ export async function restartAfterBoot(
     const bootedAt = await bootAfterTask(context, copy, start);
     if (bootedAt === null) return;
     const detail = await readCopy(context, await quorateApi(context, copy.cluster), copy);
-    if (!isStoppedSince(context, copy, detail, bootedAt) || wasStoppedOnRequest(detail)) return;
+    // Another host may have moved the guest again.
+    if (detail === null || isRetired(detail) || wasStoppedOnRequest(detail)) return;
+    if (!isStoppedSince(context, copy, detail, bootedAt)) return;
     const suffix = `${AFTER_BOOT} #${context.op.steps.filter(isStartAfterBoot).length + 1}`;
     await runStep(context, { name: `start ${suffix}`, run: (c, r) => startCopy(c, r, copy, action) });
     await runStep(context, { name: `verify ${suffix}`, run: (c, r) => verifyCopy(c, r, copy) });
@@ -98,7 +101,7 @@ function isStartAfterBoot({ name }: StepRecord): boolean {
   return name.startsWith(`start ${AFTER_BOOT}`);
 }
 
-function wasStoppedOnRequest(detail: GuestDetail | null): boolean {
+function wasStoppedOnRequest(detail: GuestDetail): boolean {
   const task = knownTask(detail);
   return task?.ok === true && isStopTask(task);
 }
