@@ -71,8 +71,7 @@ export const standbys: Bench = ({ quick }) => {
       peak.tasks = Math.max(peak.tasks, sumOf(pids, 'Threads'));
     }, SAMPLE_MS);
     try {
-      if (quick) await cluster.run('check-and-failover --detach', { codes: [0, 3] });
-      else await cluster.runService();
+      await cluster.runService();
       const failovers = await cluster.endedFailovers();
       assert.deepEqual(
         failovers.map(
