@@ -14,6 +14,10 @@ import { inProcess, openInside } from './in-process.ts';
 import { COMMAND, proxwarden, told, until } from './stage.ts';
 
 const AS_ROOT = { skip: process.getuid?.() !== 0 && 'needs root' };
+/** `install` refuses a program that the service's private /tmp would hide. */
+const INSTALLABLE = {
+  skip: AS_ROOT.skip || (/^(\/var)?\/tmp\//.test(process.cwd()) && 'needs a clone outside /tmp'),
+};
 
 test('the service reports commits, and is disturbed by neither a commit nor a hung fetch', async (t) => {
   const stage = await openInside(t);
@@ -158,7 +162,7 @@ for (const owner of ['root', 'bin', 'daemon'])
 
 test(
   "sync is opt-in, respects the unit's sandbox, and ends with --sync=false or uninstall",
-  AS_ROOT,
+  INSTALLABLE,
   async (t) => {
     const { folder, clone, dir, push, sync, revision } = repository(t, {}, scratchFolder('sync'));
     const units = join(folder, 'units');
