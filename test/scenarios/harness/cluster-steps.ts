@@ -14,8 +14,8 @@ import type { Stage } from './stage.ts';
  */
 export function split(stage: Stage, words: string): string[] {
   return words
-    .replaceAll('PLAN', () => stage.log.lastPlan() ?? 'none')
-    .replaceAll('OP', () => stage.machines.lastOperation(stage.who) ?? 'none')
+    .replaceAll(/\bPLAN\b/g, () => stage.log.lastPlan() ?? 'none')
+    .replaceAll(/\bOP\b/g, () => stage.machines.lastOperation(stage.who) ?? 'none')
     .replaceAll(/BACKUP\((\d+),(\d+)\)/g, (_, vmid: string, n: string) =>
       stage.backup(Number(vmid), Number(n)),
     )
