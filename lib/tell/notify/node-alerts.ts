@@ -188,13 +188,13 @@ function describeIsolation(
           }),
       ...(isReturning({ observation, state }, peer) ? { delayMs: Infinity } : {}),
     };
-  const moves = guests.some((name) => state.containers[name]?.stoppedByHand == null);
+  const unkept = guests.filter((name) => inventory.guests[name]?.backup.copy?.keep === 0);
+  const kept = guests.filter((name) => !unkept.includes(name));
+  const moves = kept.some((name) => state.containers[name]?.stoppedByHand == null);
   const gain = moves ? '' : ', which restores quorum and moves no guest';
   const steps = advice`${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}${gain}`;
   const failed = failedNode(state, peer, moves || isWorthIt ? steps : null);
   const hasButton = guests.length + waiting.length > 0 && !needsAttestation(state, bootedAt);
-  const unkept = guests.filter((name) => inventory.guests[name]?.backup.copy?.keep === 0);
-  const kept = guests.filter((name) => !unkept.includes(name));
   const cost =
     kept.length === 0 && unkept.length > 0
       ? { obstacle: 'backup' }

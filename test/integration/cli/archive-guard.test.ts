@@ -101,6 +101,22 @@ test('a guest that is added later is not ready if the others use up the memory o
   assert.match(text, /0 of 1 guest is ready:\s+wiki: .*memory/);
 });
 
+for (const [others, cost] of [
+  [[], /restores quorum and moves no guest\. No failover is possible now/],
+  [[ct(102, 'wiki', 'pve1', 1)], /A failover loses the changes since/],
+] as const)
+  test(`the alarm names a guest without a keeper, beside ${others.length} with one`, async (t) => {
+    const home = await archiveHome(t, { containers: others, vms: [vm(101, 'cloud', 'pve1', 130, 120)] });
+    await home.init();
+    await home.nights(1);
+    await home.steps('kill pve1');
+    await home.polls(4);
+    const alarm = home.inbox.find((text) => text.startsWith('pve1 is down')) ?? '';
+    t.diagnostic(alarm);
+    assert.match(alarm, cost);
+    assert.match(alarm, /No other node keeps a backup of cloud\b/);
+  });
+
 for (const [when, ...faults] of [
   ['its process is killed', 'after /POST .*vzdump/: runner dies'],
   ['its node loses quorum', 'after /POST .*vzdump/: in 5s: kill pve2'],
