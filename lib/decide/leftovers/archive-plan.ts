@@ -95,8 +95,9 @@ export function testPlaceOf(
         (each) => each.storage === id && each.content.includes(diskContent(original)),
       );
       if (storage?.total == null || storage.used === null) return [];
-      const least = requiredDiskBytes(storage, { restoreStorage: id, mountStorage: {} }, config, content);
-      const need = least + freeSpaceReserve(storage);
+      const need =
+        requiredDiskBytes(storage, { restoreStorage: id, mountStorage: {} }, config, content) +
+        freeSpaceReserve(storage);
       return { node, storage: id, missing: Math.max(need - (storage.total - storage.used), 0) };
     });
   });
