@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { scratchFolder } from '../scratch.ts';
 
@@ -32,11 +33,11 @@ test(
     const folder = scratchFolder('forge');
     t.after(() => rmSync(folder, { recursive: true, force: true }));
     const story = spawn('unshare', [...NAMESPACES, 'sh', '-ec', ENTER, 'sh', folder, process.execPath], {
-      stdio: ['ignore', 'inherit', 'inherit'],
+      stdio: ['ignore', 'inherit', 'pipe'],
       signal: t.signal,
       killSignal: 'SIGKILL',
     });
-    await once(story, 'close');
-    assert.equal(story.exitCode, 0);
+    const [errors] = await Promise.all([text(story.stderr), once(story, 'close')]);
+    assert.equal(story.exitCode, 0, errors);
   },
 );
