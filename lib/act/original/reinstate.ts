@@ -8,6 +8,7 @@ import { copyKey } from '../../decide/copies/names.ts';
 import { composeDescription, parseLineage, PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { copiesAbandonedBy } from '../copy/abandoned.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
@@ -22,7 +23,10 @@ export async function reinstateOriginal(
   const last = copies.at(-1);
   if (last === undefined) return from;
   const { cluster, node, vmid } = from;
-  const epoch = first + copies.length;
+  const closed = { ...(op.data.target ?? from), vmid: last, epoch: first + copies.length - 1 };
+  // The rollback itself may have had to leave one more copy behind.
+  const newest = copiesAbandonedBy(context).find((left) => left.epoch > closed.epoch) ?? closed;
+  const epoch = op.data.back?.epoch ?? newest.epoch + 1;
   const was = from.was ?? { epoch: from.epoch, since: from.since };
   op.data.back ??= { ...from, epoch, phase: 'live', since: Math.round(runtime.clock.now()), was };
   operations.save(op);
@@ -30,7 +34,6 @@ export async function reinstateOriginal(
   const detail = await api.guestDetail(node, vmid, { signal });
   const before = parseLineage(detail.description);
   if (before?.epoch === epoch) return back;
-  const supersedes = copyKey({ ...(op.data.target ?? from), vmid: last, epoch: epoch - 1 }, cluster);
   const description = composeDescription({
     sentence: `${guest.name} runs here again: ${op.id} has given up its copies, which never answered.`,
     line: {
@@ -39,7 +42,7 @@ export async function reinstateOriginal(
       node,
       vmid,
       epoch,
-      supersedes,
+      supersedes: copyKey(newest, cluster),
       operation: op.id,
       source: before?.source ?? '',
       phase: 'live',
