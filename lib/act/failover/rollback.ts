@@ -20,6 +20,7 @@ import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phas
 import { advice, hintOf, nextStep, type AdvicePart } from '../../model/remedy.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { isTransientReadError } from '../../pve/http/failure.ts';
 import {
   BlockedError,
   messageOf,
@@ -222,7 +223,8 @@ export async function withdrawCopy(
 
 /** Whether the copy's node, or its whole cluster, did not respond. */
 function isUnreachableError(error: unknown): error is PveError | NoQuorumError {
-  return error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused');
+  if (error instanceof PveError) return error.outcome !== 'refused' || isTransientReadError(error);
+  return error instanceof NoQuorumError;
 }
 
 /**

@@ -11,6 +11,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasRequestedStart, phaseOf } from '../../model/phase.ts';
+import { isTransientReadError } from '../../pve/http/failure.ts';
 import { BlockedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { recoveryOf } from './extend-confirmation.ts';
 import type { OperationOutcome } from './outcome.ts';
@@ -63,7 +64,8 @@ export async function repeatFailedReads<T>(
     } catch (error) {
       rethrowUnlessStepFailed(error, signal);
       if (error instanceof RequestEndedError) throw error;
-      if (!watch.isIncomplete && !(error instanceof NoQuorumError && error.isUnanswered)) {
+      const isUnanswered = error instanceof NoQuorumError ? error.isUnanswered : isTransientReadError(error);
+      if (!watch.isIncomplete && !isUnanswered) {
         throw error instanceof BlockedError && mayVoid()
           ? await causeOfRefusal(watch, request, error)
           : error;

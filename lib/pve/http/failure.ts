@@ -146,6 +146,11 @@ export function isInconclusive(error: RequestError): boolean {
   return error.outcome !== 'refused' || /timeout|timed out|temporarily|ipcc_send_rec/i.test(error.raw);
 }
 
+/** Whether a node has responded to a read only that it cannot serve it now. That tells no more than silence. */
+export function isTransientReadError(error: unknown): boolean {
+  return error instanceof RequestError && error.isRead && error.status === 500 && isInconclusive(error);
+}
+
 /** Whether the node reports that it cannot use a storage, or that the token may not. */
 export function isStorageUnusable(error: unknown): boolean {
   const reports =
