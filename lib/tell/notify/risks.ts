@@ -5,7 +5,7 @@ export const RISKS: Readonly<Record<string, (guests: string, subject?: string) =
   proof: (guests) => `no automatic failover for ${guests}`,
   backup: (guests) => `no recent backup available for ${guests}`,
   unverified: (_, node) =>
-    node === undefined ? 'ProxWarden cannot verify your protection' : `the API of ${node} does not respond`,
+    node === undefined ? 'ProxWarden cannot verify your protection' : `no response from the API of ${node}`,
   'address-shared': (guests) => `another guest has the address of ${guests}`,
   'archives-no-space': (guests) => `no space for the backups of ${guests}`,
   'archives-tight': (guests) => `little space for the backups of ${guests}`,

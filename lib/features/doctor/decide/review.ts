@@ -84,7 +84,7 @@ export function withUnverified(
       ? { key: UNVERIFIED, title, ...withFix(gap.text, gapAdvice(gap)) }
       : {
           key: `${UNVERIFIED} ${node}`,
-          title: `the API of ${node} does not respond`,
+          title: `no response from the API of ${node}`,
           ...withFix(title, `run \`systemctl restart pveproxy pvedaemon\` on ${node}`),
         };
   return [...present, ...unknown, { ...warning, guests }];
