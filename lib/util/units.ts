@@ -124,6 +124,13 @@ export function formatSize(bytes: number): string {
   return `${shorten(value)} ${unit}`;
 }
 
+/** A missing amount. It is rounded up, so that freeing what is shown is enough. */
+export function formatShortfall(bytes: number): string {
+  const unit = [4, 3, 2, 1].map((power) => 1024 ** power).find((size) => size <= bytes) ?? 1;
+  const step = bytes < 100 * unit ? unit / 10 : unit;
+  return formatSize(Math.ceil(bytes / step) * step);
+}
+
 function shorten(value: number): number {
   return value < 100 ? Number(value.toFixed(1)) : Math.round(value);
 }

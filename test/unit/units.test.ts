@@ -7,6 +7,7 @@ import {
   formatAgo,
   formatDuration,
   formatSince,
+  formatShortfall,
   formatSize,
   formatStamp,
   formatUntil,
@@ -106,6 +107,20 @@ test('formats sizes with units', () => {
   assert.equal(formatSize(2 ** 50), '1024 TiB');
   assert.equal(formatSize(-1024), '-1 KiB');
   assert.equal(formatSize(Number.NaN), 'unknown');
+});
+
+test('a missing amount is rounded up', () => {
+  for (const [gib, shown] of [
+    [2 ** -30, '1 B'],
+    [0.3, '308 MiB'],
+    [0.9999, '1 GiB'],
+    [1.01, '1.1 GiB'],
+    [99.91, '100 GiB'],
+    [120.2, '121 GiB'],
+    [1025, '1.1 TiB'],
+  ] as const)
+    assert.equal(formatShortfall(gib * 1024 ** 3), shown);
+  for (let gib = 1; gib < 100; gib += 0.5) assert.equal(formatShortfall(gib * 1024 ** 3), `${gib} GiB`);
 });
 
 test('a registered secret is redacted in all its encodings, inside any text', () => {

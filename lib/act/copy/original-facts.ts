@@ -25,7 +25,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { hasBegun } from '../../model/phase.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
-import { formatSize } from '../../util/units.ts';
+import { formatShortfall } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
 
@@ -111,7 +111,7 @@ async function planOn(
   const why =
     best === undefined
       ? 'no node has free space for a test restore'
-      : `${best.storage} of ${best.node} lacks ${formatSize(best.missing)} for a test restore`;
+      : `${best.storage} of ${best.node} lacks ${formatShortfall(best.missing)} for a test restore`;
   const what = `the verification of its archive (${why})`;
   return { storage, testOn: null, losses: [...losses, { name: UNVERIFIED, what }] };
 }

@@ -8,7 +8,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { sum } from '../../util/lists.ts';
 import { shellWord } from '../../util/text.ts';
-import { formatSize } from '../../util/units.ts';
+import { formatShortfall, formatSize } from '../../util/units.ts';
 import { MIN_SIZE_RATIO } from './damaged.ts';
 import { reserveOf, storageOfNode, type NodeStorage } from './keepers.ts';
 
@@ -110,7 +110,7 @@ export function freeingAdvice(
   const freed = (): number => sum(chosen.map(({ size }) => size));
   for (const archive of spare.toSorted((a, b) => b.size - a.size || a.at - b.at))
     if (freed() < missing && chosen.length < MAX_NAMED_ARCHIVES) chosen.push(archive);
-  const amount = `free ${formatSize(missing)} on ${place}`;
+  const amount = `free ${formatShortfall(missing)} on ${place}`;
   return chosen.length === 0
     ? amount
     : `${amount}; to delete ${formatSize(freed())} of older archives, run \`${chosen.map(deleteCommand).join('; ')}\` ${place === node ? 'there' : `on ${node}`}`;

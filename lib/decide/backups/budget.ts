@@ -4,7 +4,7 @@
  */
 
 import { sum } from '../../util/lists.ts';
-import { formatSize } from '../../util/units.ts';
+import { formatShortfall } from '../../util/units.ts';
 
 /** A new volume has this multiple of what its archives need, for its reserve and for growth. */
 export const VOLUME_FACTOR = 1.4;
@@ -164,6 +164,6 @@ function largest<T>(all: readonly T[], sizeOf: (each: T) => number): number {
 /** `pve1 lacks 12 GiB for its archives, and pve2 lacks 40 GiB for its restore` */
 export function shortageText(shortages: readonly Shortage[]): string {
   return shortages
-    .map(({ node, bytes, purpose }) => `${node} lacks ${formatSize(bytes)} for its ${purpose}`)
+    .map(({ node, bytes, purpose }) => `${node} lacks ${formatShortfall(bytes)} for its ${purpose}`)
     .join(', and ');
 }

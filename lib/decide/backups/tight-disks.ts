@@ -33,7 +33,7 @@ export function tightDisks(
     const recovered = reserve + STOP_MARGIN;
     if (free >= (Object.hasOwn(needs, key) ? recovered : reserve + STOP_MARGIN / 4)) return [];
     const text = `${storage} on ${node} has only ${formatSize(free)} free (its reserve is ${formatSize(reserve)}); once a system disk is full, its node can no longer start or change guests`;
-    // Rounded up, since the amount is shown with few digits.
+    // Whole GiB, since a system disk keeps changing a little.
     return { node, storage, key, text, missing: Math.ceil((recovered - free) / 1024 ** 3) * 1024 ** 3 };
   });
 }

@@ -5,7 +5,7 @@ import { diskContent, guestCommand, type GuestRef } from '../../model/cluster/gu
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { addTo } from '../../util/lists.ts';
 import { configText } from '../../util/text.ts';
-import { formatSize } from '../../util/units.ts';
+import { formatShortfall, formatSize } from '../../util/units.ts';
 import { hookscriptIssues, mappingIssues, snippetIssues } from './device-issues.ts';
 import { requiredDiskBytes, restoredVolumes, freeSpaceReserve } from './disk-space.ts';
 import { hasShell } from './fit.ts';
@@ -115,7 +115,7 @@ function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSp
   const { storage: name, node, total, used, promised = { size: 0, need: 0 } } = storage;
   if (total === null || used === null) return [];
   const fix = (missing: number): string =>
-    `free ${formatSize(missing)} on ${name} of ${node}, or set another failover.restoreStorage`;
+    `free ${formatShortfall(missing)} on ${name} of ${node}, or set another failover.restoreStorage`;
   const has = (bytes: number): string => `storage ${name} has ${formatSize(Math.max(bytes, 0))} free`;
   const free = total - used - promised.need;
   const reserve = freeSpaceReserve(storage);

@@ -46,7 +46,7 @@ test('the amount for a stopped backup in suspend mode includes its temporary fil
   const [, missing] = /Free ([\d.]+) GiB on pve1.*8 GiB of temporary files/.exec(home.inbox.join()) ?? [];
   assert.deepEqual([home.backups(101), home.keepers('cloud')], [2, []], home.inbox.join());
   deleteFiles();
-  home.squeeze('pve1', RESERVE + 2 + 6 + Number(missing) + 0.1);
+  home.squeeze('pve1', RESERVE + 2 + 6 + Number(missing));
   await home.polls(4);
   assert.deepEqual([home.backups(101), home.keepers('cloud')], [3, ['pve2']]);
 });

@@ -6,7 +6,7 @@ import { isCreatedByInit } from '../../../../decide/backups/job-coverage.ts';
 import { nodeStoragesOf } from '../../../../decide/backups/keepers.ts';
 import { sum } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
-import { formatSize } from '../../../../util/units.ts';
+import { formatShortfall, formatSize } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { budgetInput, isExposedOn, placedGuests, type PlacedGuest, type SpaceFacts } from './space-budget.ts';
@@ -114,7 +114,7 @@ function checkOwnersJobs({ name, facts }: ClusterContext, from: string, { nodes 
           'backup-job-unguarded',
           subject,
           `the backup job ${listed(ids)} needs more space than ${from} on ${node} can spare, and nothing stops it before that disk is full`,
-          `free ${formatSize(-free)} on ${node}, or let the job keep fewer archives; to see whether ProxWarden can replace it, run:`,
+          `free ${formatShortfall(-free)} on ${node}, or let the job keep fewer archives; to see whether ProxWarden can replace it, run:`,
           INIT,
         );
   });
