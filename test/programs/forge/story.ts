@@ -93,6 +93,11 @@ await Promise.race([
 ]);
 assert.match((await $`git -C ${CLONE} push origin HEAD:other`.nothrow()).stderr, /not authorized to write/);
 assert.ok(!existsSync('/etc/proxwarden/deploy-key-first-push'));
+// Gitea processes a push in the background, and refuses pull requests while it takes the repository for empty.
+await eventually(
+  'Gitea has processed the first push',
+  async () => !z.object({ empty: z.boolean() }).parse(await gitea.api('GET', '')).empty,
+);
 const review = await registerRunner(gitea, 'review', ['ubuntu-latest']);
 const privileged = await registerRunner(gitea, 'proxwarden', ['self-hosted', 'proxwarden', 'pve2']);
 await gitea.api('POST', '/actions/variables/PROXWARDEN', { value: 'on' });
