@@ -126,7 +126,7 @@ function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSp
     const including = reserve > 0 ? `, including a reserve of ${formatSize(reserve)}` : '';
     return [
       blockingIssue(
-        `${has(free)}${others}, but ${formatSize(own.need + reserve)} are needed${including}`,
+        `${has(free)}${others}, but ${formatShortfall(own.need + reserve)} are needed${including}`,
         fix(own.need + reserve - free),
       ),
     ];
