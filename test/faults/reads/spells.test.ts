@@ -37,7 +37,7 @@ const STORIES = [
   ['a planned move of a VM', 'vm-planned-move', 'home', 'cron; run failover home --planned; cron 6'],
 ] as const;
 
-function failReads(stage: Stage, failure: string): void {
+function failReads(stage: Stage, failure: string): undefined {
   const reads = String.raw`/GET .*(lxc|qemu).\d+.(status.current|config)/`;
   for (const step of [`always ${reads} answers ${failure}`, 'in 60s: no faults'])
     stage.sprung(carryOut(stage, step));
@@ -51,7 +51,7 @@ for (const [name, scenario, guest, steps] of STORIES)
           const fail = t.mock.fn(failReads);
           await play(scenario, [
             (stage) => {
-              const spring = (): undefined => void fail(stage, failure);
+              const spring = (): undefined => fail(stage, failure);
               stage.labs.traps.push({ pattern, times: 1, when: 'after', spring });
             },
             ...steps.split('; '),
