@@ -197,7 +197,11 @@ function detailOf(
       ? []
       : [`powered off by ProxWarden ${formatAgo(switchedOffAt, now)}; ${powerOnAdvice(inventory, row)}`]),
     ...(row.state === 'unknown'
-      ? [row.lastAnswerAt === null && observation === null ? 'not polled yet' : 'its cluster cannot be read']
+      ? [
+          row.lastAnswerAt === null && observation?.clusters[row.cluster] === undefined
+            ? 'not polled yet'
+            : 'its cluster cannot be read',
+        ]
       : []),
     ...(row.state === 'offline' && switchedOffAt === null && isShutDown(state, nodeKey(row))
       ? ['shut down manually']
