@@ -33,7 +33,7 @@ test('does not propose a guest as a canary', async (t) => {
           ]),
       },
     },
-    runtime: { probe: (spec) => Promise.resolve(probeOf('ok', spec.label)) },
+    runtime: { clock: bench.clock, probe: (spec) => Promise.resolve(probeOf('ok', spec.label)) },
     signal: new AbortController().signal,
     ports: null,
     progress: () => undefined,

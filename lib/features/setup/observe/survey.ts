@@ -15,6 +15,7 @@ import type { ConfigFacts } from '../../../pve/replies/parse.ts';
 import type { ClusterNames, StorageServer } from '../../../pve/resources/survey.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { counted, plainText } from '../../../util/text.ts';
+import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { machineAt } from '../../doctor/observe/network.ts';
 import { withMovedGuests } from '../decide/moved-guests.ts';
 import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft/build.ts';
@@ -26,10 +27,14 @@ const MAX_PARALLEL_REQUESTS = 8;
 /** Parallel connections to guests: enough to be fast, without flooding the network. */
 const MAX_PARALLEL_CONNECTIONS = 32;
 const GATEWAYS_MAX = 3;
+/** How long after its boot a node may still be starting its guests. */
+const AUTOSTART_MS = 5 * MINUTE_MS;
+/** The nodes report their guests at this interval. */
+const REPORT_INTERVAL_MS = 10_000;
 
 export interface SurveyDeps {
   readonly api: PveReads;
-  readonly runtime: Pick<Runtime, 'probe' | 'route'>;
+  readonly runtime: Pick<Runtime, 'probe' | 'route' | 'clock'>;
   readonly signal: AbortSignal;
   /** Additional ports to try; null: no ports are tried at all. */
   readonly ports: readonly number[] | null;
@@ -49,13 +54,12 @@ export interface SurveyDeps {
 export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Promise<SurveyedCluster> {
   const { api, signal } = deps;
   const problems: string[] = [];
-  const { guests, storages } = await api.resources({ signal });
   const managed = await optional(() => managedByHa(deps), problems, signal);
   const isTwoNode = names.cluster !== null && names.nodes.length === 2;
   const device = isTwoNode
     ? await optional(() => api.inspect.qdevice({ signal }), problems, signal)
     : undefined;
-  const read = withMovedGuests(await readGuests(guests, managed ?? new Set(), deps));
+  const { vmids, storages, guests: read } = await readAfterAutostart(managed ?? new Set(), deps);
   const included = read.filter((guest) => exclusionReason(guest) === null);
   const running = included.filter((guest) => guest.running && deps.isScanned?.(guest.vmid) !== false);
   if (deps.ports !== null && running.length > 0)
@@ -73,7 +77,7 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
     storages,
     jobs: await optional(() => api.inspect.backupJobs({ signal }), problems, signal),
     guests: await withChecks(await withServedStorages(read, servers, deps), deps),
-    vmids: guests.map(({ vmid }) => vmid),
+    vmids,
     canaries,
     problems,
   };
@@ -96,6 +100,30 @@ async function optional<T>(
 
 async function managedByHa({ api, signal }: SurveyDeps): Promise<Set<string>> {
   return new Set((await api.haResources({ signal })).map(({ sid }) => sid));
+}
+
+/** A stopped guest gets `mode: off` for good, so this waits for those that a booting node has not started yet. */
+async function readAfterAutostart(
+  managed: ReadonlySet<string>,
+  deps: SurveyDeps,
+): Promise<Pick<SurveyedCluster, 'guests' | 'storages' | 'vmids'>> {
+  const { api, runtime, signal } = deps;
+  for (let waitedMs = 0; ; waitedMs += REPORT_INTERVAL_MS) {
+    const { nodes, storages, guests: listed } = await api.resources({ signal });
+    const guests = withMovedGuests(await readGuests(listed, managed, deps));
+    // A node has no uptime until its first report.
+    const booting = nodes.filter(({ uptimeSeconds }) => (uptimeSeconds ?? 0) * 1000 < AUTOSTART_MS);
+    const awaited = guests
+      .filter((guest) => exclusionReason(guest) === null && deps.isScanned?.(guest.vmid) !== false)
+      .filter(({ node, onboot, running }) => onboot && !running && booting.some(({ name }) => name === node));
+    if (awaited.length === 0 || waitedMs >= AUTOSTART_MS)
+      return { guests, storages, vmids: listed.map(({ vmid }) => vmid) };
+    if (waitedMs === 0)
+      deps.progress(
+        `waiting up to ${formatDuration(AUTOSTART_MS)} for ${counted(awaited.length, 'guest')} to start after the boot …`,
+      );
+    await runtime.clock.sleep(REPORT_INTERVAL_MS, signal);
+  }
 }
 
 async function readGuests(
