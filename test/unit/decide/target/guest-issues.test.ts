@@ -221,7 +221,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
   [
     'a full storage',
     { target: { storages: stores({ used: 100 * GIB }) } },
-    /^blocks: storage local has 0 B free, but .* — free 3.2 GiB on local of pve2/,
+    /^blocks: storage local has 0 B free, but .* — free 3.3 GiB on local of pve2/,
   ],
   [
     'a ZFS disk without a limit on LVM',
