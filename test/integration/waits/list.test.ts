@@ -272,6 +272,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'the sleep’s signal',
     tests: ['integration/cli/first-poll.test.ts'],
   },
+  'lib/features/setup/observe/survey.ts': {
+    limit: 'five minutes',
+    stop: 'the sleep’s signal',
+    tests: ['integration/cli/init-after-boot.test.ts'],
+  },
   'lib/features/setup/install/managed-files.ts': regular,
   'lib/features/setup/cli/init/later/known-cluster.ts': regular,
   'lib/features/setup/cli/init/backups/keepers.ts': poll(
