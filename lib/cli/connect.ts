@@ -1,15 +1,19 @@
 /** Creates API clients with the credentials that the inventory names. */
 
+import { existsSync } from 'node:fs';
 import { movedEndpoints } from '../decide/nodes/moved-endpoints.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import { newTokenCommand } from '../model/cluster/token-advice.ts';
 import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
+import type { Runtime } from '../model/runtime.ts';
 import { withPresentNames } from '../observe/present-names.ts';
 import type { PveApi } from '../pve/api.ts';
 import { createPveClient } from '../pve/client.ts';
 import { identityOf, type PveCredentials } from '../pve/http/login.ts';
 import { readMembersIfNode } from '../state/directory/members.ts';
+import { readablePath } from '../system/shared-files.ts';
 import { InputError } from '../util/errors.ts';
+import { shellWord } from '../util/text.ts';
 import type { Invocation } from './command.ts';
 
 /**
@@ -62,7 +66,7 @@ export async function connectCluster(
   { runtime }: Pick<Invocation, 'runtime'>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
   const { name, endpoints, tls, timeoutMs } = cluster;
-  const ifLost = `restore the token's file with mode 600, or replace the token with \`${newTokenCommand(name)}\``;
+  const ifLost = await lostTokenAdvice(cluster, runtime);
   const credentials: PveCredentials =
     cluster.credentials.kind === 'token'
       ? { kind: 'token', token: readSecret(cluster.credentials.token, runtime.env, ifLost) }
@@ -71,4 +75,28 @@ export async function connectCluster(
     tokenId: identityOf(name, credentials),
     api: createPveClient({ cluster: name, endpoints, credentials, tls, timeoutMs, runtime }),
   };
+}
+
+/** Git ignores the token, so every further clone lacks it. A new token would revoke the one that cron uses. */
+async function lostTokenAdvice(cluster: Cluster, runtime: Runtime): Promise<string> {
+  const restore = "restore the token's file with mode 600";
+  const replace = `${restore}, or replace the token with \`${newTokenCommand(cluster.name)}\``;
+  if (!lacksTokenFile(cluster)) return replace;
+  // A poll with a cached inventory does not load the YAML parser.
+  const { clustersIn, cronJobsOf, NAME_DIRECTORIES } = await import('./cron-jobs.ts');
+  if (runtime.env['GITHUB_ACTIONS'] !== undefined) return `${restore}, or ${NAME_DIRECTORIES}`;
+  const other = cronJobsOf([cluster], runtime)
+    .flatMap(({ inventory, isCertain }) => (isCertain ? (inventory ?? []) : []))
+    .find((inventory) => !clustersIn(inventory, runtime).some(lacksTokenFile));
+  return other === undefined
+    ? replace
+    : `use the inventory of the cron job with --inventory ${shellWord(other)}`;
+}
+
+function lacksTokenFile({ credentials }: Cluster): boolean {
+  return (
+    credentials.kind === 'token' &&
+    credentials.token.kind === 'file' &&
+    !existsSync(readablePath(credentials.token.path))
+  );
 }

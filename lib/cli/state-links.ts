@@ -1,7 +1,8 @@
 /**
  * Keeps one state for each inventory, although the default is `./state` in any working directory (invariant 22). Each
  * scheduled job keeps a link to its state in the user's home directory, and the other commands follow those links.
- * They are not in the inventory, which git or root may own. No state is ever moved.
+ * It records its inventory beside them, for CI jobs. They are not in the inventory, which git or root may own.
+ * No state is ever moved.
  */
 
 import { hash } from 'node:crypto';
@@ -14,10 +15,13 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import type { Runtime } from '../model/runtime.ts';
 import { createDirectory, realPath } from '../util/directory.ts';
 import { trySyscall } from '../util/errors.ts';
+import { readRegularText } from '../util/read-file.ts';
 import { listed } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import type { Invocation } from './command.ts';
@@ -44,6 +48,32 @@ interface Link {
 
 /** A run lasts up to an hour, with `--for`. */
 const IN_USE_MS = 2 * HOUR_MS;
+
+/** Contains the inventory's path. It is no link, because earlier releases take every link for a state. */
+const INVENTORY_RECORD = 'inventory';
+
+export interface CronJob {
+  /** Null: the job runs an earlier release, which does not record it. */
+  readonly inventory: string | null;
+  readonly state: string;
+}
+
+/** This user's jobs that have run recently. Lines with the same inventory and state count as one. */
+export function recentCronJobs(runtime: Runtime): CronJob[] {
+  const root = linkRoot(runtime);
+  return (root === null ? [] : entriesOf(root)).flatMap((folder) =>
+    statesInUse(linksIn(folder), { runtime }).map((state) => ({
+      inventory: recordedInventory(folder),
+      state,
+    })),
+  );
+}
+
+/** The directory's name proves that the record is complete. */
+function recordedInventory(folder: string): string | null {
+  const path = trySyscall(() => readRegularText(join(folder, INVENTORY_RECORD))) ?? '';
+  return digest(path) === basename(folder) ? path : null;
+}
 
 /** Returns the `--state` for a command whose inventory has a link. A scheduled run also renews its link. */
 export function linkedState(
@@ -110,6 +140,12 @@ function stateOfJob(
   if (isDryRun || runtime.env['GITHUB_ACTIONS'] !== undefined) return { state };
   // If this fails, the other commands warn that they know no scheduled run.
   const isLinked = trySyscall(() => renewLink(path, state, runtime.clock.now()));
+  if (recordedInventory(folder) === null)
+    trySyscall(() =>
+      writeFileSync(join(folder, INVENTORY_RECORD), realPath(inventoryPath(args, invocation)), {
+        mode: 0o600,
+      }),
+    );
   const others = inUse.filter((other) => other !== state);
   if (isLinked === 'created' && others.length > 0)
     printWarnings(io, [
@@ -139,10 +175,16 @@ function linksFor(command: string, args: CommonArgs, invocation: Invocation): Li
 }
 
 /** Null without a home directory. Under `sudo -E`, root neither trusts nor writes the links of another user. */
+function linkRoot({ env }: Runtime): string | null {
+  const home = env['HOME'] ?? '';
+  return trySyscall(() => statSync(home).uid) === process.getuid?.()
+    ? join(home, '.local/state/proxwarden')
+    : null;
+}
+
 function linkFolder(args: CommonArgs, invocation: Invocation): string | null {
-  const home = invocation.runtime.env['HOME'] ?? '';
-  if (trySyscall(() => statSync(home).uid) !== process.getuid?.()) return null;
-  return join(home, '.local/state/proxwarden', digest(realPath(inventoryPath(args, invocation))));
+  const root = linkRoot(invocation.runtime);
+  return root === null ? null : join(root, digest(realPath(inventoryPath(args, invocation))));
 }
 
 /** The links to existing states, the last used first. */
@@ -157,7 +199,7 @@ function linksIn(...folders: readonly string[]): Link[] {
     .toSorted((a, b) => b.usedAt - a.usedAt);
 }
 
-function statesInUse(links: readonly Link[], { runtime }: Invocation): string[] {
+function statesInUse(links: readonly Link[], { runtime }: Pick<Invocation, 'runtime'>): string[] {
   const recent = links.filter(({ usedAt }) => runtime.clock.now() - usedAt < IN_USE_MS);
   return [...new Set(recent.map(({ state }) => state))];
 }

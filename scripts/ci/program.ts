@@ -2,12 +2,14 @@
 
 import { accessSync, constants } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { SYSTEM_DIRS } from '../../lib/cli/directories.ts';
+import { clustersIn, cronJobsOf, NAME_DIRECTORIES } from '../../lib/cli/cron-jobs.ts';
+import { isSameDir, SYSTEM_DIRS } from '../../lib/cli/directories.ts';
 import { stateLocation } from '../../lib/state/directory/location.ts';
 import { jobVariable } from '../../lib/state/lock/job.ts';
 import { installedDirs } from '../../lib/system/service-paths.ts';
 import { sh } from '../../lib/system/sh.ts';
 import { errnoOf, EXIT, InputError, type ExitCode } from '../../lib/util/errors.ts';
+import { listed } from '../../lib/util/text.ts';
 import { refuseIfMain } from '../run-if-main.ts';
 import type { Job } from './job.ts';
 import { checkOut } from './repository.ts';
@@ -73,16 +75,38 @@ export async function privilegedProgram(job: Job): Promise<Program> {
   return programFor(job, dirs);
 }
 
-/** Explicit directories come first, then the service's. Without either, the default branch is fetched. */
+/** Explicit directories come first, then the service's, then the cron job's. Otherwise the default branch is used. */
 async function directoriesOf(job: Job): Promise<Directories> {
   const { variable, cwd } = job;
   const service = installedDirs();
-  const inventory =
-    variable('PROXWARDEN_INVENTORY') ||
+  const inventory = variable('PROXWARDEN_INVENTORY') || (service?.inventory ?? '');
+  const state = variable('PROXWARDEN_STATE') || (service?.state ?? variable('STATE'));
+  const own = {
     // Not in the scratch directory, since an operation may run its hooks after the job has ended.
-    (service?.inventory ?? join(await checkOut(job, join(cwd, 'repository')), job.inventory));
-  const state = variable('PROXWARDEN_STATE') || (service?.state ?? variable('STATE')) || SYSTEM_DIRS.state;
-  return { inventory: resolve(cwd, inventory), state: resolve(cwd, state) };
+    inventory: resolve(cwd, inventory || join(await checkOut(job, join(cwd, 'repository')), job.inventory)),
+    state: resolve(cwd, state || SYSTEM_DIRS.state),
+  };
+  if (inventory !== '' && state !== '') return own;
+  const cron = cronDirectories(job, own.inventory, state === '' ? null : own.state);
+  if (cron === null) return own;
+  job.io.err(`using the state of the cron job in ${cron.state}`);
+  return inventory === '' ? cron : { ...own, state: cron.state };
+}
+
+/** Null: no cron job applies. Throws InputError instead of guessing, since a second state would know of no pause. */
+function cronDirectories({ runtime }: Job, inventory: string, namedState: string | null): Directories | null {
+  const jobs = cronJobsOf(clustersIn(inventory, runtime), runtime).filter(
+    ({ state }) => namedState === null || isSameDir(state, namedState),
+  );
+  const [first] = jobs;
+  if (jobs.length === 1 && first?.isCertain === true && first.inventory !== null)
+    return { inventory: first.inventory, state: first.state };
+  if (first === undefined || namedState !== null) return null;
+  const found = listed(jobs.map((job) => `${job.inventory ?? 'an unknown inventory'} with ${job.state}`));
+  throw new InputError(
+    `nothing was done, because it is unclear which cron job polls this cluster; recent runs have used ${found}`,
+    { hint: NAME_DIRECTORIES },
+  );
 }
 
 function assertWritable(state: string): void {

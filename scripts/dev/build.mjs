@@ -1,7 +1,7 @@
 // Bundles the program and its packages into dist/proxwarden.js. `npm ci` runs this through prepare.mjs.
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { build } from 'esbuild';
 import { licencesOf } from './licences.mjs';
@@ -54,8 +54,18 @@ const ascii = bundle.text.replaceAll(
   (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
 );
 
-rmSync('dist', { recursive: true, force: true });
-mkdirSync('dist');
-writeFileSync(PROGRAM, ascii.replaceAll(BUILD_PLACEHOLDER, digest), { mode: 0o755 });
-writeFileSync('dist/THIRD-PARTY-LICENSES.txt', licencesOf(metafile, notices));
-writeFileSync('dist/package.json', '{ "type": "commonjs" }\n');
+// Cron may start the program at any moment, so each file is replaced by renaming, and the program last.
+const files = {
+  'package.json': '{ "type": "commonjs" }\n',
+  'THIRD-PARTY-LICENSES.txt': licencesOf(metafile, notices),
+  'proxwarden.js': ascii.replaceAll(BUILD_PLACEHOLDER, digest),
+};
+mkdirSync('dist', { recursive: true });
+for (const name of readdirSync('dist'))
+  if (!Object.hasOwn(files, name)) rmSync(resolve('dist', name), { recursive: true, force: true });
+for (const [name, text] of Object.entries(files)) {
+  const path = resolve('dist', name);
+  const draft = `${path}.${process.pid}`;
+  writeFileSync(draft, text, { mode: path === PROGRAM ? 0o755 : 0o666 });
+  renameSync(draft, path);
+}
