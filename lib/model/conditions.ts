@@ -18,6 +18,7 @@ const RULES = {
   again: { item: 'flapping', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   'stopped-by-hand': { item: 'stopped-manually', subject: 'guest', inStatus: 'own-line', seenIn: 'state' },
   uncopied: { item: 'backup-not-copied', subject: 'guest', inStatus: 'top', seenIn: 'state' },
+  unsaved: { item: 'no-backups', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   jobs: { item: 'jobs', subject: 'guest', inStatus: 'own-line', seenIn: 'state' },
 
   // Nodes and clusters.

@@ -49,6 +49,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   'node-reset': { holds: own(ABSENT), persists: own('off cut link') },
   'low-space': exactly(any('full')),
   'backup-not-copied': { holds: any('copying uncopied') },
+  'no-backups': { holds: any('uncopied') },
   'stopped-manually': exactly(own('stopped')),
   inventory: { holds: any('inventory cluster-name'), persists: any('inventory'), isUrgent: true },
   paused: { holds: any('paused state'), persists: any('paused') },
