@@ -81,6 +81,8 @@ export const BackupView = z.object({
     .nullable(),
   /** Why `archived` is null although it was requested. */
   problem: z.string().nullable(),
+  /** The API lacks or forbids the call, so the problem is not the archive's. */
+  isReadRefused: z.boolean().optional(),
 });
 export type BackupView = Immutable<z.infer<typeof BackupView>>;
 
@@ -101,6 +103,8 @@ export type Retention = Readonly<Record<string, number>>;
 
 export interface BackupJob {
   readonly id: string;
+  readonly comment?: string;
+  readonly excludesPaths?: true;
   readonly enabled: boolean;
   readonly storage: string | null;
   /** A systemd-style calendar event, `mon..fri 22:30`. */
