@@ -5,7 +5,7 @@ import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import type { PeerCertificateInfo } from '../model/runtime.ts';
 import { describeNetworkError } from '../pve/http/failure.ts';
 import { vouchedNames } from '../system/certificate.ts';
-import { lookupWith } from '../system/lookup.ts';
+import { addressOptions, lookupWith } from '../system/lookup.ts';
 import { abortReason, withDeadline, type Clock } from '../util/clock.ts';
 import { FailedError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
@@ -43,7 +43,7 @@ function handshake(
   const host = hostIn(endpoint);
   const options: ConnectionOptions = {
     host,
-    lookup: lookupWith(),
+    ...addressOptions(lookupWith()),
     port: Number(port === '' ? 443 : port),
     // The certificate is checked below, and the operator or the flags decide whether to trust it.
     rejectUnauthorized: false,

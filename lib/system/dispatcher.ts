@@ -3,7 +3,6 @@
  * part of a request, and so the token, is sent.
  */
 
-import type { LookupFunction } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { setFlagsFromString } from 'node:v8';
 import { Agent, buildConnector, Pool, type Dispatcher } from 'undici';
@@ -13,7 +12,7 @@ import { FingerprintError, InputError } from '../util/errors.ts';
 import { once } from '../util/once.ts';
 import { certificateOptions, fingerprintMismatch } from './certificate.ts';
 import { limitConnections } from './limit-connections.ts';
-import { lookupWith } from './lookup.ts';
+import { addressOptions, lookupWith, type AddressOptions } from './lookup.ts';
 
 /**
  * undici's HTTP parser is WebAssembly, which V8 would optimize in every process, for 30 MB and no gain. Call this as late
@@ -24,8 +23,8 @@ function keepParserUnoptimized(): void {
 }
 
 /** The options of a connection. The time limit includes a slow name server. */
-function connectOptions(saved?: SavedAddress): { timeout: number; lookup: LookupFunction } {
-  return { timeout: 3000, lookup: lookupWith(saved) };
+function connectOptions(saved?: SavedAddress): AddressOptions & { timeout: number } {
+  return { timeout: 3000, ...addressOptions(lookupWith(saved)) };
 }
 
 /** A pool has at most eight connections, each with one request at a time; idle ones are kept for the next. */

@@ -5,6 +5,7 @@
  */
 
 import { execFile } from 'node:child_process';
+import { createSocket } from 'node:dgram';
 import { lookup as lookupInThread, type LookupAddress } from 'node:dns';
 import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';
@@ -15,6 +16,7 @@ import { waitingFor } from '../util/waits.ts';
 
 /** A mute name server takes 20 s to time out, and a connection has 3 s. */
 const PATIENCE_MS = 1000;
+const DISCARD_PORT = 9;
 const GETENT = '/usr/bin/getent';
 const GETENT_LIMIT_MS = 60_000;
 /** The variables that the resolver reads. The others may contain secrets. */
@@ -23,16 +25,37 @@ const RESOLVER_VARIABLES = ['RES_OPTIONS', 'LOCALDOMAIN', 'HOSTALIASES'];
 const limitProcesses = pLimit(32);
 const pendingLookups = new Map<string, Promise<readonly LookupAddress[]>>();
 
-/** All addresses of `name`. Rejects with the system's error (ENOTFOUND, EAI_AGAIN). It cannot be cancelled. */
+/** The usable addresses of `name`. Rejects with the system's error (ENOTFOUND, EAI_AGAIN). It cannot be cancelled. */
 export async function lookUpAddresses(name: string): Promise<readonly LookupAddress[]> {
   const family = isIP(name);
   if (family !== 0) return [{ address: name, family }];
   let pending = pendingLookups.get(name);
   if (pending === undefined) {
-    pending = resolveName(name).finally(() => pendingLookups.delete(name));
+    pending = resolveName(name)
+      .then(withRoute)
+      .finally(() => pendingLookups.delete(name));
     pendingLookups.set(name, pending);
   }
   return pending;
+}
+
+/**
+ * Omits the addresses that this host has no route to, unless none is left. Node abandons a slow connection for the next
+ * address, and does not return to it when that one fails at once, as IPv6 does in many homes.
+ */
+async function withRoute(all: readonly LookupAddress[]): Promise<readonly LookupAddress[]> {
+  if (new Set(all.map(({ family }) => family)).size < 2) return all;
+  const routed = await Promise.all(all.map(hasRoute));
+  return routed.includes(true) ? all.filter((_, index) => routed[index]) : all;
+}
+
+/** Connecting a UDP socket consults the routing table, and sends nothing. */
+function hasRoute({ address, family }: LookupAddress): Promise<boolean> {
+  const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
+  return new Promise<boolean>((resolve) => {
+    socket.once('connect', () => resolve(true)).once('error', () => resolve(false));
+    socket.connect(DISCARD_PORT, address);
+  }).finally(() => socket.close());
 }
 
 async function resolveName(name: string): Promise<readonly LookupAddress[]> {
@@ -97,6 +120,19 @@ async function hostsFile(): Promise<string> {
     // The hosts file may be missing; the system resolver is then used.
     return '';
   }
+}
+
+export interface AddressOptions {
+  readonly lookup: LookupFunction;
+  readonly autoSelectFamilyAttemptTimeout: number;
+}
+
+/**
+ * The options of every connection. Node would give each address of a name, except the last, only 250 ms, which is less
+ * than a round trip on a busy line. `limitMs`: the time for all addresses, if it may be below 3 s.
+ */
+export function addressOptions(lookup: LookupFunction, limitMs = Infinity): AddressOptions {
+  return { lookup, autoSelectFamilyAttemptTimeout: Math.min(Math.max(Math.round(limitMs / 3), 250), 1000) };
 }
 
 /** A look-up in the form that net.connect and tls.connect take. */

@@ -158,7 +158,11 @@ export class FingerprintError extends PveError {}
 
 /** The message of any thrown value; never a stack. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  if (!(error instanceof Error)) return String(error);
+  if (error.message !== '') return error.message;
+  // Node's error for a name with several addresses has no message.
+  const inner = error instanceof AggregateError ? error.errors.map(messageOf) : [];
+  return inner.join(', ') || (errnoOf(error) ?? error.name);
 }
 
 /**

@@ -12,13 +12,28 @@ import { connectionFailure, nameFailure, timeoutFailure, routeFailure } from './
 /** Limits the ping processes that replace an unusable fping: by then far more attempts have already started. */
 const fallbackLimit = pLimit(64);
 
-/** Sends one echo request. Rejects with ProbeError when there is no reply. */
+/** Sends one echo request to each address of the host. Rejects with ProbeError when there is no reply. */
 export async function pingAttempt(
   spec: Extract<ProbeSpec, { kind: 'ping' }>,
   attempt: Attempt,
 ): Promise<AttemptOutcome> {
+  const [first, ...others] = await addressesOf(spec.host, attempt);
+  if (first === undefined) throw nameFailure(spec.host);
+  if (others.length === 0) return pingOne(first, attempt);
+  const finished = new AbortController();
+  const each = { ...attempt, signal: AbortSignal.any([attempt.signal, finished.signal]) };
+  try {
+    return await Promise.any([first, ...others].map((address) => pingOne(address, each)));
+  } catch (error) {
+    const failures: unknown[] = error instanceof AggregateError ? error.errors : [error];
+    throw failures.find((failure) => failure instanceof ProbeError && !failure.unknown) ?? failures[0];
+  } finally {
+    finished.abort();
+  }
+}
+
+async function pingOne(address: string, attempt: Attempt): Promise<AttemptOutcome> {
   const { deps, timeoutMs } = attempt;
-  const address = await addressOf(spec.host, attempt);
   const fping = findFping(deps.path);
   if (fping === undefined) return pingAddress(address, attempt);
   const outcome = await pingWithFping(fping, address, attempt);
@@ -65,12 +80,10 @@ function pingOutcome(ping: ExecResult, attempt: Attempt): AttemptOutcome {
 }
 
 /** Resolve the name here, so that an unresponsive name server is not mistaken for an unresponsive host. */
-async function addressOf(host: string, attempt: Attempt): Promise<string> {
+async function addressesOf(host: string, attempt: Attempt): Promise<string[]> {
   try {
-    const [first] = await attempt.lookUp(host);
-    if (first !== undefined) return first.address;
+    return (await attempt.lookUp(host)).map(({ address }) => address);
   } catch (error) {
     throw connectionFailure(error, host);
   }
-  throw nameFailure(host);
 }

@@ -1,7 +1,7 @@
 /** The ups check, for canaries: reads a UPS's state from its NUT server (networkupstools.org, “Network protocol”). */
 
 import { connect } from 'node:net';
-import { socketLookup } from '../../system/lookup.ts';
+import { addressOptions, socketLookup } from '../../system/lookup.ts';
 import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { connectionFailure } from './reasons.ts';
@@ -30,7 +30,11 @@ interface Target {
  */
 export function upsAttempt({ ups, host, port }: Target, attempt: Attempt): Promise<AttemptOutcome> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, lookup: socketLookup(attempt.lookUp) });
+    const socket = connect({
+      host,
+      port,
+      ...addressOptions(socketLookup(attempt.lookUp), attempt.timeoutMs),
+    });
     const abort = (): void => void socket.destroy();
     if (attempt.signal.aborted) abort();
     attempt.signal.addEventListener('abort', abort, { once: true });

@@ -210,7 +210,7 @@ export function neverConnected(error: unknown): boolean {
 function isConnectError(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   if ('syscall' in error && error.syscall === 'connect') return true;
-  return isConnectError(error.cause);
+  return error instanceof AggregateError ? error.errors.every(isConnectError) : isConnectError(error.cause);
 }
 
 const TLS_CODE = /^ERR_TLS|^ERR_SSL|CERT|SELF_SIGNED|UNABLE_TO_|^EPROTO$/;

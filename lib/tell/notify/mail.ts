@@ -7,7 +7,7 @@ import type { SMTPEnvelope } from 'nodemailer/lib/smtp-connection';
 import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import type { MailRequest } from '../../model/runtime.ts';
 import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
-import { lookupWith } from '../../system/lookup.ts';
+import { addressOptions, lookupWith } from '../../system/lookup.ts';
 import { isLoopback } from '../../util/address.ts';
 import { formatStamp } from '../../util/units.ts';
 import type { Message } from './message.ts';
@@ -60,7 +60,7 @@ async function sendSmtp(
   const options = certificateOptions(tls);
   signal?.throwIfAborted();
   const lookup = lookupWith(server.plaintext || tls.kind === 'insecure' ? undefined : saved);
-  const socket = connect({ host: server.host, port: server.port, lookup });
+  const socket = connect({ host: server.host, port: server.port, ...addressOptions(lookup) });
   const abort = (): void => void socket.destroy();
   signal?.addEventListener('abort', abort, { once: true });
   try {
