@@ -14,7 +14,7 @@ import { busyGraceLeftMs } from './health/activity.ts';
 import { whyMoveIsFutile } from './health/futile-move.ts';
 import { graceLeftMs, graceOverlapMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
-import { unprovenFailureOf } from './health/unproven-checks.ts';
+import { isDenied, unprovenFailureOf } from './health/unproven-checks.ts';
 import { knownOffline } from './health/verdict.ts';
 import { silentPeerGate } from './nodes/silent-peer.ts';
 import { freshOffReading } from './proof/evidence.ts';
@@ -100,7 +100,7 @@ function busyGate(
   remedy: string,
 ): Gate | null {
   const detail = current === null ? undefined : detailOfCopy(observation, current);
-  const leftMs = busyGraceLeftMs(guest, record, now);
+  const leftMs = busyGraceLeftMs(guest, record, now, detail);
   if (detail?.status !== 'running' || detail.standstill !== undefined || leftMs === 0) return null;
   const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
   return waitGate(
@@ -110,16 +110,18 @@ function busyGate(
   );
 }
 
-/** Blocks a restart and a move of a running guest if only checks fail that have never passed. */
+/** Blocks a restart and a move of a running guest if only checks fail that have never passed or are denied access. */
 export function unprovenCheckGate({ guest, copies, record, observation }: GuestCase): Gate | null {
   const failed = unprovenFailureOf(guest, copies.current, record, observation);
-  return failed === null
-    ? null
-    : fail(
-        'answers',
-        `${guest.name} is not restarted or moved for a check that has never passed (${failed.probe}: ${failed.reason})`,
-        `correct its check (${guest.file}:${guest.line}), or fix the service or the firewall, then run \`proxwarden check ${guest.name}\``,
-      );
+  if (failed === null) return null;
+  const [kind, fix] = isDenied(failed)
+    ? ['is denied access', 'allow it on the server']
+    : ['has never passed', 'fix the service or the firewall'];
+  return fail(
+    'answers',
+    `${guest.name} is not restarted or moved for a check that ${kind} (${failed.probe}: ${failed.reason})`,
+    `correct its check (${guest.file}:${guest.line}), or ${fix}, then run \`proxwarden check ${guest.name}\``,
+  );
 }
 
 /** The gate for unreachable clusters that may contain a newer copy. Even a start in place would then run two copies. */

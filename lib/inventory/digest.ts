@@ -9,9 +9,13 @@ export function inventoryDigest(
   inventory: Pick<Inventory, 'dir' | 'clusters' | 'guests' | 'mutual' | 'limits' | 'keepApart'>,
 ): string {
   const { clusters, guests, mutual, limits, keepApart } = inventory;
-  // The nodes of a mutual pair compare their digests, also while one of them has a release without this field.
+  // The nodes of a mutual pair compare their digests, also while one of them has a release without these fields.
   const entries = Object.entries(guests).map(
-    ([name, guest]) => [name, { ...guest, failover: { ...guest.failover, isVerifySet: undefined } }] as const,
+    ([name, guest]) =>
+      [
+        name,
+        { ...guest, isRebootGraceSet: undefined, failover: { ...guest.failover, isVerifySet: undefined } },
+      ] as const,
   );
   const containers = withoutLocations(Object.fromEntries(entries));
   const text = canonicalJson(

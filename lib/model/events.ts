@@ -71,8 +71,10 @@ export type Event =
       readonly container: string;
       readonly down: boolean;
       readonly reason: string;
-      /** Only checks fail that have never passed, so the guest may be up. */
+      /** Only checks fail that have never passed or are denied access, so the guest may be up. */
       readonly isUnproven?: true;
+      /** It is the latter. */
+      readonly isDenied?: true;
       /** When the outage began, epoch ms; null: not known. */
       readonly since: number | null;
       /** The duration of the outage that has ended; null: not known. */

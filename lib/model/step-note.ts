@@ -34,3 +34,9 @@ export function isWarning({ note, result }: Noted): boolean {
 export function verifiedOnlyRunning({ note, result }: Noted): boolean {
   return result === undefined ? note.endsWith(LEGACY_ONLY_RUNS) : result === 'only-runs';
 }
+
+/** The warning of a verification that has kept a copy although its checks did not pass. */
+export function unverifiedNotes(steps: readonly StepRecord[]): string[] {
+  const last = steps.findLast(({ name }) => name.startsWith('verify'));
+  return last !== undefined && isWarning(last) ? [last.note] : [];
+}

@@ -18,7 +18,7 @@ import { INTERNAL } from '../../model/internal.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun, isPastSafeRollback, hasTakenOver, phaseOf } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
-import type { StepNote } from '../../model/step-note.ts';
+import { unverifiedNotes, type StepNote } from '../../model/step-note.ts';
 import { BlockedError, FailedError, rethrowIfResumable } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
 import { waitForBackupSlot } from '../backup/backup-queue.ts';
@@ -181,6 +181,7 @@ export async function runFailover(
     await recordServiceUp(
       context,
       resultOf(`running on ${copy.node} as ${guestLabel(copy)}; its backup is in progress`, [
+        ...unverifiedNotes(op.steps),
         ...losses,
         ...replicaNotes(context, action),
       ]),

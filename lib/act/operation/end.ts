@@ -11,6 +11,7 @@ import { endOperation, hasBegun, hasTakenOver, isRollbackOfFailure } from '../..
 import { emptyGuestState } from '../../model/state/empty-state.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { endingOf } from '../../model/step-names.ts';
+import { unverifiedNotes } from '../../model/step-note.ts';
 import type { OperationOutcome } from './outcome.ts';
 import type { OperationContext } from './steps.ts';
 
@@ -139,8 +140,17 @@ function recordAfterOutcome(
 }
 
 /** The health after a success. The checks have just passed, so the status table need not wait for the next run. */
-function healthyVerdict({ data }: Operation, now: number): Pick<GuestState, 'verdict' | 'lastHealthyAt'> {
-  return { verdict: { kind: 'healthy', reason: 'passes its checks' }, lastHealthyAt: data.verifiedAt ?? now };
+function healthyVerdict(
+  { data, steps }: Operation,
+  now: number,
+): Pick<GuestState, 'verdict' | 'lastHealthyAt'> {
+  return {
+    verdict:
+      unverifiedNotes(steps).length === 0
+        ? { kind: 'healthy', reason: 'passes its checks' }
+        : { kind: 'inconclusive', reason: 'running, but not verified by its checks' },
+    lastHealthyAt: data.verifiedAt ?? now,
+  };
 }
 
 function recordForNewCopy({ identity, current }: GuestState, copy: Copy | null): Partial<GuestState> {

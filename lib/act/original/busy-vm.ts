@@ -7,6 +7,7 @@ import { BUSY_BYTES_PER_SECOND } from '../../decide/health/activity.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { updateLimitMs } from '../../model/inventory/update-limit.ts';
 import { FailedError } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
 import { probeOnce } from '../copy/start/verify.ts';
@@ -15,7 +16,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 const POLL_INTERVAL_MS = 30_000;
 
 /**
- * Waits until the VM is idle, for at most the time that a boot may take (rebootGrace). `before`: its status before the
+ * Waits until the VM is idle, for at most the time that an update may take. `before`: its status before the
  * shutdown was requested. Throws FailedError if its service passes its checks again.
  */
 export async function waitUntilVmIdle(
@@ -28,10 +29,11 @@ export async function waitUntilVmIdle(
   const api = await quorateApi(context, cluster);
   // The time for which the restart has already waited for this guest counts too.
   const since = context.state.read().containers[op.container]?.activity?.busy?.since ?? before.readAt;
+  const limitMs = op.action?.mode === 'by-hand' ? guest.rebootGraceMs : updateLimitMs(guest, before);
   for (let last = before; ;) {
     const now = await api.guestDetail(node, vmid, { signal });
     const rate = ((now.diskBytes ?? 0) - (last.diskBytes ?? 0)) / Math.max(now.readAt - last.readAt, 1);
-    if (rate * 1000 < BUSY_BYTES_PER_SECOND || now.readAt - since >= guest.rebootGraceMs) return;
+    if (rate * 1000 < BUSY_BYTES_PER_SECOND || now.readAt - since >= limitMs) return;
     if (probesPass(guest, await probeOnce(context)))
       throw new FailedError(
         `${guestLabel(now)} on ${node} passes its checks again, so it was not powered off`,
@@ -41,7 +43,7 @@ export async function waitUntilVmIdle(
         kind: 'note',
         level: 'warn',
         container: op.container,
-        text: `${guestLabel(now)} has not shut down, but its disks are busy (it may be installing updates); waiting up to ${formatDuration(guest.rebootGraceMs)} (rebootGrace) for it to become idle before powering it off`,
+        text: `${guestLabel(now)} has not shut down, but its disks are busy (it may be installing updates); waiting up to ${formatDuration(limitMs)} (rebootGrace) for it to become idle before powering it off`,
       });
     last = now;
     await runtime.clock.sleep(POLL_INTERVAL_MS, signal);

@@ -57,6 +57,7 @@ export function reportGuestChanges(
       down: after.down,
       reason: after.verdict.reason,
       ...(after.streak?.unproven === true ? { isUnproven: true } : {}),
+      ...(after.streak?.denied === true ? { isDenied: true } : {}),
       ...outageOf(before, after, now),
       ...(before?.down === true ? uncountedTime(before) : {}),
       ...(after.down && isAnnounced(operations.running(), name) ? { isAnnounced: true } : {}),

@@ -10,7 +10,7 @@ import { externalFailure } from '../../decide/health/external-failure.ts';
 import { failureKind } from '../../decide/health/grace.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
 import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
-import { passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
+import { isDenied, passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
@@ -63,10 +63,12 @@ export function countedRecord(record: GuestState, assessment: Assessment, poll: 
   const probes = observation.probes[guest.name] ?? [];
   const { current } = assessment.copies;
   const at = { state, observation, container: guest.name, current, now };
+  const unproven = unprovenFailureOf(guest, current, record, observation);
   const countContext = {
     held: maintenanceGate(at) !== null,
     failing: failureKind(observation, current),
-    unproven: unprovenFailureOf(guest, current, record, observation) !== null,
+    unproven: unproven !== null,
+    denied: unproven !== null && isDenied(unproven) ? (true as const) : undefined,
     repeated: isAlreadyCounted(guest, probes),
     hasStandby: hasRecentStandby(guest, current, observation, record),
     runs: state.recentRuns,

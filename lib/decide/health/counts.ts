@@ -17,8 +17,10 @@ interface CountContext {
   readonly held?: boolean;
   /** The kind of failure. Default: the guest runs but fails its checks. */
   readonly failing?: Streak['kind'];
-  /** The guest runs, and only checks fail that have never passed. */
+  /** The guest runs, and only checks fail that have never passed or are denied access. */
   readonly unproven?: boolean;
+  /** It is the latter. */
+  readonly denied?: true | undefined;
   /** The verdict rests on results that have been counted. */
   readonly repeated?: boolean;
   /** A standby is recent enough to be started. */
@@ -63,7 +65,7 @@ export function updateCounts(
   const streak = withStandby(nextStreak(base, kind, now), context.hasStandby === true);
   return kind === 'healthy'
     ? countSuccess(base, guest, recoveryStreak(previous, streak), now)
-    : countFailure(base, guest, unproven ? { ...streak, unproven } : streak, now);
+    : countFailure(base, guest, unproven ? { ...streak, unproven, denied: context.denied } : streak, now);
 }
 
 /** Whether `at` lies at most `limitMs` before now, on a clock that has not been set back. */

@@ -1,6 +1,7 @@
 /**
- * Tracks which checks have ever passed. A new or edited check that fails may be wrong itself, or blocked by a firewall,
- * so it only alerts: it causes no restart or move, and does not fail the verification of a copy. Pure.
+ * Finds failed checks that prove no fault. One that has never passed may be wrong itself, or blocked by a firewall, and
+ * one that is denied access has reached a working server. These only alert: they cause no restart or move, and do not
+ * fail the verification of a copy. Pure.
  */
 
 import { createHash } from 'node:crypto';
@@ -41,7 +42,12 @@ export function passedChecks(
   return checks.filter((check) => passesNow(check) || hasPassed(check, record)).map(fingerprint);
 }
 
-/** A failed check that has never passed, if only such checks make the guest fail; otherwise null. */
+/** Whether the server has turned the check away, as it does once a page has a password or a site has another name. */
+export function isDenied({ httpStatus, isNameRefused }: ProbeResult): boolean {
+  return httpStatus === 401 || httpStatus === 403 || isNameRefused === true;
+}
+
+/** A failed check that has never passed or is denied access, if only such checks make the guest fail; otherwise null. */
 export function unprovenFailure(
   { checks, require }: Checked,
   record: CheckRecord | undefined,
@@ -49,9 +55,10 @@ export function unprovenFailure(
 ): ProbeResult | null {
   if (require === 'any' && probes.some(({ ok }) => ok)) return null;
   const failed = probes.filter(({ ok }) => !ok);
-  const isProven = ({ probe }: ProbeResult): boolean =>
-    checks.some((check) => check.label === probe && hasPassed(check, record));
-  return failed.some(isProven) ? null : (failed[0] ?? null);
+  const isProven = (result: ProbeResult): boolean =>
+    !isDenied(result) && checks.some((check) => check.label === result.probe && hasPassed(check, record));
+  if (failed.some((result) => result.unknown !== true && isProven(result))) return null;
+  return failed.find((result) => !isProven(result)) ?? null;
 }
 
 /** The same, unless the copy has stopped, or its node or its config is gone, which is evidence without any check. */

@@ -5,6 +5,7 @@
 
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Hook } from '../../model/inventory/references.ts';
+import { DEFAULT_REBOOT_GRACE_MS } from '../../model/inventory/update-limit.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import type { ParsedFile } from '../read/parsed-file.ts';
 import type { GuestInput, Settings } from '../schema/guest.ts';
@@ -155,14 +156,21 @@ function thresholdsOf(
   hasShortInterval: boolean,
 ): Pick<
   ProtectedGuest,
-  'failureThreshold' | 'recoveryThreshold' | 'rebootGraceMs' | 'serviceGraceMs' | 'nodeGraceMs'
+  | 'failureThreshold'
+  | 'recoveryThreshold'
+  | 'rebootGraceMs'
+  | 'isRebootGraceSet'
+  | 'serviceGraceMs'
+  | 'nodeGraceMs'
 > {
   // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const graceMs = hasShortInterval ? 2 * MINUTE_MS : 0;
+  const rebootGraceMs = get((s) => s.rebootGrace);
   return {
     failureThreshold: get((s) => s.failureThreshold) ?? 3,
     recoveryThreshold: get((s) => s.recoveryThreshold) ?? 2,
-    rebootGraceMs: get((s) => s.rebootGrace) ?? 15 * MINUTE_MS,
+    rebootGraceMs: rebootGraceMs ?? DEFAULT_REBOOT_GRACE_MS,
+    ...(rebootGraceMs === DEFAULT_REBOOT_GRACE_MS ? { isRebootGraceSet: true } : {}),
     serviceGraceMs: get((s) => s.serviceGrace) ?? graceMs,
     nodeGraceMs: get((s) => s.nodeGrace) ?? graceMs,
   };

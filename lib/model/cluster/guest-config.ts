@@ -66,6 +66,8 @@ const VmConfig = z.object({
   cpus: z.number().optional(),
   /** The bytes to which ballooning can shrink the memory; absent: the memory is fixed. */
   minMemory: z.number().optional(),
+  /** Its `ostype` is a version of Windows. */
+  isWindows: z.literal(true).optional(),
   /** The guest agent is configured. That does not mean that it responds. */
   agent: z.boolean(),
   /** The VM is hibernated: it can be resumed, but neither backed up nor stopped. */

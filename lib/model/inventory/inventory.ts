@@ -149,6 +149,8 @@ export interface ProtectedGuest {
   readonly recoveryThreshold: number;
   /** The guest's failures are not counted for this long after a deliberate shutdown or reboot of its node. */
   readonly rebootGraceMs: number;
+  /** The inventory sets `rebootGrace` to its default value. */
+  readonly isRebootGraceSet?: true | undefined;
   /**
    * ProxWarden acts only after a service on an online node has failed for `serviceGraceMs`, or after the node has not
    * responded for `nodeGraceMs`.

@@ -7,8 +7,10 @@ export const Streak = z.object({
    * `healthy`: the guest passes its checks. `failing`: it runs and fails them. `silent`: its node is not responding.
    */
   kind: z.enum(['healthy', 'failing', 'stopped', 'silent']),
-  /** With `failing`: only checks fail that have never passed. */
+  /** With `failing`: only checks fail that have never passed or are denied access. */
   unproven: z.literal(true).optional(),
+  /** With `unproven`: it is the latter. */
+  denied: z.literal(true).optional(),
   /** With `silent`: a standby is recent enough to be started, so its shorter grace period applies. */
   hasStandby: z.literal(true).optional(),
   /** Epoch ms. */

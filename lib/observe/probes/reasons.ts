@@ -4,7 +4,7 @@ import { isLoopback } from '../../util/address.ts';
 import { messageOf } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
-import { ProbeError } from './attempt.ts';
+import { ProbeError, RefusedNameError } from './attempt.ts';
 
 /** The `code` of a Node or undici error. Searches aggregates (several addresses) and causes. */
 export function networkErrorCode(error: unknown): string | undefined {
@@ -65,6 +65,11 @@ export function connectionFailure(error: unknown, host: string): ProbeError {
       return nameFailure(host);
     case 'EAI_AGAIN':
       return nameFailure(host, ' (no DNS server responds)');
+    case 'ERR_SSL_TLSV1_UNRECOGNIZED_NAME':
+      return new RefusedNameError('the server refuses the TLS name');
+    // Caddy sends this alert for a name that it has no certificate for.
+    case 'ERR_SSL_TLSV1_ALERT_INTERNAL_ERROR':
+      return new RefusedNameError('the server refuses the TLS name, or has an internal error');
     case 'HPE_HEADER_OVERFLOW':
       return new ProbeError('the response headers are too large', true);
   }

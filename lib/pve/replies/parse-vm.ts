@@ -70,6 +70,7 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
       ...(snippets.length === 0 ? {} : { snippets }),
       ...(cpus > 1 ? { cpus } : {}),
       ...(minMemory > 0 ? { minMemory } : {}),
+      ...(values['ostype']?.startsWith('w') === true ? { isWindows: true } : {}),
       agent: isOn(main('agent', 'enabled') ?? undefined),
       hibernated: values['lock'] === 'suspended',
     },

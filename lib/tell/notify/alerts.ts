@@ -241,12 +241,13 @@ function whyBlocked(decision: Decision): AlertReason {
   };
 }
 
-/** A guest that fails only a check that has never passed may well be up. */
+/** A guest that fails only a check that has never passed or is denied access may well be up. */
 function ifUnproven(decision: Decision, { containers }: RunResult['state']): Partial<AlertReason> {
   const { container, verdict } = decision;
-  if (containers[container]?.streak?.unproven !== true || stoppingGate(decision)?.gate !== 'answers')
-    return {};
-  return { ...worded(container, { kind: 'unproven' } as const), text: verdict.reason, replacesDown: true };
+  const { unproven, denied } = containers[container]?.streak ?? {};
+  if (unproven !== true || stoppingGate(decision)?.gate !== 'answers') return {};
+  const kind = denied === true ? 'denied' : 'unproven';
+  return { ...worded(container, { kind } as const), text: verdict.reason, replacesDown: true };
 }
 
 /** Sent at once: after a power cut, the operator is about to power on the other nodes. */

@@ -200,6 +200,10 @@ const CAUSES = {
     title: ({ guests }) => `a check of ${guests} has never passed`,
     effect: () => 'The check may be wrong, so ProxWarden restarts and moves nothing for it.',
   },
+  denied: {
+    title: ({ guests }) => `a check of ${guests} is denied access`,
+    effect: () => 'The server responds, so ProxWarden restarts and moves nothing for it.',
+  },
   stopped: { title: (facts) => `${are(facts)} stopped` },
   unprotected: { title: (facts) => `${are(facts)} not protected` },
   'no-failover': {

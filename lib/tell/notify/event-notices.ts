@@ -14,7 +14,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
   switch (event.kind) {
     case 'availability': {
       const { container, down, reason, since, lastedMs, uncountedMs, failedOver } = event;
-      const kind = event.isUnproven === true ? 'unproven' : 'down';
+      const kind = event.isDenied === true ? 'denied' : event.isUnproven === true ? 'unproven' : 'down';
       if (down)
         return {
           ...createNotice(at, 'down', 'urgent', container, { kind }, reason),

@@ -12,6 +12,8 @@ export interface Home {
   /** Lines of web's config. */
   readonly config?: Readonly<Record<string, string>>;
   readonly world?: z.input<typeof WorldFile>;
+  /** Further keys of web's entry, including its checks. */
+  readonly entry?: string;
   /** Keys of `defaults.failover`. */
   readonly failover?: string;
   /** Lines at the end of the inventory, which follow web's entry. */
@@ -26,6 +28,7 @@ export const AUTOMATIC = { failover: 'auto: true', more: 'nodes: $plugs' } as co
 
 export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void> {
   const { kind = 'lxc', config = {}, world = {}, failover = 'auto: false', more = '' } = home;
+  const { entry = "checks: [http: 'http://10.0.0.101/']" } = home;
   const web = { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], config };
   const list = kind === 'lxc' ? 'containers' : 'vms';
   const file = WorldFile.parse({
@@ -43,7 +46,7 @@ defaults:
   backup: { storage: nas }
   failover: { restoreStorage: local, ${failover} }
 containers:
-  web: { vmid: 101, nodes: [pve2${isPair ? '' : ', pve3'}], checks: [http: 'http://10.0.0.101/'] }
+  web: { vmid: 101, nodes: [pve2${isPair ? '' : ', pve3'}], ${entry} }
 ${more}
 ${/^nodes:/m.test(more) ? '' : 'nodes: { pve1: { fence: [manual] }, pve2: { fence: [manual] } }'}
 `);

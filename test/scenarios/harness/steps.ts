@@ -208,7 +208,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^corosync of (\S+) (cut|mended)$/, act: corosync, shown: true },
   { pattern: /^ups (\S+) on (battery|mains)$/, act: ups, shown: true },
   { pattern: /^canary (\S+) (down|up)$/, act: canary, shown: true },
-  { pattern: /^at (\S+:\d+) (ok|refused|nothing|other|lab)$/, act: forced, shown: true },
+  { pattern: /^at (\S+:\d+) (ok|refused|nothing|other|denied|lab)$/, act: forced, shown: true },
   { pattern: /^clock ([+-])(\w+)$/, act: skew, shown: true },
   { pattern: /^inventory (\S+\.yaml)(?: on (\S+))?$/, act: inventory, shown: true },
   {
@@ -291,6 +291,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   refused: 'refused',
   nothing: 'nothing',
   other: 'other',
+  denied: 'denied',
 };
 
 function slowWrite({ machines }: Stage, syscall = '', node = '', time = ''): void {

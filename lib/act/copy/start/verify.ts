@@ -3,7 +3,7 @@
 import { dependsOn } from '../../../decide/dependencies.ts';
 import { anyServiceResponse } from '../../../decide/health/responses.ts';
 import { usualStartMs } from '../../../decide/health/start-times.ts';
-import { unprovenFailure } from '../../../decide/health/unproven-checks.ts';
+import { isDenied, unprovenFailure } from '../../../decide/health/unproven-checks.ts';
 import { probesFail, probesPass } from '../../../decide/health/verdict.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
@@ -152,12 +152,18 @@ function toleratedFailure(
       note: `${guestLabel(copy)} is running on ${copy.node}; its guest agent was not checked: ${unasked[0]?.reason ?? ''}`,
       result: probes.some((p) => p.ok) ? 'warning' : 'only-runs',
     };
-  const unproven = unprovenFailure(guest, state.read().containers[op.container], probes);
-  if (detail.standstill === undefined && unproven !== null)
+  if (detail.standstill !== undefined) return null;
+  const running = `${guestLabel(copy)} is running on ${copy.node}`;
+  const notRun = unasked.find((p) => !isAgentCheck(guest, p));
+  if (notRun !== undefined && !probesFail(guest, probes))
     return warning(
-      `${guestLabel(copy)} is running on ${copy.node}, and fails only a check that has never passed (${unproven.probe}: ${unproven.reason})`,
+      `${running}, but is not verified because a check could not be run (${notRun.probe}: ${notRun.reason})`,
     );
-  return null;
+  const unproven = unprovenFailure(guest, state.read().containers[op.container], probes);
+  if (unproven === null) return null;
+  return warning(
+    `${running}, and fails only a check that ${isDenied(unproven) ? 'is denied access' : 'has never passed'} (${unproven.probe}: ${unproven.reason})`,
+  );
 }
 
 function verificationError(

@@ -4,6 +4,7 @@ import { majorOf } from '../../release.ts';
 import type { World } from '../../world.ts';
 import { parseConfig, parseProperties } from '../config.ts';
 import type { LabCopy } from '../copy.ts';
+import { loadFigures } from '../load.ts';
 import { guestFigures, NO_PRESSURE } from '../view.ts';
 import { newestMachine, qemuOf } from './machine-types.ts';
 
@@ -54,7 +55,7 @@ export function vmDetails(world: World, node: string, vmid: number): Record<stri
           'running-machine': `${newestMachine(world, node)}+pve0`,
           'running-qemu': qemuOf(world, node),
           diskread: readBytes(world, copy),
-          diskwrite: 0,
+          diskwrite: loadFigures(world, copy).disk,
           ...(copy.mac === null ? {} : { nics: { [`tap${vmid}i0`]: { netin: 70, netout: 516 } } }),
         }),
   };

@@ -1,5 +1,6 @@
 /** Lists what a failover depends on, besides the cluster's nodes. Pure. */
 
+import { isIP } from 'node:net';
 import type { FenceConfig } from '../../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { mainTargets, type NotifyChannel } from '../../../../model/inventory/notify.ts';
@@ -12,11 +13,21 @@ import type { ClusterFacts } from '../facts.ts';
 export const ANY_INTERNET_HOST = 'internet.invalid';
 
 export interface Dependency {
-  readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'share' | 'canary' | 'notification';
+  readonly kind:
+    | 'host'
+    | 'qdevice'
+    | 'endpoint'
+    | 'fence'
+    | 'storage'
+    | 'share'
+    | 'canary'
+    | 'check'
+    | 'notification';
   /** Null: the dependency belongs to no cluster. */
   readonly cluster: string | null;
   /**
-   * The endpoint's URL, the fenced node, the storage or share, the canary's label or the notification target; otherwise empty.
+   * The endpoint's URL, the fenced node, the storage or share, the canary's label, the checked guest or the
+   * notification target; otherwise empty.
    */
   readonly name: string;
   /** The host name or address; empty: the ProxWarden host, or a host that the inventory does not show. */
@@ -53,6 +64,11 @@ export function dependenciesOf(
   return [
     { kind: 'host', cluster: null, name: '', host: '' },
     ...ofClusters,
+    ...Object.values(inventory.guests).flatMap(({ name, cluster, mode, checks }) =>
+      [...new Set(checks.map(probeHost))]
+        .filter((host) => mode !== 'off' && host !== '' && isIP(host) === 0)
+        .map((host): Dependency => ({ kind: 'check', cluster, name, host })),
+    ),
     ...mainTargets(inventory.notify.to).map(({ name, via }): Dependency => ({
       kind: 'notification',
       cluster: null,

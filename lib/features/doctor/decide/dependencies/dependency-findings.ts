@@ -112,6 +112,7 @@ function needs(
   lost: readonly Dependency[],
 ): boolean {
   if (at === null || kind === 'notification' || kind === 'canary') return false;
+  if (kind === 'check') return name === guest.name;
   if (kind === 'fence') return cluster === at.cluster && name === at.node;
   if (kind === 'share') return Object.values(guest.failover.shares ?? {}).includes(name);
   if (kind !== 'storage' || cluster === null) return true;

@@ -41,11 +41,14 @@ function subjectOf({ kind, name, host, isSecret }: Dependency): string {
     storage: `the server of storage ${name} (${host})`,
     share: `the server of the share ${name}`,
     canary: `the canary ${name}`,
+    check: `the check of ${name} (${host})`,
     notification: `the notification target ${name}${isSecret === true || host === '' ? '' : ` (${host})`}`,
   }[kind];
 }
 
 export function lossAdvice({ kind, role, host, machine: { node } }: Loss): string {
+  if (kind === 'check')
+    return `add ${host} to /etc/hosts on the ProxWarden host, or check the guest’s address (an http check takes the name as \`site\`)`;
   if (role === 'name-server')
     return `add a name server that does not run on ${node} to the ProxWarden host${kind === 'notification' ? '' : `, or replace ${host} with its address in the inventory`}`;
   if (role === 'gateway')

@@ -94,6 +94,8 @@ export function lossesWhile(
       return inventory.mutual !== undefined || hasOtherHost(facts) ? null : down(facts.runner, 'provider');
     if (kind === 'storage' || kind === 'share' || kind === 'qdevice') return fromNodes(cluster, host);
     if (kind === 'notification' && savedHosts.includes(host)) return onRoute(host);
+    // The checked host is the guest itself, which its copy replaces.
+    if (kind === 'check') return onLookup(host);
     const cause = onRoute(host) ?? onLookup(host);
     // A node's own API is part of the node.
     return kind === 'endpoint' && cause?.role === 'provider' && cause.machine.guest === null ? null : cause;

@@ -4,6 +4,7 @@ import type { HostPath } from '../../../../model/cluster/host-settings.ts';
 import type { ClusterView, Observation } from '../../../../model/cluster/observation.ts';
 import { fenceName } from '../../../../model/inventory/fence.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import { probeHost } from '../../../../model/inventory/probe.ts';
 import { hostsOfFence, type Dependency } from '../dependencies/dependencies.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { asUnresponsive, simulateNodeFailure, type Simulation } from './simulate.ts';
@@ -46,10 +47,32 @@ function observationWithout(
         ? asUnresponsive(result)
         : result,
     ),
+    probes: { ...observation.probes, ...unresolvedChecks(observation, inventory, lost) },
     clusters: mapValues(observation.clusters, (view) => viewWithout(view, inventory, lost)),
     backups: observation.backups.filter(({ cluster, storage }) => !has(lost, 'storage', cluster, storage)),
     unlisted: [...(observation.unlisted ?? []), ...storages],
   };
+}
+
+/** A check whose name cannot be resolved does not show that its address is silent. */
+function unresolvedChecks(
+  { probes }: Observation,
+  { guests }: Inventory,
+  lost: readonly Dependency[],
+): Observation['probes'] {
+  const checks = lost.filter(({ kind }) => kind === 'check');
+  const hosts = new Set(checks.map(({ host }) => host));
+  return Object.fromEntries(
+    checks.map(({ name }) => [
+      name,
+      (probes[name] ?? []).map((result) =>
+        guests[name]?.checks.some((check) => check.label === result.probe && hosts.has(probeHost(check))) ===
+        true
+          ? { ...asUnresponsive(result), unknown: true }
+          : result,
+      ),
+    ]),
+  );
 }
 
 function viewWithout(view: ClusterView, inventory: Inventory, lost: readonly Dependency[]): ClusterView {
