@@ -9,6 +9,7 @@ import { updateCounts } from '../../decide/health/counts.ts';
 import { externalFailure } from '../../decide/health/external-failure.ts';
 import { failureKind } from '../../decide/health/grace.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
+import { withoutEndedOutage } from '../../decide/health/second-outage.ts';
 import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
 import { isDenied, passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
 import { otherInstance } from '../../decide/instances.ts';
@@ -78,7 +79,7 @@ export function countedRecord(record: GuestState, assessment: Assessment, poll: 
     started: runningSince(observation.clusters[current?.cluster ?? ''], current),
     now,
   });
-  const counted = updateCounts(record, verdict, guest, now, countContext);
+  const counted = withoutEndedOutage(updateCounts(record, verdict, guest, now, countContext));
   // A planned move is not an outage. Its failures still count, because they explain those of dependent guests.
   // The outages of the other instance's guests are for that instance to report.
   const isMoving =

@@ -97,8 +97,12 @@ function continuesCount(
   return isWithin(countedAt, now, lastsMs + (isWithin(runs.at(-1) ?? null, now, lastsMs) ? skippedMs : 0));
 }
 
-function isCountedRecently({ countedAt }: GuestState, { intervalMs }: ProtectedGuest, now: number): boolean {
-  return now - (countedAt ?? now) < intervalMs / 2;
+function isCountedRecently({ countedAt }: GuestState, guest: ProtectedGuest, now: number): boolean {
+  return now < nextCountAt(guest, countedAt ?? now);
+}
+
+export function nextCountAt({ intervalMs }: ProtectedGuest, countedAt: number): number {
+  return countedAt + intervalMs / 2;
 }
 
 /**

@@ -29,7 +29,10 @@ export type Credentials =
 export type OrphanPolicy = 'tell' | 'stop' | 'reboot';
 
 export interface NodeConfig {
+  /** As written. `fencesOf` adds the default. */
   readonly fence: readonly FenceConfig[];
+  /** An explicit `fence: []`, which also rules out a confirmation. */
+  readonly hasNoFence?: true | undefined;
   /** Undefined: the cluster's setting. */
   readonly orphans?: OrphanPolicy | undefined;
 }

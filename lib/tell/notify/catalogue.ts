@@ -89,6 +89,11 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     title: ({ guests }) => `a job in Proxmox VE misses ${guests}`,
     over: ({ guests, n }) => `${guests} ${n('needs', 'need')} no job update`,
   },
+  unsaved: {
+    title: ({ guests, name, n }) =>
+      guests === '' ? `${name} gets no backups` : `${guests} ${n('gets', 'get')} no backups`,
+    over: ({ guests, name }) => `the backup of ${guests || name} needs no action`,
+  },
   uncopied: {
     title: ({ guests }) => `the backup of ${guests} is not copied`,
     effect: () => 'A failover needs a backup on another node. It would use an older one, or be blocked.',

@@ -106,6 +106,8 @@ function withoutFences(cluster: Cluster, lost: readonly Dependency[]): Cluster {
     ...cluster,
     nodes: mapValues(cluster.nodes, (node) => ({
       ...node,
+      // A list that becomes empty must not get the default.
+      hasNoFence: node.fence.length > 0 ? (true as const) : node.hasNoFence,
       fence: node.fence.filter((fence) => !hostsOfFence(fence).some((host) => hosts.has(host))),
     })),
   };
