@@ -6,7 +6,9 @@ import { runDailyCheck } from './doctor/cli/daily-check.ts';
 import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
 import { startDueDrill } from './drill/cli/due-drill.ts';
 import { keepBackups } from './keeper/cli/each-run.ts';
+import { findBackupGaps } from './keeper/cli/gaps.ts';
 import { startNightlyBackups } from './keeper/cli/nightly.ts';
+import { deletePartialBackups } from './keeper/cli/partial-backups.ts';
 import { explainTightDisks } from './keeper/cli/system-disks.ts';
 import { servePhone } from './phone/cli/each-run.ts';
 import { endInterruptedRehearsals } from './rehearsal/act/teardown.ts';
@@ -29,7 +31,13 @@ export const HOUSEKEEPING: readonly HousekeepingTask[] = [
     },
   },
   ...CORE_TASKS,
+  {
+    name: 'delete the files of interrupted backups',
+    needs: ['all guests', 'valid inventory'],
+    run: deletePartialBackups,
+  },
   { name: 'copy the backups', needs: ['all guests'], run: keepBackups },
+  { name: 'look for gaps in the backups', needs: ['all guests'], run: findBackupGaps },
   { name: 'start the nightly backups', needs: ['all guests'], run: startNightlyBackups },
   { name: 'find out what fills a disk', needs: ['all guests'], run: explainTightDisks },
   { name: 'run the daily check', needs: ['all guests', 'valid inventory'], run: runDailyCheck },

@@ -45,7 +45,15 @@ export const TaskRecord = z.object({
   bytes: z.number().optional(),
   /** What was `free` on `storage` before a backup. Whichever process waits for it stops it at `floor`. */
   space: z
-    .object({ free: z.number(), floor: z.number(), hasTemporaryFiles: z.boolean().optional() })
+    .object({
+      free: z.number(),
+      floor: z.number(),
+      hasTemporaryFiles: z.boolean().optional(),
+      /** The same for the thin pool that contains `storage`. `isListed`: the API reports it under that name. */
+      pool: z
+        .object({ name: z.string(), isListed: z.boolean(), free: z.number(), floor: z.number() })
+        .optional(),
+    })
     .optional(),
 });
 export type TaskRecord = z.infer<typeof TaskRecord>;
@@ -282,6 +290,8 @@ export const Operation = z.object({
     disksLeftBy: z.number().int().optional(),
     /** The result of a drill, known before its copy is deleted; absent: this is not a drill, or it was cancelled. */
     drill: DrillResult.optional(),
+    /** For a backup that a run has started, and that nobody watches: whether the guest passed its checks before it. */
+    routine: z.object({ wasHealthy: z.boolean() }).optional(),
     /** For a rehearsal: everything that has to be reverted. */
     rehearsal: Rehearsal.optional(),
   }),
@@ -295,6 +305,7 @@ export type OperationKind = Stored['kind'];
  */
 interface OwnFields {
   failover: 'failback' | 'vmidObstacle' | 'archive';
+  backup: 'routine';
   start: 'autostart';
   drill: 'drill' | 'standbyOf' | 'apart';
   standby: 'old';
@@ -309,6 +320,11 @@ export type OperationData<Kind extends OperationKind> = Omit<
 export type Operation<Kind extends OperationKind = OperationKind> = {
   [Each in Kind]: Omit<Stored, 'kind' | 'data'> & { kind: Each; data: OperationData<Each> };
 }[Kind];
+
+/** Whether such operations recur every night. */
+export function isRoutineKind({ kind }: Pick<Stored, 'kind'>): boolean {
+  return kind === 'backup' || kind === 'prune' || kind === 'standby';
+}
 
 /** The data of an operation of this kind; undefined: it is of another kind. */
 export function dataOf<Kind extends OperationKind>(op: Stored, kind: Kind): OperationData<Kind> | undefined {

@@ -138,6 +138,8 @@ export interface ArchiveTransfer {
   readonly bytesPerSecond: number;
   /** The copy ends if less than this is free, or if no data arrives for that long. */
   readonly reserveBytes: number;
+  /** The same for the thin pool in which the directory has its volume. */
+  readonly poolReserveBytes?: number;
   readonly stallSeconds: number;
   /** Something waits for this copy, so it ends one that runs in the background. */
   readonly isUrgent: boolean;
@@ -227,6 +229,9 @@ export type ShellCommand =
   | ({ readonly kind: 'copy-archive' } & ArchiveTransfer)
   /** Deletes the leftovers of an interrupted copy; shell/copy-archive.ts parses the output. */
   | { readonly kind: 'read-copying'; readonly directory: string }
+  /** Discards the unused blocks of a thin volume; shell/thin-pool.ts parses the output. */
+  | { readonly kind: 'read-thin-pool'; readonly directory: string }
+  | ({ readonly kind: 'delete-partial-backup'; readonly directory: string } & PartialBackup)
   /** Read-only: tests whether this node can pull files from that one. */
   | { readonly kind: 'check-copying'; readonly source: Omit<ArchiveTransfer['source'], 'directory'> }
   /** Creates a file for a moment, and prints `same` if the other node sees it in its directory, else `separate`. */
@@ -237,6 +242,8 @@ export type ShellCommand =
     }
   /** Read-only: prints the index of each directory in which a user other than root could replace a subdirectory. */
   | { readonly kind: 'find-replaceable'; readonly directories: readonly string[] }
+  /** Read-only: prints the addresses at which a container listens; shell/listening-ports.ts parses them. */
+  | { readonly kind: 'list-ports'; readonly vmid: number }
   /** Shuts the node down cleanly, right after it has responded. */
   | { readonly kind: 'power-off' }
   /** Prints the thin pools, and how much data each thin volume contains. */
@@ -300,4 +307,11 @@ export interface ExecResult {
   readonly failure?: string | undefined;
   /** The program, or its interpreter, does not exist. */
   readonly notFound?: true;
+}
+
+/** The temporary files of a backup that began between these times, in seconds since the epoch. */
+export interface PartialBackup {
+  readonly vmid: number;
+  readonly from: number;
+  readonly to: number;
 }

@@ -51,6 +51,9 @@ export function vzdumpCall(node: string, request: VzdumpRequest & GuestRef): Cal
       'notes-template': notesTemplate(request.notes),
       ...(request.lockWaitMinutes === undefined ? {} : { lockwait: request.lockWaitMinutes }),
       ...(request.protect === true ? { protected: true } : {}),
+      ...(request.isSilent === true
+        ? { 'notification-mode': 'legacy-sendmail', mailnotification: 'failure' }
+        : {}),
       ...(request.readAll === true ? { 'pbs-change-detection-mode': 'data' } : {}),
     },
     what: `vzdump of ${guestLabel(request)} on ${node}`,

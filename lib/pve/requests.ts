@@ -15,6 +15,8 @@ export interface VzdumpRequest {
   protect?: boolean;
   /** Overrides a node's default of metadata mode, which misses changes that keep a file's size and time. */
   readAll?: boolean;
+  /** Proxmox VE sends no notification, except a mail about a failure to the `mailto` of /etc/vzdump.conf. */
+  isSilent?: boolean;
 }
 
 export interface ConfigChanges {

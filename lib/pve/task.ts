@@ -44,6 +44,8 @@ export interface TaskWait {
   readonly signal?: AbortSignal | undefined;
   /** Called while polls of the task fail. If it returns true (the node is known to be down), the wait ends. */
   readonly isDown?: (() => Promise<boolean>) | undefined;
+  /** Awaited after each poll that has read the status and the log of the running task. */
+  readonly whileRunning?: (() => Promise<void>) | undefined;
   /** New lines of its log, in order, each once. */
   readonly onLog?: ((lines: readonly string[]) => void) | undefined;
   /** Called after each poll. `line`: the newest log line. `silent`: why there was no response. */
@@ -134,6 +136,7 @@ async function followTask(
     if (end !== null) return resultOrThrow(name, parseUpid(upid)?.user ?? '', end, log, remains);
     const elapsedMs = clock.now() - startedAt;
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
+    if (silent === null) await wait.whileRunning?.();
     const leftMs = limitMs - (clock.now() - Math.max(startedAt, wait.progressAt?.() ?? 0));
     if (leftMs <= 0)
       throw unknownEnd(

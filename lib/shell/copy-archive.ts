@@ -6,6 +6,7 @@
 
 import type { ArchiveTransfer } from '../model/runtime.ts';
 import { ENTER_FUNCTIONS } from './directories.ts';
+import { POOL_FUNCTIONS } from './thin-pool.ts';
 
 /** The nodes use the same host keys among themselves (PVE::SSHInfo), as does ssh.ts. Needs `$peer`, a node's name. */
 const CLUSTER_SSH = `
@@ -53,13 +54,17 @@ const FREE_BYTES = `free_bytes() { echo $(($(stat -f -c '%f * %S' .))); }`;
  * The background process, which leads its process group. rsync compares a checksum of the whole file with the source's.
  * It does not inherit the lock, because a failing disk can make it unkillable.
  */
-const TRANSFER = `${FREE_BYTES}${CHECK_LOGIN}
+const TRANSFER = `${FREE_BYTES}${CHECK_LOGIN}${POOL_FUNCTIONS}
 fail() { printf '%s\\n' "$name" "$1" "$2" >error; rm -rf data; kill -KILL 0; }
 (
-  idle=0 before=
+  idle=0 before= pool=
+  [ "$pool_reserve" = 0 ] || pool=$(thin_pool 9>&-)
   while sleep 1 9>&-; do
     [ ! -e stop ] || { rm -rf data; kill -KILL 0; }
     [ "$(free_bytes)" -ge "$reserve" ] || { rm -rf data; fail "the free space on $node fell below its reserve"; }
+    if [ -n "$pool" ] && use=$(pool_use "$pool" 9>&-) && [ "\${use#* }" -lt "$pool_reserve" ]; then
+      fail "the thin pool of $node fell below its reserve"
+    fi
     now=$(du -sb data 9>&-)
     if [ "$now" = "$before" ]; then idle=$((idle + 1)); else idle=0 before=$now; fi
     [ "$idle" -lt "$stall" ] || fail "no data arrived for $stall s"
@@ -105,7 +110,7 @@ exec 9>lock
 export const COPY_ARCHIVE_SCRIPT = `
 transfer=$1 speeds=$2 peer=$3 host=$4 from=$5 dir=$6 name=$7 bytes=$8 notes=$9
 shift 9
-kib=$1 reserve=$2 stall=$3 priority=$4
+kib=$1 reserve=$2 stall=$3 priority=$4 pool_reserve=$5
 [ ! -e "$dir/$name" ] || { echo present; ended 0; }
 ${NEEDS_RSYNC}${WORK_DIRECTORY}${CLUSTER_SSH}${FREE_BYTES}
 if ! flock -w 1 9; then
@@ -120,7 +125,7 @@ rm -rf data error stop
 mkdir data && echo "$name $priority" >job || refuse "cannot write to $work on $node"
 nice=
 [ "$priority" = urgent ] || nice='nice ionice -c 2 -n 7'
-export node speeds peer host from dir name bytes notes kib reserve stall ssh nice
+export node speeds peer host from dir name bytes notes kib reserve pool_reserve stall ssh nice
 setsid sh -c "$transfer" proxwarden-transfer </dev/null >/dev/null 2>&1 &
 echo started
 ended 0
@@ -141,15 +146,14 @@ export function copyArguments({ source, ...copy }: ArchiveTransfer): string[] {
     String(copy.reserveBytes),
     String(copy.stallSeconds),
     copy.isUrgent ? 'urgent' : 'background',
+    String(copy.poolReserveBytes ?? 0),
   ];
 }
 
-/** Argument: the directory. It also deletes what vzdump has left there before the last boot, as after a power cut. */
+/** Argument: the directory. */
 export const READ_COPYING_SCRIPT = `
 dir=$1
 ${WORK_DIRECTORY}
-find .. -maxdepth 1 \\( -name 'vzdump-*.dat' -o -name 'vzdump-*.tmp' \\) \\
-  ! -newermt "@$(sed -n 's/^btime //p' /proc/stat)" -exec rm -rf --one-file-system {} + >/dev/null 2>&1
 if flock -n 9; then
   rm -rf data
   [ ! -s error ] || { echo failed; cat error; }
@@ -157,6 +161,19 @@ else
   echo running
   cut -d ' ' -f 1 job
 fi
+ended 0
+`;
+
+/** Arguments: the directory, a vmid, and the times between which its backup began. vzdump names its files in local time. */
+export const DELETE_PARTIAL_BACKUP_SCRIPT = `${ENTER_FUNCTIONS}
+enter "$1" || refuse "cannot enter $1 on $node"
+from=$(date -d "@$3" +%Y%m%d%H%M%S) to=$(date -d "@$4" +%Y%m%d%H%M%S)
+for file in vzdump-lxc-"$2"-* vzdump-qemu-"$2"-*; do
+  case $file in *.dat | *.tmp) ;; *) continue ;; esac
+  began=$(printf '%s' "\${file#vzdump-*-*-}" | tr -cd 0-9)
+  [ "\${#began}" = 14 ] && [ "$began" -ge "$from" ] && [ "$began" -le "$to" ] || continue
+  rm -rf --one-file-system "./$file" 2>&1 || ended 1
+done
 ended 0
 `;
 

@@ -22,9 +22,12 @@ import {
   COPY_ARCHIVE_SCRIPT,
   copyArguments,
   READ_COPYING_SCRIPT,
+  DELETE_PARTIAL_BACKUP_SCRIPT,
 } from './copy-archive.ts';
 import { FIND_REPLACEABLE_SCRIPT } from './directories.ts';
 import { LOOKUP_FUNCTIONS, READ_PATHS_SCRIPT } from './host-paths.ts';
+import { LIST_PORTS_SCRIPT } from './listening-ports.ts';
+import { READ_THIN_POOL_SCRIPT } from './thin-pool.ts';
 import { READ_VOLUME_USE_SCRIPT } from './volume-use.ts';
 
 /** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
@@ -356,6 +359,8 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
         order.remove.join('\n'),
         order.add.join('\n'),
       );
+    case 'list-ports':
+      return call(LIST_PORTS_SCRIPT, String(order.vmid));
     case 'read-paths':
       return call(READ_PATHS_SCRIPT, ...order.paths);
     case 'disarm':
@@ -388,6 +393,14 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       return call(COPY_ARCHIVE_SCRIPT, ...copyArguments(order));
     case 'read-copying':
       return call(READ_COPYING_SCRIPT, order.directory);
+    case 'read-thin-pool':
+      return call(READ_THIN_POOL_SCRIPT, order.directory);
+    case 'delete-partial-backup':
+      return call(
+        DELETE_PARTIAL_BACKUP_SCRIPT,
+        order.directory,
+        ...[order.vmid, order.from, order.to].map(String),
+      );
     case 'check-copying':
       return call(CHECK_COPYING_SCRIPT, order.source.node, order.source.host);
     case 'compare-directories':

@@ -5,7 +5,7 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Operation } from '../model/operation.ts';
+import { type Operation, isRoutineKind } from '../model/operation.ts';
 import type { Clock } from '../util/clock.ts';
 import { CLUSTER_DATABASE_LOG, isOnClusterFs, syncClusterFs } from '../util/cluster-files.ts';
 import { BlockedError, errnoOf, FailedError, InputError, LockedError, StateError } from '../util/errors.ts';
@@ -220,9 +220,9 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   }
 
   /**
-   * Deletes ended journals, oldest first, starting with the `reconcile` ones: a failing clean-up is retried in every
-   * run, and would push out the failovers. Running and unreadable journals are kept, however old, and so is `own`,
-   * which has just ended.
+   * Deletes ended journals, oldest first, starting with those that would push out the failovers: the routine ones, and
+   * a failing clean-up, which is retried in every run. Running and unreadable journals are kept, however old, and so is
+   * `own`, which has just ended.
    */
   function pruneEnded(own: string): void {
     const names = journalNames(folder);
@@ -230,7 +230,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     if (surplus <= 0) return;
     const others = names.slice(0, -ALWAYS_RETAINED).filter((name) => name !== `${own}.json`);
     try {
-      for (const wanted of [(op: Operation) => op.kind === 'reconcile', () => true])
+      for (const wanted of [(op: Operation) => op.kind === 'reconcile' || isRoutineKind(op), () => true])
         for (const name of others) {
           if (surplus <= 0) return;
           const op = readEndedJournal(fileOf(name));

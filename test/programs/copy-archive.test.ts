@@ -52,15 +52,34 @@ async function until(isDone: () => boolean): Promise<void> {
 }
 
 describe('copying an archive', { skip, concurrency: true }, () => {
-  test('what vzdump has left before the last boot is deleted, and nothing else', async (t) => {
+  test('the temporary files of one backup are deleted by their names, whatever their dates', async (t) => {
     const nodes = directories(t);
-    const kept = ['other.dat', 'vzdump-lxc-101-a.tar.zst', 'vzdump-lxc-102-b.tar.dat'];
-    mkdirSync(join(nodes.to, 'vzdump-lxc-101-c.tmp', 'etc'), { recursive: true });
-    for (const name of [...kept, 'vzdump-lxc-101-c.tar.dat']) writeFileSync(join(nodes.to, name), '');
-    for (const name of readdirSync(nodes.to))
-      if (!name.includes('-102-')) utimesSync(join(nodes.to, name), 1, 1);
+    const stem = 'vzdump-lxc-101-2026_11_22-00_30_05';
+    const kept = [
+      'other.dat',
+      `${stem}.tar.zst`,
+      `${stem.replace('_22', '_25')}.tar.dat`,
+      `${stem.replace('101', '1012')}.tar.dat`,
+    ];
+    mkdirSync(join(nodes.to, `${stem}.tmp`, 'etc'), { recursive: true });
+    for (const name of [...kept, `${stem}.tar.dat`]) writeFileSync(join(nodes.to, name), '');
+    for (const name of kept) utimesSync(join(nodes.to, name), 1, 1);
     assert.deepEqual(await nodes.status(), { kind: 'idle' });
+    const [from, to] = [Date.UTC(2026, 10, 21) / 1000, Date.UTC(2026, 10, 23) / 1000];
+    await nodes.run({ kind: 'delete-partial-backup', directory: nodes.to, vmid: 101, from, to });
     assert.deepEqual(filesOf(nodes).toSorted(), kept);
+  });
+
+  test('it ends when the thin pool of its volume falls below the reserve', async (t) => {
+    const nodes = directories(t);
+    nodes.setProgram('findmnt', '#!/bin/sh\necho 252:7');
+    nodes.setProgram(
+      'lvs',
+      '#!/bin/sh\ncase $* in *pool_lv*) echo Vwi 252 7 pve data ;; *) echo 1000 99.00 ;; esac',
+    );
+    await nodes.start({ ...nodes.archive(101, 3), bytesPerSecond: 10_240, poolReserveBytes: 11 });
+    assert.match(JSON.stringify(await nodes.end()), /failed.*thin pool/);
+    assert.deepEqual(filesOf(nodes), []);
   });
 
   test('it arrives with its log and notes, without its protection, and only once', async (t) => {

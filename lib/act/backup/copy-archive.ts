@@ -8,7 +8,6 @@ import { isUnread } from '../../model/cluster/last-task.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import type { ShellCommand } from '../../model/runtime.ts';
 import { TRANSFER_STEP } from '../../model/state/copying.ts';
 import { parseCopyingStatus, type CopyingStatus } from '../../shell/copy-archive.ts';
 import {
@@ -22,8 +21,9 @@ import { pollUntil } from '../../util/poll.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration, formatSize, HOUR_MS } from '../../util/units.ts';
 import type { GuestContext } from '../operation/current-copy.ts';
+import { directoryOf, runOn } from '../operation/node-storage.ts';
 import { assertArchiveFits } from '../operation/reserve.ts';
-import { resolveNodeAddress, runShellCommand, shellOf } from '../operation/shell.ts';
+import { resolveNodeAddress } from '../operation/shell.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
 
 /** A copy that receives no data for this long is ended. */
@@ -56,7 +56,7 @@ export async function startTransfer(
 ): Promise<void> {
   const { guest } = context;
   if (guest.backup.copy === undefined) throw new FailedError(`${guest.name} has no backup.copy`);
-  const reserveBytes = await assertArchiveFits(context, to, archive.size);
+  const { floor, pool } = await assertArchiveFits(context, to, archive.size);
   const host = await resolveNodeAddress(await quorateApi(context, guest.cluster), from, context);
   await runOn(context, to.node, {
     kind: 'copy-archive',
@@ -66,7 +66,8 @@ export async function startTransfer(
     bytes: archive.size,
     notes: notesOfCopiedArchive(archive.notes, from),
     bytesPerSecond: guest.backup.copy.bytesPerSecond,
-    reserveBytes,
+    reserveBytes: floor,
+    ...(pool === undefined ? {} : { poolReserveBytes: pool.floor }),
     stallSeconds: STALL_SECONDS,
     isUrgent,
   });
@@ -201,21 +202,4 @@ async function transferNow(context: GuestContext, backup: NewBackup): Promise<st
   if (!isDone) throw failure(`it has not arrived within ${formatDuration(limitMs)}`);
   const took = formatDuration(runtime.clock.now() - begunAt);
   return `${copied}, ${formatSize(archive.size)} in ${took}`;
-}
-
-async function directoryOf({ apis, guest, signal }: GuestContext, storage: string): Promise<string> {
-  const definitions = (await apis.get(guest.cluster)?.inspect.storages({ signal })) ?? [];
-  const location = definitions.find((each) => each.storage === storage)?.location;
-  if (location?.path === undefined || location.server !== undefined)
-    throw new FailedError(`${storage} is not a directory on a node, or the token cannot see it`, {
-      hint: 'run `proxwarden doctor`',
-    });
-  return location.directory;
-}
-
-async function runOn(context: GuestContext, node: string, order: ShellCommand): Promise<string> {
-  const { apis, guest } = context;
-  const api = apis.get(guest.cluster) ?? (await quorateApi(context, guest.cluster));
-  const shell = shellOf(context, guest.cluster, 'backup.copy');
-  return runShellCommand(context, api, { shell, nodes: [node], what: 'the copying of backups', order });
 }

@@ -1,4 +1,4 @@
-/** Creates a manual backup. Like every operation that sends requests to PVE, it is journaled. */
+/** Creates a manual or a routine backup. Like every operation that sends requests to PVE, it is journaled. */
 
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -22,10 +22,14 @@ import {
   cancelInterruptedTask,
 } from '../operation/manual-operation.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { recordNightlyFailure } from '../operation/routine-backup.ts';
 import { quorateApi, runStep, type Step } from '../operation/steps.ts';
 import { transferStep } from './copy-archive.ts';
 import { findDestinations } from './destination.ts';
 import { createBackup, resolveBackupMode } from './vzdump.ts';
+
+/** A run sets this for a backup that it starts in a separate process. */
+export const ROUTINE_VARIABLE = 'PROXWARDEN_ROUTINE';
 
 /** Finds the guest's current copy. Throws FailedError if it cannot be backed up where it is. */
 async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Promise<Copy> {
@@ -67,10 +71,17 @@ export async function describeBackup(context: ActContext, guest: ProtectedGuest)
 export async function backUpNow(context: ActContext, guest: ProtectedGuest): Promise<string> {
   const { runtime } = context;
   const at = await locateCurrentCopy(context, guest);
+  const isRoutine = runtime.env[ROUTINE_VARIABLE] !== undefined;
+  const wasHealthy = context.state.read().containers[guest.name]?.verdict?.kind === 'healthy';
   const own = beginManualOperation(
     context,
     guest,
-    { kind: 'backup', reason: 'manual backup', action: null, data: { inPlace: at } },
+    {
+      kind: 'backup',
+      reason: isRoutine ? 'routine backup' : 'manual backup',
+      action: null,
+      data: { inPlace: at, ...(isRoutine ? { routine: { wasHealthy } } : {}) },
+    },
     {
       what: `back up ${guestLabel(at)} on ${at.node} to ${backupStoragesText(guest, at.cluster)}`,
       steps: ['backup'],
@@ -98,6 +109,7 @@ export async function backUpNow(context: ActContext, guest: ProtectedGuest): Pro
     if (context.signal?.aborted !== true) {
       rethrowIfResumable(error, context.signal);
       endManualOperation(own, 'failed', messageOf(error));
+      if (isRoutine && volid === '') await recordNightlyFailure(own, error);
       throw error;
     }
     // The backup exists, and its copying continues without this process.

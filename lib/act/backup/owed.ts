@@ -1,6 +1,6 @@
 /** Finds guests whose backup is to be repeated, because it failed or could only be written to the guest's own node. */
 
-import { isKnownNotToFit } from '../../decide/backups/nightly.ts';
+import { hasHungTonight, isKnownNotToFit } from '../../decide/backups/nightly.ts';
 import { backupDestinations, type BackupDestination } from '../../decide/backups/storages.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -44,7 +44,7 @@ async function claim(
   if (owed === undefined || current?.cluster !== owed.cluster || current.vmid !== owed.vmid) return false;
   if (owed.triedAt !== undefined && Math.abs(now - owed.triedAt) < RETRY_MS) return false;
   const view = observation.clusters[current.cluster];
-  if (!apiResponds(view, current.node)) return false;
+  if (!apiResponds(view, current.node) || hasHungTonight(unsaved, now)) return false;
   const isTooLarge = isKnownNotToFit(guest, { current, unsaved }, view, now);
   const helps = ({ isLocal }: BackupDestination): boolean => !isLocal || (owed.has === 'none' && !isTooLarge);
   try {

@@ -1,18 +1,27 @@
 /** Backs up a guest with vzdump, and verifies that the backup is listed on its storage. */
 
+import { isNightly } from '../../decide/backups/nightly.ts';
 import { formatBackupNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
 import type { BackupDestination } from '../../decide/backups/storages.ts';
 import { backupMode, type BackupMode, type BackupModeChoice } from '../../decide/backups/vzdump-mode.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
+import { isAtLeast } from '../../model/cluster/node-version.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { dataOf, type StepRecord } from '../../model/operation.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { createdArchive } from '../../pve/task.ts';
-import { FailedError, PveError, rethrowUnlessRequestFailed, messageOf } from '../../util/errors.ts';
+import {
+  FailedError,
+  PveError,
+  rethrowUnlessRequestFailed,
+  messageOf,
+  orUnknown,
+} from '../../util/errors.ts';
 import { readBackupSpace, recordUnsaved } from '../operation/reserve.ts';
+import { HungBackupError } from '../operation/routine-backup.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { isBackupBusyError } from './backup-queue.ts';
@@ -70,7 +79,13 @@ export async function createBackup(
       rethrowUnlessRequestFailed(error, signal);
       const next = spares.shift();
       // If the result is unknown, the task may still be running.
-      if (next === undefined || error.outcome === 'unknown' || isBackupBusyError(error)) throw error;
+      if (
+        next === undefined ||
+        error.outcome === 'unknown' ||
+        isBackupBusyError(error) ||
+        error instanceof HungBackupError
+      )
+        throw error;
       const text = `the backup to ${to.storage} failed (${messageOf(error)}); trying ${next.storage}`;
       reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
       record.task = null;
@@ -120,6 +135,7 @@ async function dumpTo(
   const protect = what.archive !== undefined;
   // The guest may later be overwritten or deleted because this backup exists.
   const readAll = what.purpose !== 'by hand' && (await mayUseMetadataMode(context, what, storage));
+  const isSilent = await mayBeSilent(context, what);
   const dump = (prune: boolean): Promise<void> =>
     runTask(context, record, {
       cluster,
@@ -134,7 +150,17 @@ async function dumpTo(
       issue: (to) =>
         to.vzdump(
           node,
-          { vmid, storage, mode, notes, prune, protect, readAll, lockWaitMinutes: what.lockWaitMinutes },
+          {
+            vmid,
+            storage,
+            mode,
+            notes,
+            prune,
+            protect,
+            readAll,
+            isSilent,
+            lockWaitMinutes: what.lockWaitMinutes,
+          },
           { signal },
         ),
     });
@@ -166,6 +192,22 @@ async function dumpTo(
   // The size also serves to estimate the next backup.
   if (record.task !== null) record.task.bytes = entry.size;
   return { volid, at: entry.at, size: entry.size };
+}
+
+/** The first version with `notification-mode`, which needs no privilege. Earlier ones reject it. */
+const NOTIFICATION_MODE_SINCE = '8.1';
+
+/** Proxmox VE notifies after each request, so a night would bring one mail per guest. ProxWarden reports the failures. */
+async function mayBeSilent(
+  { op, guest, apis, signal }: OperationContext,
+  { cluster, node }: BackupRequest,
+): Promise<boolean> {
+  const api = apis.get(cluster);
+  if (api === undefined || dataOf(op, 'backup')?.routine === undefined || !isNightly(guest)) return false;
+  return isAtLeast(
+    await orUnknown(api.inspect.nodeVersion(node, { signal }), signal),
+    NOTIFICATION_MODE_SINCE,
+  );
 }
 
 /**

@@ -6,7 +6,7 @@
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
+import { taskName, type StepRecord, type TaskRecord, dataOf } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
 import { operationLabel } from '../../model/step-names.ts';
 import { createdArchive } from '../../pve/task.ts';
@@ -16,6 +16,7 @@ import { withCleanupSignal } from './cleanup-signal.ts';
 import type { ActContext } from './context.ts';
 import { createOperation } from './create.ts';
 import type { OperationOutcome } from './outcome.ts';
+import { recordNightlyFailure } from './routine-backup.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from './steps.ts';
 import { adoptTask, awaitTask } from './task.ts';
 
@@ -191,6 +192,7 @@ export async function finishInterrupted(context: OperationContext): Promise<Oper
       : { status: 'cancelled', text: `${cut.record.note}; ${notRepeated}` };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
+    if (dataOf(op, 'backup')?.routine !== undefined) await recordNightlyFailure(context, error);
     return { status: 'cancelled', text: messageOf(error) };
   }
 }

@@ -5,9 +5,10 @@
 
 import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
+import type { Freeze } from '../../pve/replies/task-log.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { refuseBackup } from './reserve.ts';
+import { refuseBackup, type Space } from './reserve.ts';
 import type { OperationContext } from './steps.ts';
 
 /** The next read comes before even a very fast backup could reach the stop level. */
@@ -26,9 +27,8 @@ interface Backup {
   readonly cluster: string;
   readonly task: TaskRecord;
   readonly upid: string;
+  readonly freeze: () => Freeze;
 }
-
-type Space = NonNullable<TaskRecord['space']>;
 
 interface Watched extends Backup, Space {
   readonly storage: string;
@@ -39,6 +39,8 @@ interface Watched extends Backup, Space {
 /** `unread`: why the free space is unknown; null: it has reached the stop level. */
 interface Stop {
   readonly unread: string | null;
+  /** The pool as it would be without this backup, since its guests write too. */
+  readonly pool?: Space['pool'];
 }
 
 /** Returns the result of `ended`, the wait for a task. If its journal has a stop level, that is watched meanwhile. */
@@ -80,7 +82,11 @@ export async function withReserveWatch<T>(
     if (stop === undefined || (stop.unread !== null && error.outcome === 'unknown')) throw error;
     const { text, next } =
       stop.unread === null
-        ? await refuseBackup(context, { cluster, node, storage, vmid }, space)
+        ? await refuseBackup(
+            context,
+            { cluster, node, storage, vmid },
+            { ...space, pool: stop.pool ?? space.pool },
+          )
         : {
             text: `the free space of ${storage} cannot be read (${stop.unread})`,
             next: `run \`pvesm status\` on ${node}`,
@@ -96,25 +102,39 @@ export async function withReserveWatch<T>(
 /** Polls the storage until the backup has to be stopped. */
 async function untilReserve(
   { runtime: { clock } }: OperationContext,
-  { api, task, storage, floor, free: freeBefore, via }: Watched,
+  { api, task, storage, floor, free: freeBefore, pool, via, freeze }: Watched,
   signal: AbortSignal,
 ): Promise<Stop> {
   let [safeUntil, failures] = [task.requestedAt + (freeBefore - floor) / BLIND_BYTES_PER_MS, 0];
+  // A backup writes nothing during a VM's freeze, and a stop could leave the VM frozen.
+  const mayStop = (): boolean => freeze() !== 'vm';
   for (;;) {
     let pauseMs = RETRY_MS;
     try {
+      const endpoint = via(failures);
       const limitMs = clamp(safeUntil - clock.now(), READ_MIN_MS, READ_MAX_MS);
-      const status = await withDeadline(clock, limitMs, signal, (limited) =>
-        api.storageStatus(task.node, storage, { signal: limited, via: via(failures) }),
-      );
-      if (status === null) throw new PveError('it is not active', { outcome: 'refused' });
-      const margin = status.total - status.used - floor;
-      if (margin < 0) return { unread: null };
+      const freeOn = async (id: string): Promise<number> => {
+        const status = await withDeadline(clock, limitMs, signal, (limited) =>
+          api.storageStatus(task.node, id, { signal: limited, via: endpoint }),
+        );
+        if (status === null) throw new PveError('it is not active', { outcome: 'refused' });
+        return status.total - status.used;
+      };
+      const [free, inPool] = await Promise.all([
+        freeOn(storage),
+        pool?.isListed === true ? freeOn(pool.name) : Infinity,
+      ]);
+      const margin = Math.min(free - floor, inPool - (pool?.floor ?? 0));
+      if (margin < 0 && mayStop())
+        return {
+          unread: null,
+          pool: pool && { ...pool, free: Math.min(pool.free, inPool + freeBefore - free) },
+        };
       [safeUntil, failures] = [clock.now() + margin / BLIND_BYTES_PER_MS, 0];
       pauseMs = clamp(margin / FASTEST_BYTES_PER_MS, POLL_MIN_MS, POLL_MAX_MS);
     } catch (error) {
       if (!(error instanceof DeadlineError)) rethrowUnlessRequestFailed(error, signal);
-      if (clock.now() >= safeUntil) return { unread: messageOf(error) };
+      if (clock.now() >= safeUntil && mayStop()) return { unread: messageOf(error) };
       failures += 1;
     }
     await clock.sleep(pauseMs, signal);

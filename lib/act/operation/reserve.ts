@@ -9,14 +9,16 @@ import {
   SYSTEM_STORAGE,
   type SpaceRefusal,
   type Writer,
+  poolFloorOf,
 } from '../../decide/backups/archive-space.ts';
 import { GROWTH_FACTOR, type NodeStorage } from '../../decide/backups/keepers.ts';
-import type { StorageStatus } from '../../model/cluster/storage.ts';
+import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
 import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
 import type { GuestContext } from './current-copy.ts';
+import { readThinPool } from './node-storage.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 
 export class NoSpaceError extends BlockedError {}
@@ -26,19 +28,22 @@ interface BackupPlace extends NodeStorage {
   readonly vmid: number;
 }
 
-/** Returns the bytes that must stay free. Throws NoSpaceError, FailedError if the storage is not active, and PveError. */
+export type Space = NonNullable<TaskRecord['space']>;
+
+/** Returns the space that is and must stay free. Throws NoSpaceError, FailedError if the storage is not active, and PveError. */
 export async function assertArchiveFits(
   context: GuestContext,
   place: NodeStorage,
   bytes: number,
   writer: Writer = 'copy',
-): Promise<number> {
+): Promise<Space> {
   const { cluster } = context.guest;
-  const status = await statusOf(context, cluster, place);
-  const [free, floor] = [status.total - status.used, floorOf(status, writer)];
-  if (free - bytes >= floor) return floor;
+  const { storages } = await (await quorateApi(context, cluster)).resources({ signal: context.signal });
+  const space = await readSpace(context, { ...place, cluster }, storages, writer);
+  if (space.free - bytes >= space.floor) return space;
+  const { free, floor, where } = tightest(place, space);
   const { spare } = await archivesAt(context, cluster, place);
-  const { text, next } = spaceRefusal(place, { free, floor, bytes }, spare);
+  const { text, next } = spaceRefusal(where, { free, floor, bytes }, spare);
   throw new NoSpaceError(text, { hint: next });
 }
 
@@ -56,8 +61,7 @@ export async function readBackupSpace(
   if (guest.backup.copy === undefined && storage !== SYSTEM_STORAGE) return undefined;
   const { storages } = await (await quorateApi(context, cluster)).resources({ signal });
   if (!hasReserve(guest, { cluster, storages }, place)) return undefined;
-  const status = await statusOf(context, cluster, place);
-  const space = { free: status.total - status.used, floor: floorOf(status, writer), hasTemporaryFiles };
+  const space = { ...(await readSpace(context, place, storages, writer)), hasTemporaryFiles };
   if (space.free > space.floor) return space;
   const { text, next } = await refuseBackup(context, place, space);
   throw new NoSpaceError(text, { hint: next });
@@ -67,21 +71,22 @@ export async function readBackupSpace(
 export async function refuseBackup(
   context: OperationContext,
   place: BackupPlace,
-  { free, floor, hasTemporaryFiles }: NonNullable<TaskRecord['space']>,
+  space: Space,
 ): Promise<SpaceRefusal> {
   const { op, runtime } = context;
+  const { free, floor, where, pool } = tightest(place, space);
   const { all, spare, guests } = await archivesAt(context, place.cluster, place);
   const dataBytes = guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0;
-  const temporary = hasTemporaryFiles === true ? dataBytes : 0;
+  const temporary = space.hasTemporaryFiles === true ? dataBytes : 0;
   const [last, tried] = [lastArchiveBytes(all, place.vmid) ?? 0, Math.max(free - floor - temporary, 0)];
   // If the last archive would have fitted, the guest has grown.
   const bytes = Math.ceil(last > tried ? last : Math.max(dataBytes * ARCHIVE_SHARE, tried * GROWTH_FACTOR));
   // The temporary files come first, so a stop tells little about the archive. It is no larger than they are.
-  const refusal = spaceRefusal(place, { free, floor, bytes: Math.max(bytes, temporary), temporary }, spare);
+  const refusal = spaceRefusal(where, { free, floor, bytes: Math.max(bytes, temporary), temporary }, spare);
   // The backups of a move or a cleanup are no part of the guest's protection, and their operation reports the failure.
   const isOfCurrentCopy = op.kind === 'backup' || (op.kind === 'failover' && op.data.verifiedAt !== null);
   if (isOfCurrentCopy)
-    await recordUnsaved(context, { ...refusal, bytes, temporary, at: runtime.clock.now() });
+    await recordUnsaved(context, { ...refusal, bytes, temporary, pool, at: runtime.clock.now() });
   return refusal;
 }
 
@@ -96,6 +101,39 @@ export async function recordUnsaved(
     if (unsaved === null) delete record?.unsaved;
     else if (record !== undefined) record.unsaved = unsaved;
   });
+}
+
+async function readSpace(
+  context: GuestContext,
+  place: Omit<BackupPlace, 'vmid'>,
+  storages: readonly StorageView[],
+  writer: Writer,
+): Promise<Space> {
+  const status = await statusOf(context, place.cluster, place);
+  const [free, floor] = [status.total - status.used, floorOf(status, writer)];
+  const thin = await readThinPool(context, place, storages);
+  if (thin === null) return { free, floor };
+  const id = storages.find(
+    ({ node, storage }) => node === place.node && thin.storages.includes(storage),
+  )?.storage;
+  const pool = {
+    name: id ?? thin.name,
+    isListed: id !== undefined,
+    free: thin.total - thin.used,
+    floor: poolFloorOf(thin, writer),
+  };
+  // The file system counts a write at once, and the pool only once it has left the page cache.
+  return { free, floor: Math.max(floor, Math.floor(free - (pool.free - pool.floor))), pool };
+}
+
+/** The storage or its pool, whichever has less to spare. */
+function tightest(
+  place: NodeStorage,
+  { free, floor, pool }: Space,
+): { free: number; floor: number; where: NodeStorage; pool?: string } {
+  if (pool === undefined || pool.free - pool.floor > free - floor) return { free, floor, where: place };
+  const where = { node: place.node, storage: `${pool.name} (the thin pool of ${place.storage})` };
+  return { free: pool.free, floor: pool.floor, where, pool: pool.name };
 }
 
 async function statusOf(

@@ -11,12 +11,13 @@ import {
   type GuestKind,
   type TaskVerb,
 } from '../../model/cluster/guest-kind.ts';
-import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
+import { taskName, type StepRecord, type TaskRecord, dataOf } from '../../model/operation.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { TASK_LIMIT_MS } from '../../model/task-limit.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
+import { freezeAfter, type Freeze } from '../../pve/replies/task-log.ts';
 import { waitForTask, type TaskWait } from '../../pve/task.ts';
 import { messageOf, PveError } from '../../util/errors.ts';
 import { watchBackupStorage } from './backup-storage-watch.ts';
@@ -27,6 +28,7 @@ import { estimatorFromJournals } from './journals.ts';
 import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
 import { withReserveWatch } from './reserve-watch.ts';
+import { waitForRoutineBackup } from './routine-backup.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 
 export interface TaskRequest {
@@ -126,6 +128,8 @@ export async function awaitTask(
   const sinceMs = Math.max(clock.now() - (request.askedAt ?? task.requestedAt), 0);
   let message = NO_PROGRESS;
   let progressAt = 0;
+  let freeze: Freeze = null;
+  let isLogCurrent = false;
   const watch =
     isTask(task, 'restore') && request.work !== undefined
       ? watchBackupStorage(context, {
@@ -134,7 +138,7 @@ export async function awaitTask(
           storage: request.work.storage,
         })
       : undefined;
-  const ended = waitForTask(api, task.upid, {
+  const wait: TaskWait = {
     clock,
     signal: context.signal,
     ...(request.limitMs === undefined
@@ -145,6 +149,7 @@ export async function awaitTask(
       ? { isDown: () => isOffline(context, request.cluster, task.node) }
       : {}),
     onLog: (lines) => {
+      freeze = lines.reduce(freezeAfter, freeze);
       const before = message;
       message = readProgress(before, lines);
       if (message.percent !== before.percent || message.bytes !== before.bytes) progressAt = clock.now();
@@ -152,6 +157,7 @@ export async function awaitTask(
     onProgress: ({ elapsedMs, silent }) => {
       if (silent === null && isTask(task, 'restore')) task.ran = true;
       if (silent === null) recordRunning(context, task);
+      isLogCurrent = silent === null;
       watch?.();
       context.reporter.report({
         kind: 'step-progress',
@@ -166,8 +172,19 @@ export async function awaitTask(
         }),
       });
     },
-  });
-  const running = { api, cluster: request.cluster, task, upid: task.upid, writesTo: request.writesTo };
+  };
+  const running = {
+    api,
+    cluster: request.cluster,
+    task,
+    upid: task.upid,
+    writesTo: request.writesTo,
+    freeze: () => (isLogCurrent ? freeze : null),
+  };
+  const ended =
+    dataOf(op, 'backup')?.routine === undefined
+      ? waitForTask(api, task.upid, wait)
+      : waitForRoutineBackup(context, running, wait);
   const result = await withFreeSpaceWatch(context, running, withReserveWatch(context, running, ended));
   task.endedAt = clock.now();
   if (request.work !== undefined) task.storage = request.work.storage;

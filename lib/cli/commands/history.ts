@@ -1,15 +1,17 @@
 /** `proxwarden history`: prints past operations from their journals. */
 
+import { isRoutineKind } from '../../model/operation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import { historyDetail, historyOf, historyTable } from '../../tell/views/history.ts';
+import { historyDetail, historyOf, historyTable, type HistoryRow } from '../../tell/views/history.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
 
 export const SHOWN = 20;
+const ALWAYS_SHOWN = 5;
 
 interface HistoryArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -39,12 +41,20 @@ export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<E
   // Not filtered by the inventory, because guests that have left it have a history too.
   const rows = historyOf(found.flatMap((journals) => journals.operations))
     .filter((row) => args.names.length === 0 || args.names.includes(row.container))
-    .filter((row) => args.cluster === undefined || row.cluster === args.cluster)
-    .slice(0, args.limit);
-  if (args.json) io.out(toJson(rows));
+    .filter((row) => args.cluster === undefined || row.cluster === args.cluster);
+  if (args.json) io.out(toJson(rows.slice(0, args.limit)));
   else if (rows.length === 0) printOut(io, 'no operations recorded');
-  else io.out(historyTable(rows, io.columns));
+  else io.out(historyTable(mostNotable(rows, args.limit), io.columns));
   const problems = found.flatMap((journals) => journals.problems).map((problem) => problem.message);
   printWarnings(io, problems);
   return Promise.resolve(problems.length > 0 ? EXIT.failed : EXIT.ok);
+}
+
+/** The backups of one night would fill the table, so routine work that has succeeded is left out first. */
+function mostNotable(rows: readonly HistoryRow[], limit: number): HistoryRow[] {
+  const notable = rows.filter(
+    (row, index) => index < ALWAYS_SHOWN || row.status !== 'done' || !isRoutineKind(row),
+  );
+  const shown = new Set([...new Set([...notable, ...rows])].slice(0, limit));
+  return rows.filter((row) => shown.has(row));
 }

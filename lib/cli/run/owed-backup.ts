@@ -1,5 +1,6 @@
 /** Repeats a backup in a separate process, so that no check is delayed. */
 
+import { ROUTINE_VARIABLE } from '../../act/backup/manual-backup.ts';
 import { claimOwedBackup } from '../../act/backup/owed.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../act/operation/journals.ts';
@@ -26,7 +27,9 @@ export async function startOwedBackup(
   if (guest === null) return [];
   const { name } = guest;
   try {
-    await runtime.detach(['backup', 'create', name, ...directoryFlags(args, invocation)], {});
+    await runtime.detach(['backup', 'create', name, ...directoryFlags(args, invocation)], {
+      [ROUTINE_VARIABLE]: '1',
+    });
   } catch (error) {
     return [`cannot repeat the backup of ${name}: ${messageOf(error)}`];
   }

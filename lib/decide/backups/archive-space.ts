@@ -9,6 +9,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { sum } from '../../util/lists.ts';
 import { shellWord } from '../../util/text.ts';
 import { formatShortfall, formatSize } from '../../util/units.ts';
+import { freeSpaceReserve } from '../target/disk-space.ts';
 import { MIN_SIZE_RATIO } from './damaged.ts';
 import { reserveOf, storageOfNode, type NodeStorage } from './keepers.ts';
 
@@ -49,6 +50,14 @@ export function floorOf({ total, used }: Usage, writer: Writer): number {
   if (writer === 'backup') return reserve + STOP_MARGIN;
   // On ext4, the lower half of the reserve is root's. Without it, the node's API stops.
   return Math.min(reserve / 2 + STOP_MARGIN, Math.ceil((total - used) * (1 - FAILBACK_SHARE)));
+}
+
+/** The same for the thin pool in which a storage has its volume. A full pool stops the writes of all its guests. */
+export function poolFloorOf({ total, used }: Usage, writer: Writer): number {
+  const reserve = Math.ceil(freeSpaceReserve({ type: 'lvmthin', total }));
+  if (writer === 'copy') return reserve;
+  if (writer === 'backup') return reserve + STOP_MARGIN;
+  return Math.max(Math.min(reserve / 2 + STOP_MARGIN, (total - used) * (1 - FAILBACK_SHARE)), STOP_MARGIN);
 }
 
 /** The size of the copy's newest archive; undefined: it has none. A backup server lists other sizes. */

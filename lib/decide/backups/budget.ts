@@ -6,6 +6,8 @@
 import { sum } from '../../util/lists.ts';
 import { formatShortfall } from '../../util/units.ts';
 
+/** The thin volume for a node's storage. */
+export const VOLUME = 'proxwarden';
 /** A new volume has this multiple of what its archives need, for its reserve and for growth. */
 export const VOLUME_FACTOR = 1.4;
 

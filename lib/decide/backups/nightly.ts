@@ -1,27 +1,33 @@
 /** With `backup.copy.nightly`, ProxWarden backs up a guest each night unless a job does. This decides when. Pure. */
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupJob } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { NightlyRecord } from '../../model/state/nightly.ts';
-import type { GuestState } from '../../model/state/state.ts';
+import type { NightlyRecord, UnsavedRecord } from '../../model/state/nightly.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, WEEK_MS } from '../../util/units.ts';
-import { floorOf } from './archive-space.ts';
+import { floorOf, poolFloorOf } from './archive-space.ts';
 import { jobsCovering, writesToBackupStorage } from './job-coverage.ts';
 import { jobIntervalMs } from './job-interval.ts';
-import { storageOfNode } from './keepers.ts';
+import { storageOfNode, nodeStoragesOf } from './keepers.ts';
 
 /** `init` gets this long to plan the space of a new guest, and to make its first backup. */
 const FIRST_WAIT_MS = 10 * MINUTE_MS;
 const RETRY_MS = HOUR_MS;
+/** A skipped guest gets its backup this soon after its recovery. */
+const SKIP_MS = 10 * MINUTE_MS;
 /** After that many failures in a row, a guest is tried once a night. */
 const QUICK_ATTEMPTS = 3;
 /** A single failure may be a reboot. */
-const QUIET_FAILURES = 1;
+export const QUIET_FAILURES = 1;
 /** A backup that stops its guest is not made up for later than this. */
 const NIGHT_MS = 5 * HOUR_MS;
+
+/** A node that is away for this long is not just rebooting, and the recovery of its guests has had the disks first. */
+const KEEPER_LOST_MS = 30 * MINUTE_MS;
 
 export function isNightly({ mode, backup: { copy } }: ProtectedGuest): boolean {
   return mode === 'protect' && copy?.nightly === true && copy.keep > 0;
@@ -52,10 +58,12 @@ export function isKnownNotToFit(
   now: number,
 ): boolean {
   if (current === null || unsaved?.bytes === undefined || Math.abs(now - unsaved.at) >= WEEK_MS) return false;
-  const own = storageOfNode(guest, view, current.node);
-  const { total = null, used = null } = view?.storages.find(({ storage }) => storage === own) ?? {};
+  const own = unsaved.pool ?? storageOfNode(guest, view, current.node);
+  const { total = null, used = null } =
+    view?.storages.find(({ storage, node }) => storage === own && node === current.node) ?? {};
   const need = unsaved.bytes + (unsaved.temporary ?? 0);
-  return total !== null && used !== null && total - used - floorOf({ total, used }, 'backup') < need;
+  const floor = unsaved.pool === undefined ? floorOf : poolFloorOf;
+  return total !== null && used !== null && total - used - floor({ total, used }, 'backup') < need;
 }
 
 /** The last 00:30 in local time, and the next one. That time exists on each day, also with daylight saving time. */
@@ -78,6 +86,42 @@ export function isDue({ dueAt }: NightlyRecord, now: number): boolean {
   return now >= dueAt || dueAt - now > DAY_MS + HOUR_MS;
 }
 
+export function hasHungTonight(unsaved: UnsavedRecord | undefined, now: number): boolean {
+  return unsaved?.hasHung === true && nightAround(unsaved.at).since === nightAround(now).since;
+}
+
+/** A node that has failed since the guest's archives were listed, and may have had the only ones. */
+export function lostKeeper(
+  guest: ProtectedGuest,
+  view: ClusterView,
+  { containers, lastSeenOnline }: Pick<State, 'containers' | 'lastSeenOnline'>,
+  now: number,
+): string | undefined {
+  const listedAt = containers[guest.name]?.nightly?.listedAt ?? 0;
+  return nodeStoragesOf(guest, view).find(({ node }) => {
+    const lostAt = (lastSeenOnline[nodeKey({ cluster: view.cluster, node })] ?? 0) + KEEPER_LOST_MS;
+    return !apiResponds(view, node) && listedAt < lostAt && lostAt <= now;
+  })?.node;
+}
+
+/** A backup would delay the recovery of a failing guest. But its check may only be outdated, so it skips one night at most. */
+export function skipsNight(record: GuestState | undefined, newestAt: number, now: number): boolean {
+  if (record?.verdict?.kind !== 'unhealthy') return false;
+  const lastNight = nightAround(nightAround(now).since - 1).since;
+  return newestAt >= lastNight && (record.downSince ?? record.firstFailureAt ?? now) >= lastNight;
+}
+
+export function failedNight({ name }: ProtectedGuest, { cause }: NightlyRecord, at: number): UnsavedRecord {
+  const command = `\`proxwarden backup ${name}\``;
+  return cause === undefined
+    ? {
+        at,
+        text: 'the nightly backup has failed',
+        next: `run ${command}, which repeats it and shows the cause`,
+      }
+    : { at, text: cause, next: `fix the cause, then run ${command}` };
+}
+
 export interface NightlyStep {
   readonly record: NightlyRecord;
   readonly starts: boolean;
@@ -91,9 +135,12 @@ export function nightlyStep(
   before: NightlyRecord,
   newestAt: number,
   now: number,
+  isSkipped = false,
 ): NightlyStep {
   const { since, until } = nightAround(now);
   if (newestAt >= since) return { record: { dueAt: until, attempts: 0 }, starts: false, hasFailed: false };
+  if (isSkipped)
+    return { record: { ...before, dueAt: Math.min(now + SKIP_MS, until) }, starts: false, hasFailed: false };
   const { startedAt = -Infinity } = before;
   const failures = newestAt >= startedAt - MINUTE_MS ? 0 : before.attempts;
   const isTooLate = backup.mode === 'stop' && now - since > NIGHT_MS;

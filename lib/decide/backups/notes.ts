@@ -5,7 +5,7 @@
 import { plainText } from '../../util/text.ts';
 import { firstLineWithoutMark } from './damaged.ts';
 
-/** The reason why a backup was made. */
+/** The reason why a backup was made. `nightly` is only read so far, because 0.4.0 would not recognize such a backup. */
 export type BackupPurpose = 'by hand' | 'before a failover' | 'of a new copy';
 
 export interface BackupNotes {
@@ -26,7 +26,7 @@ export function formatBackupNotes({ container, epoch, purpose, operation }: Back
 /** The guest and epoch from our notes; null: we did not write them. Further lines belong to operators. */
 export function parseBackupNotes(notes: string): Pick<BackupNotes, 'container' | 'epoch'> | null {
   const [, container, epoch] =
-    /^ProxWarden: ([a-z0-9][a-z0-9-]*) epoch (\d{1,6}), (?:by hand|before a failover|of a new copy), op-[0-9T]+-[0-9a-f]+$/.exec(
+    /^ProxWarden: ([a-z0-9][a-z0-9-]*) epoch (\d{1,6}), (?:by hand|nightly|before a failover|of a new copy), op-[0-9T]+-[0-9a-f]+$/.exec(
       firstLineWithoutMark(notes).trimEnd(),
     ) ?? [];
   return container === undefined || epoch === undefined ? null : { container, epoch: Number(epoch) };

@@ -164,11 +164,17 @@ function failingVerdict(failure: Failure, current: Copy | null, known: VerdictSt
   const intended = intentionalStopVerdict(guest, observation, current, known);
   if (intended !== null) return intended;
   if (!knownOffline(observation, current.cluster, current.node))
-    return verdictOnOnlineNode(failure, current, failed);
+    return verdictOnOnlineNode(failure, current, `${duringBackup(observation, current)}${failed}`);
   if (isUnreachableStandalone(view))
     return { kind: 'unhealthy', reason: `stand-alone node ${current.node} does not respond; ${failed}` };
   const reason = `node ${current.node} is offline; ${failed}`;
   return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
+}
+
+/** A backup freezes or slows down its guest, which the owner would not suspect. */
+function duringBackup({ clusters }: Observation, { cluster, vmid }: Copy): string {
+  const isRunning = clusters[cluster]?.backupLocks?.some((lock) => lock.vmid === vmid && !lock.cut);
+  return isRunning === true ? 'failing during its backup; ' : '';
 }
 
 /** Why this host's view of the cluster or of the network cannot be trusted; null: it can. */

@@ -103,6 +103,7 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
     case 'discard-restore':
     case 'stop-orphan':
     case 'leave-pool':
+    case 'list-ports':
     case 'forget-vm':
       return { kind, vmid };
     case 'lower-votes':
@@ -137,6 +138,9 @@ function copyingOrderOf(kind: string, args: readonly string[]): ShellCommand | n
     case 'copy-archive':
       // The first two arguments are scripts.
       return { kind, ...archiveCopyOf(args.slice(2)) };
+    case 'delete-partial-backup':
+      return { kind, directory: first, vmid: Number(second), from: Number(third), to: Number(fourth) };
+    case 'read-thin-pool':
     case 'read-copying':
       return { kind, directory: first };
     case 'check-copying':
@@ -152,7 +156,7 @@ function copyingOrderOf(kind: string, args: readonly string[]): ShellCommand | n
 
 function archiveCopyOf(args: readonly string[]): ArchiveTransfer {
   const [node = '', host = '', from = '', directory = '', name = '', bytes, notes = '', ...limits] = args;
-  const [kib, reserve, stall, priority] = limits;
+  const [kib, reserve, stall, priority, poolReserve] = limits;
   return {
     source: { node, host, directory: from },
     directory,
@@ -161,6 +165,7 @@ function archiveCopyOf(args: readonly string[]): ArchiveTransfer {
     notes,
     bytesPerSecond: Number(kib) * 1024,
     reserveBytes: Number(reserve),
+    ...(Number(poolReserve) > 0 ? { poolReserveBytes: Number(poolReserve) } : {}),
     stallSeconds: Number(stall),
     isUrgent: priority === 'urgent',
   };

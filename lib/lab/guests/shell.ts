@@ -9,6 +9,7 @@ import type { ServiceSpec } from '../spec.ts';
 import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
 import type { World } from '../world.ts';
 import { parseConfig } from './config.ts';
+import { servicesOf } from './copy.ts';
 import { lookUpPath } from './host-paths.ts';
 import { configPath, KINDS, parseConfigPath, type Kind } from './kind.ts';
 
@@ -72,6 +73,10 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return world.copying.start(node, order);
     case 'read-copying':
       return world.copying.read(node, order.directory);
+    case 'read-thin-pool':
+      return world.copying.readPool(node, order.directory);
+    case 'delete-partial-backup':
+      return world.copying.deletePartial(node, order.directory, order);
     case 'check-copying':
       return world.copying.check(node, order.source.node);
     case 'compare-directories':
@@ -91,6 +96,8 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
     }
     case 'move-config':
       return moveConfig(world, node, order);
+    case 'list-ports':
+      return listPorts(world, node, order.vmid);
     case 'read-paths':
       return ended(
         0,
@@ -340,4 +347,11 @@ function volumeUse({ storages }: World, node: string): string {
       ({ volid, content }) => `volume ${volid.replace(/^.*:/, '')} ${Math.round(content.usedMiB * 2 ** 20)}`,
     ),
   ].join('\n');
+}
+
+function listPorts({ guests }: World, node: string, vmid: number): QuickResult {
+  const copy = guests.copy(node, vmid);
+  if (copy?.kind !== 'lxc') return refuse(`CT ${vmid} is not running on ${node}`);
+  const lines = servicesOf(copy).map(({ port }) => `00000000:${port.toString(16).padStart(4, '0')}`);
+  return ended(0, lines.join('\n').toUpperCase());
 }

@@ -1,6 +1,6 @@
 /** The copying of archives between nodes: simulates the scripts in lib/shell/copy-archive.ts. */
 
-import type { ArchiveTransfer, ShellResult } from '../../model/runtime.ts';
+import type { ArchiveTransfer, PartialBackup, ShellResult } from '../../model/runtime.ts';
 import type { World } from '../world.ts';
 import type { Archive } from './storage.ts';
 
@@ -66,15 +66,29 @@ export class Copying {
   read(node: string, directory: string): Result {
     const storage = this.#storageAt(node, directory);
     if (storage === undefined) return refuse(`cannot create ${directory}/.proxwarden on ${node}`);
-    const { storages, nodes } = this.#world;
-    for (const file of storages.partialArchives)
-      if (file.node === node && file.storage === storage && file.since < nodes.get(node).bootedAt)
-        storages.partialArchives.delete(file);
     const work = this.#work.get(`${node}/${storage}`);
     if (work === undefined) return ended('');
     if (work.cancel !== null) return ended(`running\n${work.order.name}`);
     work.bytes = 0;
     return ended(work.error === null ? '' : `failed\n${work.order.name}\n${work.error}`);
+  }
+
+  deletePartial(node: string, directory: string, { vmid, from, to }: PartialBackup): Result {
+    const { partialArchives } = this.#world.storages;
+    for (const file of partialArchives) {
+      const isOfTask = file.vmid === vmid && file.since >= from * 1000 && file.since <= to * 1000;
+      if (isOfTask && file.node === node && file.storage === this.#storageAt(node, directory))
+        partialArchives.delete(file);
+    }
+    return ended('');
+  }
+
+  readPool(node: string, directory: string): Result {
+    const { storages } = this.#world;
+    const pool = storages.find(storages.find(this.#storageAt(node, directory) ?? '')?.within ?? '');
+    if (pool?.type !== 'lvmthin') return ended('');
+    const { total, avail } = storages.usage(pool, node);
+    return ended(`pool pve/data ${Math.round(total)} ${Math.round(avail)}\nstorage ${pool.id}`);
   }
 
   start(node: string, order: ArchiveTransfer): Result {
@@ -126,6 +140,9 @@ export class Copying {
       work.bytes = Math.min(order.bytes, work.bytes + Math.ceil((order.bytesPerSecond * ms) / 1000));
       if (this.#freeBytes(storage, node) < order.reserveBytes)
         return this.#fail(work, `the free space on ${node} fell below its reserve`);
+      const pool = this.#world.storages.find(storage)?.within;
+      if (pool !== undefined && this.#freeBytes(pool, node) < (order.poolReserveBytes ?? 0))
+        return this.#fail(work, `the thin pool of ${node} fell below its reserve`);
       return work.bytes < order.bytes ? this.#advance(work, 0) : this.#finish(work, archive);
     });
   }

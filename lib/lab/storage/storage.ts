@@ -3,7 +3,7 @@ import { ApiError } from '../api/http.ts';
 import type { Core } from '../core.ts';
 import type { Kind } from '../guests/kind.ts';
 import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts';
-import type { Task } from '../tasks.ts';
+import type { Task, Worker } from '../tasks.ts';
 import { BackupServers, repository } from './backup-server.ts';
 import { sharedSize } from './chunks.ts';
 import { isSnapshot } from './names.ts';
@@ -120,12 +120,23 @@ export class Storages {
   /** The deleted volumes with writes that existed nowhere else, and the user who deleted each. */
   readonly destroyed: { readonly disk: Disk; readonly writes: readonly Write[]; readonly by: string }[] = [];
   onRemoval: (disk: Disk, node: string) => void = () => undefined;
+  /** By vmid: lets a backup hang or fail while its guest is frozen, or while it writes. */
+  readonly backupFaults = new Map<
+    number,
+    Partial<Record<'frozen' | 'writing', (worker: Worker) => Promise<void>>>
+  >();
   /** For copies between nodes. `broken`: they cannot log in to each other. `stuck`: they can, but no data arrives. */
   copyLink: 'well' | 'broken' | 'stuck' = 'well';
   /** The size of the files that a storage does not list. */
   partialBytes: (storage: string, node: string) => number = () => 0;
   /** The files of backups to a node's own disk that are running, or whose worker was killed. `since`: their start. */
-  readonly partialArchives = new Set<{ storage: string; node: string; since: number; bytes: () => number }>();
+  readonly partialArchives = new Set<{
+    storage: string;
+    node: string;
+    vmid?: number;
+    since: number;
+    bytes: () => number;
+  }>();
   #archives: Archive[] = [];
 
   constructor(core: Core, spec: WorldSpec, shelves: SharedArchives) {

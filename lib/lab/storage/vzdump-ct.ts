@@ -82,6 +82,7 @@ export async function backUpLxc(
         `INFO: first sync finished - transferred ${disk.content.usedMiB.toFixed(2)}M bytes in ${Math.round(seconds / 2)}s`,
       );
       worker.log('INFO: suspending guest');
+      await storages.backupFaults.get(vmid)?.frozen?.(worker);
       worker.log(`INFO: starting final sync ${root} to ${dump}`);
       worker.log('INFO: final sync finished - transferred 0 bytes in 0s');
       worker.log('INFO: resuming guest');

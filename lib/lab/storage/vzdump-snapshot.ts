@@ -13,6 +13,7 @@ const SNAPSHOT_MS = 1_000;
 /** Creates the snapshot. The container has the backup lock both before and afterwards. */
 export async function createSnapshot(world: World, worker: Worker, disk: Disk): Promise<void> {
   worker.log(`INFO: create storage snapshot '${NAME}'`);
+  await world.storages.backupFaults.get(disk.vmid)?.frozen?.(worker);
   await enter(world, worker, disk, { lock: 'snapshot', parent: false, snapstate: 'prepare' });
   await worker.tidyUp(SNAPSHOT_MS);
   logVolume(world, worker, disk, 'created');

@@ -118,7 +118,7 @@ async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boo
   const answers = mode !== 'stop' && now !== undefined && guests.agentAnswers(now);
   // A paused guest needs no freezing, and is not resumed afterwards.
   const stood = before?.state === 'paused';
-  if (mode !== 'stop' && !stood) freeze(worker, agent, answers);
+  if (mode !== 'stop' && !stood) await freeze(world, worker, { vmid, agent, answers });
   const refused = isPbs(storage)
     ? (world.storages.servers.writeProblem(storage, vmid) ?? groupProblem(world, job))
     : null;
@@ -138,12 +138,17 @@ async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boo
   await copy(world, worker, job, { volid, ran: before !== undefined });
 }
 
-function freeze(worker: Worker, agent: boolean, answers: boolean): void {
+async function freeze(
+  { storages }: World,
+  worker: Worker,
+  { vmid, agent, answers }: { vmid: number; agent: boolean; answers: boolean },
+): Promise<void> {
   if (answers) worker.log("INFO: issuing guest-agent 'fs-freeze' command");
   else
     worker.log(
       `INFO: skipping guest filesystem freeze - ${agent ? 'agent configured but not running?' : 'disabled in VM options'}`,
     );
+  if (answers) await storages.backupFaults.get(vmid)?.frozen?.(worker);
 }
 
 async function copy(

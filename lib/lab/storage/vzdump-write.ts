@@ -100,7 +100,7 @@ export async function whileGrowing(
     if (tasks.isRunning(task)) written = size * Math.min(core.since(since) / Math.max(ms, 1), 1);
     return written;
   };
-  const file = { storage: storage.id, node, since, bytes };
+  const file = { storage: storage.id, node, vmid, since, bytes };
   storages.partialArchives.add(file);
   await work().finally(() => storages.partialArchives.delete(file));
 }
@@ -115,6 +115,7 @@ export async function writeFile(world: World, worker: Worker, job: WriteJob): Pr
   const halfMs = seconds * (mode === 'suspend' ? 250 : 500);
   await whileGrowing(world, worker, job, 2 * halfMs, async () => {
     await worker.sleep(halfMs);
+    await storages.backupFaults.get(vmid)?.writing?.(worker);
     if (storages.isFull(storage.id, node)) {
       worker.log('INFO: zstd: error 70 : Write error : cannot write block : No space left on device');
       throw new BackupFailure(

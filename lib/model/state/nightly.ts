@@ -8,6 +8,10 @@ export const NightlyRecord = z.object({
   /** The backups that were started since the last one that is known to have succeeded, and the last start. */
   attempts: z.number().int(),
   startedAt: z.number().optional(),
+  /** Why the last one has failed. */
+  cause: z.string().optional(),
+  /** When the archives were last listed. */
+  listedAt: z.number().optional(),
 });
 export type NightlyRecord = z.infer<typeof NightlyRecord>;
 
@@ -20,5 +24,21 @@ export const UnsavedRecord = z.object({
   bytes: z.number().optional(),
   /** What suspend mode needs beside the archive. */
   temporary: z.number().optional(),
+  /** The thin pool that lacks the space; absent: the storage itself does. */
+  pool: z.string().optional(),
+  /** The backup had to be stopped, and is not repeated before the next night. */
+  hasHung: z.literal(true).optional(),
 });
 export type UnsavedRecord = z.infer<typeof UnsavedRecord>;
+
+/** The last comparison of a cluster's guests with their archives and the backup jobs. */
+export const BackupGaps = z.object({
+  at: z.number(),
+  /** By vmid: since when a guest with nightly backups has lacked one, and its newest archive then. */
+  late: z.record(z.string(), z.object({ since: z.number(), newestAt: z.number() })),
+  /** The guests that nothing backs up any more. `container` is null for one that the inventory does not list. */
+  abandoned: z.array(
+    z.object({ container: z.string().nullable(), label: z.string(), text: z.string(), next: z.string() }),
+  ),
+});
+export type BackupGaps = z.infer<typeof BackupGaps>;

@@ -15,6 +15,7 @@ import { Confirmation } from './confirmation.ts';
 import { KeeperRecord } from './copying.ts';
 import { Need } from './need.ts';
 import { NetworkPosition } from './network-position.ts';
+import { BackupGaps } from './nightly.ts';
 import { OwnNode } from './own-node.ts';
 import { Recovery } from './recovery.ts';
 import { Release } from './release.ts';
@@ -124,6 +125,10 @@ export const StoredState = z.object({
   lastBackups: z.record(z.string(), z.object({ at: z.number(), readAt: z.number() })).optional(),
   /** By `cluster/storage`, for `backup.copy`. */
   keepers: z.record(z.string(), KeeperRecord).optional(),
+  /** By cluster. */
+  backupGaps: z.record(z.string(), BackupGaps).optional(),
+  /** By `cluster/storage`: the temporary files of the backups that ended `until` then are deleted. */
+  swept: z.record(z.string(), z.object({ until: z.number(), failedAt: z.number().optional() })).optional(),
   /** By the key of its alert: how to free space on a disk that has neared its reserve, and when that was found out. */
   diskAdvice: z.record(z.string(), z.object({ at: z.number(), next: z.string() })).optional(),
   /** By canary: when its UPS last reported that it is on battery. */

@@ -44,6 +44,7 @@ export const BackupJobsReply = listOf(
     storage: omitted(text),
     schedule: omitted(text),
     'next-run': omitted(integer),
+    comment: omitted(text),
     mode: omitted(text),
     vmid: omitted(text),
     exclude: omitted(text),

@@ -1,4 +1,4 @@
-/** Finds the line of a task's log that explains its failure. Pure. */
+/** Interprets a task's log, above all the line that explains its failure. Pure. */
 
 /** The text of a line without its prefix; null: it is a Perl trace, or empty. */
 function errorIn(line: string, prefix: string): string | null {
@@ -59,4 +59,19 @@ export function rootCauseLine(decisive: string, log: readonly string[]): string 
 export function isExtractionCutShort(log: readonly string[]): boolean {
   const has = (start: string): boolean => log.some((line) => line.startsWith(start));
   return has('extracting archive ') && has('merging backed-up ') && !has('Total bytes read:');
+}
+
+const CONTAINER_FREEZE =
+  /^INFO: (?:create storage snapshot|suspend vm to make snapshot|suspending guest|starting final sync)/;
+
+/** What a backup keeps frozen: a container's processes, or a VM's file systems. */
+export type Freeze = 'container' | 'vm' | null;
+
+/** The freeze after one more line of a backup's log. A VM is thawed before its backup is reported as started. */
+export function freezeAfter(before: Freeze, line: string): Freeze {
+  if (/^INFO: issuing .*'fs-freeze'/.test(line)) return 'vm';
+  if (before === 'vm')
+    return /^INFO: (?:started backup task|resuming VM|aborting backup| *\d+%)/.test(line) ? null : before;
+  if (CONTAINER_FREEZE.test(line)) return 'container';
+  return line.startsWith('INFO:') ? null : before;
 }

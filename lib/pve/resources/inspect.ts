@@ -232,6 +232,8 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
           ...(job.node === undefined ? {} : { node: job.node }),
           retention: job['prune-backups'] === undefined ? null : retention(job['prune-backups']),
           guests: await guestsOf(job.id, options),
+          ...(job.comment === undefined ? {} : { comment: job.comment }),
+          ...(pathsIn(job['exclude-path']).length === 0 ? {} : { excludesPaths: true as const }),
           ...uncheckedKeys(job),
         })),
       );

@@ -4,6 +4,7 @@ import { MOVE_WAIT_MS } from '../../act/backup/job-coverage.ts';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { freeingAdvice } from '../../decide/backups/archive-space.ts';
 import { transferProblemOf } from '../../decide/backups/keepers.ts';
+import { isNightly } from '../../decide/backups/nightly.ts';
 import { tightDisks } from '../../decide/backups/tight-disks.ts';
 import { isLeftToPeer } from '../../decide/instances.ts';
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
@@ -75,20 +76,48 @@ export function jobAlerts(
   });
 }
 
-/** Alerts for guests whose newest backup does not reach another node. */
-export function transferAlerts({ state }: RunResult, { guests }: Inventory): Alert[] {
+/** Alerts for guests of which no new backup reaches another node. */
+export function transferAlerts(result: RunResult, inventory: Inventory): Alert[] {
+  return [...failureAlerts(result, inventory), ...abandonedAlerts(result, inventory)];
+}
+
+/** Alerts for guests whose nightly backup is missing, or whose newest one does not reach another node. */
+function failureAlerts({ state }: RunResult, { guests }: Inventory): Alert[] {
   return Object.values(guests).flatMap((guest) => {
     const { name } = guest;
     const problem = transferProblemOf(state, guest);
     if (problem?.isAlerted !== true) return [];
+    const isMissing = isNightly(guest) && state.containers[name]?.unsaved !== undefined;
     return {
-      key: `uncopied ${name}`,
+      key: isMissing ? `unsaved ${name}` : `uncopied ${name}`,
+      parts: isMissing ? ['night'] : undefined,
       container: name,
       text: problem.text,
       next: problem.next,
       reminderMs: DAY_MS,
     };
   });
+}
+
+/** Alerts for guests that nothing backs up any more. The owner may intend that, so there is no reminder. */
+function abandonedAlerts({ state }: RunResult, { clusters, guests }: Inventory): Alert[] {
+  return Object.keys(clusters)
+    .flatMap((cluster) => state.backupGaps?.[cluster]?.abandoned ?? [])
+    .flatMap(({ container, label, text, next }) => {
+      const guest = getOwn(guests, container ?? '');
+      if (container !== null && (guest === undefined || isNightly(guest))) return [];
+      // A new guest may be an experiment, or about to be added.
+      const delayMs = container === null ? 6 * HOUR_MS : 0;
+      return {
+        key: `unsaved ${container ?? label}`,
+        container,
+        text,
+        next,
+        parts: ['all'],
+        delayMs,
+        reminderMs: Infinity,
+      };
+    });
 }
 
 /** Alerts for system disks that near their reserve. */

@@ -179,6 +179,7 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
 
 /** The time until the next reminder: the alert's age at the last reminder (`lastedMs`), clamped to the limits. */
 function reminderInterval(lastedMs: number, reminderMs: number | undefined, repeatMs: number | null): number {
+  if (reminderMs === Infinity) return Infinity;
   if (reminderMs !== undefined) return Math.min(Math.max(reminderMs, lastedMs), MAX_REMINDER_MS);
   return repeatMs ?? Math.min(Math.max(URGENT.firstMs, lastedMs), URGENT.lastMs);
 }

@@ -84,7 +84,8 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     down: guest,
     'stopped-by-hand': guest,
     again: () => (isUp ? {} : { about: { kind: 'container' } }),
-    uncopied: () => (isUp ? { about: { kind: 'fixed' } } : {}),
+    uncopied: () =>
+      present.open.includes(`unsaved ${name}`) ? null : isUp ? { about: { kind: 'fixed' } } : {},
     jobs: () => (hasMoved ? { follows: 'failover' } : {}),
     off: () => (isUp ? { ...nodeIsBack(name), next: failbackAdvice(`--node ${name}`) } : {}),
     reset: () => (isUp ? nodeIsBack(name) : null),

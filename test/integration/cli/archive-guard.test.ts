@@ -144,7 +144,7 @@ test('a nightly backup that fails for another reason is repeated, and alerts at 
     await home.steps('wait 1h');
     await home.polls(4);
   }
-  assert.match(home.inbox.join(), /proxwarden backup cloud.*nightly backup has failed on pve1/);
+  assert.match(home.inbox.join(), /proxwarden backup cloud.*broken/);
   await home.steps('no faults');
   await home.nights(1);
   assert.deepEqual([home.keepers('cloud'), home.keepers('wiki')], [['pve2'], ['pve2']]);

@@ -38,7 +38,7 @@ test('one more question leaves every guest ready, and uninstall names what is le
   stage.program = (start) =>
     runners.run(start.runner, () => withSession(args, start, {}, nameLeftovers).then(() => 0));
   await steps('run uninstall', 'expect said /storage proxwarden-pve2 is kept with 2 archives/');
-  await steps(String.raw`expect said /no longer backs up .*pvesh create .cluster.backup .*--vmid 101,102/`);
+  await steps(String.raw`expect said /No job backs up .*pvesh create .cluster.backup .*--vmid 101,102/`);
 });
 
 test('it keeps one archive if two do not fit, and names a guest that does not fit at all', async (t) => {

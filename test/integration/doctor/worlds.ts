@@ -309,6 +309,13 @@ export const WORLDS: readonly Fault[] = [
   ],
   ['unread', (p) => trap(p, /GET .nodes.pve3.storage.nas.content/, () => reply(null, 500, 'got timeout'))],
   [
+    'backup-freezes-fuse',
+    (p) => {
+      const containers = p.world.containers.map((each) => ({ ...each, config: { features: 'fuse=1' } }));
+      p.world = { ...p.world, containers };
+    },
+  ],
+  [
     'backup-loses-acls',
     (p) => {
       const storages = p.world.storages.map((s): StorageSpec => (s.id === 'nas' ? { ...s, type: 'nfs' } : s));

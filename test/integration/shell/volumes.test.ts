@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { volumeCommands } from '../../../lib/features/keeper/tell/layout-text.ts';
 import { scriptOf } from '../../../lib/shell/scripts.ts';
+import { parseThinPool } from '../../../lib/shell/thin-pool.ts';
 import { parseVolumeUse } from '../../../lib/shell/volume-use.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 
@@ -50,4 +51,25 @@ test('the commands for a volume keep the archives, also if the mount fails', (t)
     assert.equal(readFileSync(join(isDone ? path : `${path}.old`, 'dump', 'archive'), 'utf8'), 'data');
     assert.match(readFileSync(fstab, 'utf8'), /^\/dev\/pve\/proxwarden \S+my\\040archives ext4 \S+ 0 2\n$/);
   }
+});
+
+test('the thin pool below a directory is measured after a discard', (t) => {
+  const root = tempFolder(t);
+  writeFileSync(
+    join(root, 'storage.cfg'),
+    'lvmthin: other\n\tthinpool data\n\tvgname ssd\n\nlvmthin: local-lvm\n\tthinpool data\n\tvgname pve\n\tcontent images\n',
+  );
+  const poolOf = (device: string): unknown => {
+    const run = shellWith(t, {
+      uname: 'echo pve1',
+      findmnt: `echo '${device}  '`,
+      fstrim: 'echo 25.00 >percent',
+      lvs: String.raw`case $* in *pool_lv*) printf ' -wi-ao 252 1 pve\n Vwi-ao 252 7 pve data\n' ;; *) echo " 400000000000 $(cat percent)" ;; esac`,
+    });
+    return parseThinPool(run(...scriptOf({ kind: 'read-thin-pool', directory: root }, 'pve1', root)).stdout);
+  };
+  assert.deepEqual(['252:1', '252:7'].map(poolOf), [
+    null,
+    { name: 'pve/data', total: 4e11, used: 1e11, storages: ['local-lvm'] },
+  ]);
 });

@@ -22,6 +22,7 @@ test('backup notes are one line that states the purpose and can be parsed again'
   const text = formatBackupNotes(NOTES);
   assert.equal(text, 'ProxWarden: dns epoch 2, before a failover, op-20261122T201647-a1b2c3');
   assert.deepEqual(parseBackupNotes(text), { container: 'dns', epoch: 2 });
+  assert.deepEqual(parseBackupNotes(text.replace(/, .*,/, ', nightly,')), { container: 'dns', epoch: 2 });
   const longest = formatBackupNotes({ ...NOTES, container: 'x'.repeat(63), epoch: 999_999 });
   assert.ok(longest.length < 1024 && !/[\\{}\n]/.test(longest));
   assert.deepEqual(parseBackupNotes(longest), { container: 'x'.repeat(63), epoch: 999_999 });

@@ -27,6 +27,15 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
     stallSeconds: 300,
     isUrgent: true,
   },
+  'read-thin-pool': { kind: 'read-thin-pool', directory: '/mnt/a b/dump' },
+  'delete-partial-backup': {
+    kind: 'delete-partial-backup',
+    directory: '/mnt/a b/dump',
+    vmid: 101,
+    from: 5,
+    to: 9,
+  },
+  'list-ports': { kind: 'list-ports', vmid: 101 },
   'read-copying': { kind: 'read-copying', directory: '/mnt/a b/dump' },
   'check-copying': { kind: 'check-copying', source: { node: 'pve1', host: '10.0.0.11' } },
   'compare-directories': {

@@ -1,6 +1,7 @@
 /** Words the alerts of the daily check: the failovers that would be blocked, and the other failures of `doctor`. Pure. */
 
 import { transferProblemOf } from '../../../decide/backups/keepers.ts';
+import { isNightly } from '../../../decide/backups/nightly.ts';
 import { blockingGate, fail } from '../../../decide/gate.ts';
 import type { Gate } from '../../../model/decision.ts';
 import { ruleOf } from '../../../model/gate-rules.ts';
@@ -46,6 +47,8 @@ const NAMED_IN_STEP: readonly DoctorFinding['kind'][] = ['node', 'endpoint'];
 interface Obstacle extends Consequence {
   readonly key: Cause;
   readonly gate: Gate | undefined;
+  /** ProxWarden makes the guest's backups, so there may be no job to check. */
+  readonly isNightly: boolean;
 }
 
 /** Creates one entry per problem, however many guests it affects. `unreachable`: the clusters that do not respond. */
@@ -67,6 +70,7 @@ export function earlyWarnings(
       (found) => found.id === 'fence-not-armed' && found.cluster === cluster && found.name === node,
     );
   const blocked: Obstacle[] = [];
+  const nightly = new Set(Object.values(guests).flatMap((guest) => (isNightly(guest) ? guest.name : [])));
   for (const consequence of consequences) {
     const { event, outcome, container, cause, decision } = consequence;
     // A guest that is down or manually stopped has already been reported.
@@ -103,7 +107,8 @@ export function earlyWarnings(
       (guest !== undefined && transferProblemOf(state, guest)?.isAlerted === true)
     )
       obstacles.delete('backup');
-    for (const [key, gate] of obstacles) blocked.push({ ...consequence, key, gate });
+    for (const [key, gate] of obstacles)
+      blocked.push({ ...consequence, key, gate, isNightly: nightly.has(container) });
   }
   const groups = groupBy(
     blocked.filter(({ cluster }) => !hasPeer || cluster !== own),
@@ -287,7 +292,9 @@ function backupReason(all: readonly Obstacle[], findings: Diagnosis['findings'])
   const backUp = `${silent === undefined ? '' : `${fixText(silent)}, then `}run \`proxwarden backup ${ones.map(({ container }) => container).join(' ')}\``;
   return withFix(
     `${first.gate.evidence}${job === undefined ? '' : `; ${job.text}`}${detailsHint(ones)}`,
-    `${backUp}, and ${job === undefined ? 'check the backup job' : fixText(job)}`,
+    ones.every((one) => one.isNightly) && job === undefined
+      ? backUp
+      : `${backUp}, and ${job === undefined ? 'check the backup job' : fixText(job)}`,
   );
 }
 

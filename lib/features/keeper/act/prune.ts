@@ -3,6 +3,7 @@
 import { listGuestBackups } from '../../../act/backup/list.ts';
 import { pruneNow, volidsInUse } from '../../../act/backup/prune.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
+import { healthyUntil, lastBackupBefore } from '../../../decide/backups/pre-outage.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import { archiveOf } from '../../../model/cluster/volid.ts';
 import { EXIT, LockedError, messageOf, rethrowUnlessStepFailed } from '../../../util/errors.ts';
@@ -29,11 +30,15 @@ export async function pruneArchives(
       own !== keeper.storage &&
       !isSeparate &&
       ofKeeper.some((other) => archiveOf(other.volid) === archiveOf(volid));
+    // A failing guest still gets backups, and the protection of its last healthy one may have been refused.
+    const record = context.state.read().containers[guest.name];
+    const since = record === undefined ? null : healthyUntil(record);
+    const healthy = since === null ? null : lastBackupBefore(since, ofKeeper, { ...found, guest });
     const entries = surplusArchives(
       found.backups,
       { own, keeper: keeper.storage, keep },
       { ...found, guest, inUse, now },
-    ).filter(({ backup }) => !mayBeOnlyFile(backup));
+    ).filter(({ backup }) => !mayBeOnlyFile(backup) && backup !== healthy);
     return (await pruneNow(context, guest, found, entries, `${keeper.node} has a newer backup`)).failures;
   } catch (error) {
     if (error instanceof LockedError && error.exitCode === EXIT.locked) return null;

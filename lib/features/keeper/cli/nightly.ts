@@ -1,5 +1,6 @@
 /** The housekeeping of `backup.copy.nightly`. Each node backs up its guests, one at a time and in a separate process. */
 
+import { ROUTINE_VARIABLE } from '../../../act/backup/manual-backup.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { FinishedRun } from '../../../cli/run/housekeeping.ts';
 import type { Session } from '../../../cli/session.ts';
@@ -9,6 +10,10 @@ import {
   isKnownNotToFit,
   isNightly,
   nightlyStep,
+  failedNight,
+  hasHungTonight,
+  lostKeeper,
+  skipsNight,
 } from '../../../decide/backups/nightly.ts';
 import { nodeKey, nodeOfHost } from '../../../model/cluster/node-key.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
@@ -18,12 +23,15 @@ import type { NightlyRecord } from '../../../model/state/nightly.ts';
 import { installedNodes } from '../../../state/installed-nodes.ts';
 import { hostOf } from '../../../tell/notify/send-alerts.ts';
 import { groupBy } from '../../../util/lists.ts';
+import { backUpAdvice } from '../decide/gaps.ts';
 import { readNewestBackupTime } from '../observe/newest-backup.ts';
 
 interface DueGuest {
   readonly guest: ProtectedGuest;
   readonly current: Copy;
   readonly before: NightlyRecord;
+  /** A failed node that may have had the guest's only archives. */
+  readonly lost: string | undefined;
 }
 
 export async function startNightlyBackups(session: Session, run: FinishedRun): Promise<void> {
@@ -48,7 +56,7 @@ export async function startNightlyBackups(session: Session, run: FinishedRun): P
 
 function dueGuest({ state, runtime }: Session, run: FinishedRun, guest: ProtectedGuest): DueGuest[] {
   const [record, view] = [state.read().containers[guest.name], run.observation.clusters[guest.cluster]];
-  const { current, nightly: before, verdict } = record ?? {};
+  const { current, nightly: before } = record ?? {};
   const now = runtime.clock.now();
   if (record === undefined || current?.cluster !== guest.cluster || before === undefined) return [];
   // A node without ProxWarden is served by the others.
@@ -56,9 +64,10 @@ function dueGuest({ state, runtime }: Session, run: FinishedRun, guest: Protecte
     current.node === nodeOfHost(hostOf(runtime)) || !installedNodes(run.state).includes(current.node);
   const isReachable =
     view?.quorate === true && (view.outdated ?? []).length === 0 && apiResponds(view, current.node);
-  // A backup would delay the recovery of a failed guest, and replace an archive from before its fault.
-  const isWanted = verdict?.kind !== 'unhealthy' && !isKnownNotToFit(guest, record, view, now);
-  return isOurs && isReachable && isWanted && isDue(before, now) ? [{ guest, current, before }] : [];
+  if (!isOurs || !isReachable) return [];
+  const isWanted = !hasHungTonight(record.unsaved, now) && !isKnownNotToFit(guest, record, view, now);
+  const lost = lostKeeper(guest, view, state.read(), now);
+  return isWanted && (isDue(before, now) || lost !== undefined) ? [{ guest, current, before, lost }] : [];
 }
 
 /** A node runs one backup at a time. */
@@ -80,7 +89,7 @@ async function isIdle(
 async function startIfNeeded(
   session: Session,
   run: FinishedRun,
-  { guest, current, before }: DueGuest,
+  { guest, current, before, lost }: DueGuest,
 ): Promise<boolean> {
   const { state, runtime, operations, args, invocation } = session;
   const { name } = guest;
@@ -88,23 +97,27 @@ async function startIfNeeded(
   const input = { ...session, state: state.read() };
   const newestAt = await readNewestBackupTime(input, run.observation, { guest, current });
   const now = runtime.clock.now();
-  const { record: after, starts, hasFailed } = nightlyStep(guest, before, newestAt, now);
+  const isSkipped = skipsNight(input.state.containers[name], newestAt, now);
+  const { record: after, starts, hasFailed } = nightlyStep(guest, before, newestAt, now, isSkipped);
   let isClaimed = false;
   await state.update(({ containers }) => {
     const record = containers[name];
     // Another node may serve the guest too.
     if (record?.nightly?.dueAt !== before.dueAt) return;
     isClaimed = true;
-    record.nightly = after;
+    record.nightly = { ...after, listedAt: now };
     if (newestAt > (record.unsaved?.at ?? Infinity)) delete record.unsaved;
-    if (hasFailed)
+    if (lost !== undefined && !starts && newestAt === -Infinity)
       record.unsaved ??= {
         at: now,
-        text: `the nightly backup has failed on ${current.node}`,
-        next: `run \`proxwarden backup ${name}\`, which repeats it and shows the cause`,
+        text: `it has no backup while ${lost} is down`,
+        next: backUpAdvice(guest),
       };
+    if (hasFailed) record.unsaved ??= failedNight(guest, before, now);
   });
   if (!starts || !isClaimed) return false;
-  await runtime.detach(['backup', 'create', name, ...directoryFlags(args, invocation)], {});
+  await runtime.detach(['backup', 'create', name, ...directoryFlags(args, invocation)], {
+    [ROUTINE_VARIABLE]: '1',
+  });
   return true;
 }

@@ -1,15 +1,13 @@
 /** Describes the plan of `init` for `backup.copy`, in lines for a terminal. Pure. */
 
 import { STOP_MARGIN } from '../../../decide/backups/archive-space.ts';
-import { VOLUME_FACTOR, type Budget, type BudgetGuest } from '../../../decide/backups/budget.ts';
+import { VOLUME, VOLUME_FACTOR, type Budget, type BudgetGuest } from '../../../decide/backups/budget.ts';
 import { reserveOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
 import type { NodePlace } from '../decide/layout.ts';
 
-/** The thin volume for a node's storage. */
-export const VOLUME = 'proxwarden';
 const GIB = 1024 ** 3;
 /** At the default rate, a move keeps a guest with a larger archive stopped for about ten more minutes. */
 const LARGE_BYTES = 10 * 60 * DEFAULT_COPY.bytesPerSecond;

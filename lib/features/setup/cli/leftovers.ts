@@ -1,4 +1,4 @@
-/** Names what remains after the last service is removed. The program may go next, so the advice needs only Proxmox VE. */
+/** Gives the backup jobs back after the last service is removed, and names what remains. The program may go next, so the advice needs only Proxmox VE. */
 
 import { existsSync } from 'node:fs';
 import { listGuestBackups } from '../../../act/backup/list.ts';
@@ -6,19 +6,18 @@ import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import type { Session } from '../../../cli/session.ts';
 import { printErr, printWarnings } from '../../../cli/terminal/print.ts';
-import { jobCommand } from '../../../decide/backups/job-coverage.ts';
 import { isNightly } from '../../../decide/backups/nightly.ts';
 import { copyName } from '../../../decide/copies/names.ts';
 import { assess } from '../../../decide/decide.ts';
-import type { JobChange } from '../../../model/cluster/storage.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
-import { DEFAULT_COPY, type ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { ProtectedGuest, Cluster } from '../../../model/inventory/inventory.ts';
 import { InconclusiveError, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
-import { JOB_SCHEDULE } from '../install/backup-job.ts';
 import { deployKeyOf } from '../install/git.ts';
 import { keptBackupsText } from '../install/kept-backups.ts';
+import { giveBackJobs } from './give-back-jobs.ts';
+import { withRootClient } from './init/access/update-privileges.ts';
 
 export async function nameLeftovers(session: Session): Promise<void> {
   const { invocation, inventory, apis } = session;
@@ -28,11 +27,8 @@ export async function nameLeftovers(session: Session): Promise<void> {
     printErr(io, `The deploy key ${key} remains. Delete it, and revoke it in the repository's settings.`);
   const guests = Object.values(inventory.guests).filter(({ mode }) => mode === 'protect');
   const nightly = guests.filter(isNightly).map(({ name }) => name);
-  if (nightly.length > 0)
-    printErr(
-      io,
-      `ProxWarden no longer backs up ${listed(nightly)} at night. Unless a job does, create one, and watch its disk: \`${jobCommand(replacementJob(session, guests))}\``,
-    );
+  if (nightly.length > 0) printErr(io, `ProxWarden no longer backs up ${listed(nightly)} at night.`);
+  for (const cluster of Object.values(inventory.clusters)) await returnJobs(session, cluster);
   await orWarn('list the old copies, backups and backup jobs that remain', invocation, async () => {
     await nameOldCopies(session, guests);
     await nameBackups(session, guests);
@@ -41,22 +37,24 @@ export async function nameLeftovers(session: Session): Promise<void> {
   });
 }
 
-/** It writes to the storage of the owner's jobs, and keeps a single archive, so that it needs little space. */
-function replacementJob({ state }: Session, guests: readonly ProtectedGuest[]): JobChange {
-  const nightly = guests.filter(isNightly);
-  const { containers } = state.read();
-  return {
-    id: 'nightly-local',
-    isNew: true,
-    params: {
-      vmid: nightly.map(({ name, vmid }) => containers[name]?.current?.vmid ?? vmid).join(','),
-      storage: nightly[0]?.backup.copy?.from ?? DEFAULT_COPY.from,
-      schedule: JOB_SCHEDULE,
-      mode: 'snapshot',
-      compress: 'zstd',
-      'prune-backups': 'keep-last=1',
-    },
-  };
+async function returnJobs({ invocation, inventory, apis, state }: Session, cluster: Cluster): Promise<void> {
+  const { io, signal } = invocation;
+  const api = apis.get(cluster.name);
+  // Without a root shell, there were no nightly backups.
+  if (api === undefined || cluster.shell === null) return;
+  const log = (text: string): void => printErr(io, text);
+  const login = { asker: null, flags: { passwordFile: undefined }, invocation, log };
+  await orWarn('check for disabled backup jobs, so do that in Datacenter > Backup', invocation, () =>
+    giveBackJobs({
+      api,
+      guests: Object.values(inventory.guests).filter((guest) => guest.cluster === cluster.name),
+      state: state.read(),
+      changeAsRoot: (change) =>
+        withRootClient(cluster, login, (root) => root.accounts.setBackupJob(change, { signal })),
+      log,
+      signal,
+    }),
+  );
 }
 
 async function nameOldCopies(session: Session, guests: readonly ProtectedGuest[]): Promise<void> {

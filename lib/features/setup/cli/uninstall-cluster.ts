@@ -24,6 +24,7 @@ import {
 import { uninstallBlockers, removeCreatedResources } from '../install/privileges/remove.ts';
 import { revokeCommand } from '../install/ssh-key.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
+import { giveBackJobs } from './give-back-jobs.ts';
 import { withRootClient, type RootLogin } from './init/access/update-privileges.ts';
 import type { InitContext } from './init/types.ts';
 import { withdrawWatchdog } from './watchdog.ts';
@@ -104,6 +105,15 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
       context,
       `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}${hasDelay ? '; also the start delay' : ''}${also}. Any other ProxWarden host that uses this token will lose access.`,
     );
+    // A crontab of the owner's has no service whose removal would have done this.
+    await giveBackJobs({
+      api: root,
+      guests: Object.values(inventory.guests).filter((guest) => guest.cluster === name),
+      state: localRecords.state,
+      changeAsRoot: (change) => root.accounts.setBackupJob(change, { signal }),
+      log,
+      signal,
+    });
     const holds = await removeBootHold(context, cluster, root);
     const delay = await restoreOnbootDelay(root, name, context);
     const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds, ...delay];

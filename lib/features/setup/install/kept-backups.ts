@@ -18,8 +18,8 @@ export async function keptBackupsText(api: PveReads, signal: AbortSignal): Promi
     ...jobs
       .filter((job) => isCreatedByInit(job) || isFrequentJobId(job.id))
       .map(
-        ({ id }) =>
-          `The backup job ${id} is kept, because it backs up your guests. To delete it, run \`pvesh delete /cluster/backup/${id}\` on a node.`,
+        ({ id, enabled }) =>
+          `The backup job ${id} is kept, ${enabled ? 'because it backs up your guests' : 'but disabled'}. To delete it, run \`pvesh delete /cluster/backup/${id}\` on a node.`,
       ),
     ...storages
       .filter(({ storage, type }) => type === 'pbs' && isFrequentStorage(storage))

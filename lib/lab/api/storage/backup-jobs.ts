@@ -137,7 +137,7 @@ function changed(job: BackupJobSpec, params: Params): BackupJobSpec {
     ...(params.has('enabled') ? { enabled: params.flag('enabled') } : {}),
     ...(prune === undefined ? {} : { prune: parseRetention(prune) }),
     options: {
-      ...job.options,
+      ...Object.fromEntries(Object.entries(job.options ?? {}).filter(([key]) => !gone.includes(key))),
       ...Object.fromEntries(params.entries().filter(([key]) => !known.includes(key))),
     },
   };

@@ -26,6 +26,7 @@ import { finding, type ClusterContext, type GuestContext, type DoctorContext } f
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 import { checkCopiedBackup } from './copied.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
+import { checkFuse } from './fuse.ts';
 import { passthroughDisks } from './passthrough-disks.ts';
 import { checkBackupPlacement } from './placement.ts';
 import { isExposedOn } from './space-budget.ts';
@@ -65,6 +66,7 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         }));
       return [
         ...passed,
+        ...checkFuse(context, guestContext),
         ...(local || isKeeperDown ? [] : checkNewestBackup(guestContext, context.facts, about)),
         ...checkCopiedBackup(context, guestContext, about),
         ...checkDamagedBackups(guestContext, about),
@@ -118,7 +120,7 @@ function checkNewestBackup(
         'backup-old',
         about,
         `the newest usable backup is ${formatDuration(now - choice.tooOld.at)} old, and backup.maxAge is ${formatDuration(backup.maxAgeMs)}`,
-        'check the backup job, and create a backup now:',
+        isNightly(guest) ? 'create a backup now:' : 'check the backup job, and create a backup now:',
         make,
       ),
     ];

@@ -1,7 +1,12 @@
 /** Turns what is known about a cluster into the input of the budget, for `doctor` and `init`. Pure. */
 
-import { ARCHIVE_SHARE, floorOf, lastArchiveBytes } from '../../../../decide/backups/archive-space.ts';
-import type { BudgetGuest, BudgetNode } from '../../../../decide/backups/budget.ts';
+import {
+  ARCHIVE_SHARE,
+  floorOf,
+  lastArchiveBytes,
+  poolFloorOf,
+} from '../../../../decide/backups/archive-space.ts';
+import { type BudgetGuest, type BudgetNode, VOLUME } from '../../../../decide/backups/budget.ts';
 import { jobsCovering } from '../../../../decide/backups/job-coverage.ts';
 import { freeBytes, sharesSpace, type NodeStorage } from '../../../../decide/backups/keepers.ts';
 import { isCopiedOrOwn } from '../../../../decide/backups/notes.ts';
@@ -112,7 +117,9 @@ export function budgetInput(
         ?.archive;
     return {
       name: node,
-      free: freeBytes(disk) - floor - (hasJobs ? pendingJobBytes(node, cluster, space, sizeOf) : 0),
+      free:
+        Math.min(freeBytes(disk) - floor, spareInPool(pool, space)) -
+        (hasJobs ? pendingJobBytes(node, cluster, space, sizeOf) : 0),
       pool:
         pool === undefined
           ? 0
@@ -123,6 +130,12 @@ export function budgetInput(
     };
   });
   return { nodes, guests: guests.filter(({ targets }) => targets.length > 0) };
+}
+
+/** What the archives may take of the pool, if they have their volume in it. */
+function spareInPool(pool: StorageView | undefined, { measured }: SpaceFacts): number {
+  if (pool?.type !== 'lvmthin' || measured.get(pool.node)?.volumes.has(VOLUME) !== true) return Infinity;
+  return freeBytes(pool) - poolFloorOf({ total: pool.total ?? 0, used: pool.used ?? 0 }, 'backup');
 }
 
 /** The last archive says nothing about a guest whose backup has since been stopped at a larger size. */

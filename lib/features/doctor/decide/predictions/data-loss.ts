@@ -3,6 +3,7 @@
 import { longestScheduleGap } from '../../../../decide/backups/schedule.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import { DAY_MS } from '../../../../util/units.ts';
 import { measureBackupGaps } from '../backups/backup-gaps.ts';
 import { survivingStorages } from '../backups/placement.ts';
 import type { DoctorFacts } from '../facts.ts';
@@ -37,7 +38,14 @@ export function withDataLoss(
     if (consequence.event !== 'node-dies' || guest === undefined || from === undefined || backupAt === null)
       return consequence;
     const storages = survivingStorages(inventory, facts, guest, from);
-    const gap = longestBackupInterval(facts.clusters[from.cluster]?.jobs ?? [], from.vmid, storages);
+    const { copy } = guest.backup;
+    const isCopied = copy !== undefined && copy.keep > 0 && from.cluster === guest.cluster;
+    const jobs = facts.clusters[from.cluster]?.jobs ?? [];
+    const ofJobs = longestBackupInterval(jobs, from.vmid, isCopied ? [...storages, copy.from] : storages);
+    const gap =
+      isCopied && copy.nightly && (ofJobs ?? Infinity) > guest.backup.maxAgeMs
+        ? Math.min(DAY_MS, ofJobs ?? Infinity)
+        : ofJobs;
     if (gap === null) return consequence;
     const measuredGapMs = measureBackupGaps(facts, from, storages)?.gapsMs.at(-1);
     // If a job has failed or is late, the current gap may already be longer.

@@ -2,16 +2,13 @@
 
 import { SYSTEM_STORAGE } from '../../../../../decide/backups/archive-space.ts';
 import { isCreatedByInit, jobCommand } from '../../../../../decide/backups/job-coverage.ts';
-import type { BackupJob, JobChange } from '../../../../../model/cluster/storage.ts';
+import type { BackupJob } from '../../../../../model/cluster/storage.ts';
 import { counted, listed } from '../../../../../util/text.ts';
 import { jobRetention, retentionText } from '../../../../doctor/decide/backups/retention.ts';
+import { replacing, specialtyOf } from '../../../../keeper/decide/jobs.ts';
 import { askOrDecline } from '../ask.ts';
 import type { InitContext } from '../types.ts';
 import { guestsDependingOn, planKeepers, type KeeperPlan, type KeeperSurvey } from './keepers-plan.ts';
-
-export function disabling({ id }: BackupJob): JobChange {
-  return { id, isNew: false, params: { enabled: '0' } };
-}
 
 /** The job of version 0.3.0 goes with the plan. An owner's job goes only if the owner says so. */
 export async function planWithoutJobs(survey: KeeperSurvey, context: InitContext): Promise<KeeperPlan> {
@@ -22,11 +19,14 @@ export async function planWithoutJobs(survey: KeeperSurvey, context: InitContext
   );
   let plan = planKeepers(survey, []);
   for (const job of unguarded) {
-    const depending = guestsDependingOn(job, plan);
+    const depending = guestsDependingOn(job, planKeepers(survey, [...plan.disabled, job]));
     const hazard = `The backup job ${job.id} writes to ${survey.from}, and nothing stops it before that disk is full.`;
-    if (depending.length > 0)
+    const specialty = specialtyOf(job);
+    if (specialty !== null)
+      log(`${hazard} It stays enabled, because it ${specialty}, which ProxWarden's backups would not do.`);
+    else if (depending.length > 0)
       log(
-        `${hazard} It stays enabled, because ${listed(depending)} would get no other backups. To disable it anyway, run \`${jobCommand(disabling(job))}\`.`,
+        `${hazard} It stays enabled, because ${listed(depending.map(({ name, vmid }) => name || String(vmid)))} would get no other backups. To disable it anyway, run \`${jobCommand(replacing(job))}\`.`,
       );
     else if (isCreatedByInit(job) || (await isAgreed(job, hazard, plan, context)))
       plan = planKeepers(survey, [...plan.disabled, job]);

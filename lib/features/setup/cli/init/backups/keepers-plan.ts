@@ -6,7 +6,8 @@ import { storageOfNode } from '../../../../../decide/backups/keepers.ts';
 import { isNightly, protectingJobs } from '../../../../../decide/backups/nightly.ts';
 import { mayHaveVmid } from '../../../../../decide/copies/clusters-and-vmids.ts';
 import { valueIn } from '../../../../../inventory/edit.ts';
-import type { BackupJob, StorageDefinition } from '../../../../../model/cluster/storage.ts';
+import type { GuestView } from '../../../../../model/cluster/guest-view.ts';
+import type { BackupJob, StorageDefinition, BackupView } from '../../../../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import { DEFAULT_COPY, type ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import type { ShellReadDeps } from '../../../../../observe/nodes/shell-reads.ts';
@@ -149,7 +150,12 @@ export async function surveyKeepers(
   };
 }
 
-export function planKeepers(survey: KeeperSurvey, disabled: readonly BackupJob[]): KeeperPlan {
+/** `pruned`: archives of jobs that are supposed to be gone. */
+export function planKeepers(
+  survey: KeeperSurvey,
+  disabled: readonly BackupJob[],
+  pruned: readonly BackupView[] = [],
+): KeeperPlan {
   const { context, cluster, exposed, measured } = survey;
   const jobs = survey.jobs.filter((job) => !disabled.includes(job));
   const input = budgetInput(context, cluster, exposed, { ...survey, jobs });
@@ -158,7 +164,10 @@ export function planKeepers(survey: KeeperSurvey, disabled: readonly BackupJob[]
   const obsoleteBytes = (node: string): number =>
     sum(
       (measured.get(node)?.archives ?? []).flatMap((each) =>
-        each.storage === survey.from && obsolete.includes(each.vmid) && !each.protected ? each.size : [],
+        pruned.includes(each) ||
+        (each.storage === survey.from && obsolete.includes(each.vmid) && !each.protected)
+          ? each.size
+          : [],
       ),
     );
   const nodes = input.nodes.map((node) => ({
@@ -194,15 +203,12 @@ export function optsOut({ file, name, backup }: ProtectedGuest, { cluster }: Kee
   );
 }
 
-/** The names of the job's guests that would get no nightly backups if it were disabled beside the others. */
-export function guestsDependingOn(job: BackupJob, { survey, disabled }: KeeperPlan): string[] {
-  const { keepers } = planKeepers(survey, [...disabled, job]);
+/** The job's guests that get no nightly backups in that plan. */
+export function guestsDependingOn(job: BackupJob, { survey, keepers }: KeeperPlan): GuestView[] {
   const isReplaced = (vmid: number): boolean =>
     survey.exposed.some(
       ({ guest }) =>
         keepers.has(guest.name) && !optsOut(guest, survey) && mayHaveVmid(guest, guest.cluster, vmid),
     );
-  return survey.guests.flatMap(({ vmid, name }) =>
-    job.guests.includes(vmid) && !isReplaced(vmid) ? name || String(vmid) : [],
-  );
+  return survey.guests.filter(({ vmid }) => job.guests.includes(vmid) && !isReplaced(vmid));
 }

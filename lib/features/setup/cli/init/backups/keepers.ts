@@ -1,7 +1,7 @@
 /** Offers to let the nodes of a cluster keep each other's backups, if some would fail with their node. */
 
 import { editInventory, whyNotEditable } from '../../../../../cli/edit-inventory.ts';
-import { shortageText } from '../../../../../decide/backups/budget.ts';
+import { shortageText, VOLUME } from '../../../../../decide/backups/budget.ts';
 import { jobsCovering } from '../../../../../decide/backups/job-coverage.ts';
 import { apiResponds } from '../../../../../model/cluster/node-online.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
@@ -9,16 +9,17 @@ import { BlockedError, FailedError, messageOf, rethrowUnlessExpected } from '../
 import { pollUntil } from '../../../../../util/poll.ts';
 import { listed } from '../../../../../util/text.ts';
 import { MINUTE_MS } from '../../../../../util/units.ts';
+import { mayHangWhenFrozen } from '../../../../doctor/decide/backups/fuse.ts';
 import {
   buildDoctorContext,
   type ClusterContext,
   type DoctorContext,
 } from '../../../../doctor/decide/context.ts';
+import { replacing } from '../../../../keeper/decide/jobs.ts';
 import {
   enlargeCommand,
   largeGuestsText,
   sizingLines,
-  VOLUME,
   volumeCommands,
   volumeGiB,
 } from '../../../../keeper/tell/layout-text.ts';
@@ -31,8 +32,9 @@ import type { SetupDiagnosis } from '../guided/setup.ts';
 import { mayBackUpNightly, mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext } from '../types.ts';
 import { keeperEdits } from './keepers-edits.ts';
-import { disabling, planWithoutJobs } from './keepers-jobs.ts';
+import { planWithoutJobs } from './keepers-jobs.ts';
 import { exposedGuests, lacksKeeper, planKeepers, surveyKeepers, type KeeperPlan } from './keepers-plan.ts';
+import { smallerJobAdvice } from './smaller-job.ts';
 
 /** Plans the space again each time. Returns whether anything was changed. The setup continues whatever happens. */
 export async function offerKeepers(
@@ -105,11 +107,15 @@ async function offer(
     // A run must be able to read each storage that the inventory lists, and a job ends only once it is replaced.
     editInventory(edits);
     for (const job of plan.disabled)
-      await root.accounts.setBackupJob(disabling(job), { signal: invocation.signal });
-    log(`The nodes now keep each other's backups in ${listed(sites.map(({ storage }) => storage))}.`);
-    log(
-      'A guest is protected only once its first archive has arrived there, which `proxwarden audit` shows.',
-    );
+      await root.accounts.setBackupJob(replacing(job), { signal: invocation.signal });
+    const storages = listed(sites.map(({ storage }) => storage));
+    if (plan.keepers.size === 0) log(`The storages ${storages} exist, but have no space for any guest yet.`);
+    else {
+      log(`The nodes now keep each other's backups in ${storages}.`);
+      log(
+        'A guest is protected only once its first archive has arrived there, which `proxwarden audit` shows.',
+      );
+    }
   }
   tellHowToAddSpace(plan, context);
   return hasWork;
@@ -124,6 +130,11 @@ function planLines(plan: KeeperPlan, usesNewKeys: boolean): string[] {
     ...sizingLines(plan, survey.sites),
     ...(keepsOne ? ['  only one archive of each guest is kept, so that more guests fit'] : []),
     ...disabled.map(({ id }) => `  the job ${id} is disabled, because it can fill ${survey.from}`),
+    ...survey.exposed
+      .filter(mayHangWhenFrozen)
+      .map(
+        ({ guest }) => `  ${guest.name} uses FUSE, and can hang in a backup without \`backup.mode: stop\``,
+      ),
     'This is no off-site backup. A fire or a theft can destroy all nodes.',
   ];
 }
@@ -136,6 +147,8 @@ function tellWhatDoesNotFit(plan: KeeperPlan, hasWork: boolean, { invocation, lo
     return log(
       `The old copies of ${listed(leftOver)} and their archives still take space. After the failback, run \`proxwarden cleanup ${leftOver.join(' ')}\`, and then \`proxwarden init\`.`,
     );
+  const smallerJob = smallerJobAdvice(plan);
+  if (smallerJob !== null) log(smallerJob);
   const large = hasWork ? largeGuestsText(plan, plan.guests) : null;
   // A volume is the smaller change.
   if (large === null && plan.withVolumes.shortages.size === 0) return;

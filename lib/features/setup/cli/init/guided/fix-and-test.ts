@@ -29,6 +29,7 @@ export async function fixAndTest(
     ({ backup }) => backup.copy !== undefined,
   );
   if (added === undefined || hasKeepers) await planSpace();
+  warnOfFreezes(diagnosed, log);
   const isAgreed = await offerFixes(diagnosed, setup);
   if (isAgreed) diagnosed = await diagnoseSetup(context, added);
   if (isAgreed && diagnosed.diagnosis.findings.some(({ id }) => id === 'archives-tight')) {
@@ -51,6 +52,12 @@ export async function fixAndTest(
     if ((await run(['drill', name])) !== EXIT.ok)
       log(`To repeat the test restore, run \`proxwarden drill ${name}\`.`);
   return diagnoseSetup(context, added);
+}
+
+/** Comes before the first backup. */
+export function warnOfFreezes({ diagnosis }: SetupDiagnosis, log: (text: string) => void): void {
+  for (const { id, name, text, fix } of diagnosis.findings)
+    if (id === 'backup-freezes-fuse') log(`\n${name}: ${text} → ${fix}`);
 }
 
 /**

@@ -13,6 +13,7 @@ import { offerAlertTarget } from '../devices/alerts.ts';
 import { secretPlaceOf } from '../devices/device-entry.ts';
 import { offerHeartbeat } from '../devices/heartbeat.ts';
 import { readExistingState } from '../existing-state.ts';
+import { warnOfFreezes } from '../guided/fix-and-test.ts';
 import { diagnoseSetup } from '../guided/setup.ts';
 import type { InitContext, InitResult } from '../types.ts';
 
@@ -51,6 +52,7 @@ export async function offerWhatGuestsLack({ draft }: InitResult, context: InitCo
   } finally {
     await api.close();
   }
+  if (hasNewJob) warnOfFreezes(await diagnoseSetup(context, undefined), context.log);
   // The setup of new guests follows, and plans the space then.
   const isPlannedNext =
     entries.some(({ backup }) => backup.copy !== undefined) &&

@@ -1,0 +1,55 @@
+/** Runs the scripts that work in the directory of a node's own storage. Each throws FailedError and PveError. */
+
+import { SYSTEM_STORAGE } from '../../decide/backups/archive-space.ts';
+import type { NodeStorage } from '../../decide/backups/keepers.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
+import type { PartialBackup, ShellCommand } from '../../model/runtime.ts';
+import { parseThinPool, type ThinPool } from '../../shell/thin-pool.ts';
+import { FailedError } from '../../util/errors.ts';
+import type { GuestContext } from './current-copy.ts';
+import { runShellCommand, shellOf } from './shell.ts';
+import { quorateApi } from './steps.ts';
+
+export async function directoryOf({ apis, guest, signal }: GuestContext, storage: string): Promise<string> {
+  const definitions = (await apis.get(guest.cluster)?.inspect.storages({ signal })) ?? [];
+  const location = definitions.find((each) => each.storage === storage)?.location;
+  if (location?.path === undefined || location.server !== undefined)
+    throw new FailedError(`${storage} is not a directory on a node, or the token cannot see it`, {
+      hint: 'run `proxwarden doctor`',
+    });
+  return location.directory;
+}
+
+export async function runOn(context: GuestContext, node: string, order: ShellCommand): Promise<string> {
+  const { apis, guest } = context;
+  const api = apis.get(guest.cluster) ?? (await quorateApi(context, guest.cluster));
+  const shell = shellOf(context, guest.cluster, 'backup.copy');
+  return runShellCommand(context, api, { shell, nodes: [node], what: 'the copying of backups', order });
+}
+
+export async function deletePartialBackup(
+  context: GuestContext,
+  { node, storage }: NodeStorage,
+  backup: PartialBackup,
+): Promise<void> {
+  await runOn(context, node, {
+    kind: 'delete-partial-backup',
+    directory: await directoryOf(context, storage),
+    ...backup,
+  });
+}
+
+/** The thin pool in which the storage has its volume; null: it has none. */
+export async function readThinPool(
+  context: GuestContext,
+  { node, storage }: NodeStorage,
+  storages: readonly StorageView[],
+): Promise<ThinPool | null> {
+  const onNode = storages.filter((each) => each.node === node);
+  const sizeOf = (id: string): unknown => onNode.find((each) => each.storage === id)?.total;
+  if (sizeOf(storage) === sizeOf(SYSTEM_STORAGE) || !onNode.some(({ type }) => type === 'lvmthin'))
+    return null;
+  return parseThinPool(
+    await runOn(context, node, { kind: 'read-thin-pool', directory: await directoryOf(context, storage) }),
+  );
+}
