@@ -8,7 +8,14 @@ import { isAlias, isCollection, isMap, isNode, isPair, isScalar, isSeq, parseDoc
 import { FailedError } from '../util/errors.ts';
 import { formatPath, type YamlPath } from './problems.ts';
 import { isJsonMap, readYaml, type Json } from './read/yaml.ts';
-import { inline, withMember, withoutMember, withReplacement, withSection } from './splice.ts';
+import {
+  inline,
+  withMember,
+  withoutCommentAbove,
+  withoutMember,
+  withReplacement,
+  withSection,
+} from './splice.ts';
 
 /**
  * An edit that is already in effect changes nothing. For `append`, `prepend` and `remove`, a single value counts as a
@@ -19,6 +26,8 @@ export type Edit = {
   readonly path: YamlPath;
   /** Written above a new top-level key, or else at the end of the line, where it replaces the old one. */
   readonly comment?: string;
+  /** A comment line above the enclosing entry, which this edit makes obsolete. */
+  readonly settles?: string;
 } & (
   | { readonly set: unknown }
   | { readonly unset: true }
@@ -50,6 +59,7 @@ export function withEdits(text: string, edits: readonly Edit[], file: string): s
       const changed = editedText(result, edit, valueAt(data, edit.path));
       if (changed === null) throw refusal(file, edit, 'a comment would be lost');
       [result, data] = [changed, dataOf(changed)];
+      if (edit.settles !== undefined) result = withoutRemark(result, edit.path.slice(0, -1), edit.settles);
     }
     firstDeviation = isDeepStrictEqual(data, expected)
       ? undefined
@@ -58,6 +68,18 @@ export function withEdits(text: string, edits: readonly Edit[], file: string): s
   }
   if (firstDeviation !== undefined) throw firstDeviation;
   return result;
+}
+
+/** Whether this is one of the comment lines directly above the entry at `path`. */
+export function hasRemark(text: string, path: YamlPath, remark: string): boolean {
+  return withoutRemark(text, writtenPath(dataOf(text), path), remark) !== text;
+}
+
+function withoutRemark(text: string, path: YamlPath, remark: string): string {
+  const parent = nodesAlong(text, path)[path.length - 1];
+  return isMap(parent)
+    ? withoutCommentAbove(text, parent.items[memberIndex(parent, path.at(-1) ?? '')], remark)
+    : text;
 }
 
 /** The edits that replace each text value for which `replacement` has another. */

@@ -58,6 +58,17 @@ export function withoutMember(text: string, parent: YAMLMap | YAMLSeq, index: nu
   return text.slice(0, text.lastIndexOf('\n', from) + 1) + text.slice(end).replace(/^\r?\n/, '');
 }
 
+/** Removes one of the comment lines directly above an entry. */
+export function withoutCommentAbove(text: string, member: unknown, comment: string): string {
+  const end = text.lastIndexOf('\n', startOf(member)) + 1;
+  const lines = text.slice(0, end).split(/(?<=\n)/);
+  const lastOther = lines.findLastIndex((line) => !line.trim().startsWith('#'));
+  return (
+    lines.filter((line, index) => index <= lastOther || line.trim() !== `# ${comment}`).join('') +
+    text.slice(end)
+  );
+}
+
 /** Replaces a list item or the value of an entry. Null: that would remove a comment inside of it. */
 export function withReplacement(
   text: string,

@@ -11,6 +11,7 @@ import { WorldFile } from '../../scenarios/harness/world.ts';
 import { password } from '../../secrets.ts';
 
 const NEXT_DAY = ['wait 1441m', 'cron 2'];
+const FILE = 'inventory/home.yaml';
 const TOKEN = '/access/users/proxwarden@pve/token/cli';
 const MAIL = `notify:
   to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: proxwarden@example.org, to: me@example.org }]`;
@@ -176,4 +177,65 @@ test('a token from a variable is written to a file that the operator names', asy
   await steps(`run init --new-token ${asRoot}`, 'expect exit 2');
   await steps(`run init --new-token ${asRoot} --token-file ${path('new')}`, 'expect said /set LOST/');
   assert.match(read('new'), /^proxwarden@pve!cli=/);
+});
+
+const AT_TERMINAL = ['answer y', 'run init --cluster home', 'expect exit 0'];
+const DECLINED = [['run init --yes'], ['run init'], ['answer n', 'run init --cluster home']];
+
+test('a stricter form of the checks that init once wrote needs consent at a terminal', async (t) => {
+  const serves = [3306, 5432, 6379].map((port) => `tcp 10.0.0.101:${port}`);
+  const { steps, read, path } = await home(t, {
+    containers: [{ vmid: 101, name: 'db', node: 'pve1', serves }],
+  });
+  // The owner has edited the last check.
+  const wanted = read(FILE).replace(/tcp: .*6379.*/, "{ tcp: '10.0.0.101:6379', attempts: 5 }");
+  const old = wanted.replaceAll(/\{ address: (\S+), .*? \}/g, '$1');
+  assert.notEqual(old, wanted);
+  writeFileSync(path(FILE), old);
+  for (const declined of DECLINED) await steps(...declined, 'expect exit 0', 'expect said /reply: true/');
+  assert.equal(read(FILE), old);
+  await steps(...AT_TERMINAL);
+  assert.equal(read(FILE), wanted);
+});
+
+for (const [what, edit, expected] of [
+  ['is as init wrote it', (text) => text, ['protect', 'http']],
+  ['has no check', (text) => text.replace(/ +checks:\n +- ping.*\n/, ''), ['protect', 'http']],
+  [
+    'has the owner’s check',
+    (text) => text.replace(/ping: 10.0.0.102/, 'tcp: 10.0.0.102:80'),
+    ['protect', 'tcp'],
+  ],
+  ['has lost its remark', (text) => text.replace(/.*was not running.*\n/, ''), ['off', 'ping']],
+] satisfies [string, (text: string) => string, string[]][])
+  test(`a guest that was stopped at first, and whose entry ${what}, ends with ${expected.join(' and ')}`, async (t) => {
+    const containers = ['web', 'wiki', 'spare'].map((name, index) => ({
+      vmid: 101 + index,
+      name,
+      node: 'pve1',
+      running: index === 0,
+      serves: [`http 10.0.0.${101 + index}:80`],
+    }));
+    const { steps, read, path } = await home(t, { containers });
+    const old = edit(read(FILE));
+    writeFileSync(path(FILE), old);
+    await steps('start 102 by hand', 'wait 1m', 'run init --yes');
+    assert.equal(read(FILE), old);
+    await steps(...AT_TERMINAL);
+    const { wiki, spare } = loadInventory(path('inventory')).guests;
+    assert.deepEqual([wiki?.mode, wiki?.checks.map(({ kind }) => kind).join()], expected);
+    assert.deepEqual([spare?.mode, read(FILE).match(/was not running/g)?.length], ['off', 1]);
+  });
+
+test('with a root shell, the comment of an SSH check lists the other ports', async (t) => {
+  const serves = [22, 22_000, 8384].map((port) => `tcp 10.0.0.101:${port}`);
+  const { steps, read, path, create } = await home(t, {
+    containers: [{ vmid: 101, name: 'sync', node: 'pve1', serves }],
+  });
+  assert.doesNotMatch(read(FILE), /8384/);
+  writeFileSync(path(FILE), `${read(FILE)}\nshell: local\n`);
+  await create(103, 'wiki');
+  await steps('run init --add wiki', 'expect exit 0');
+  assert.match(read('inventory/home-2.yaml'), /:22, reply.*REVIEW: .*listens on 8384 and 22000/);
+  assert.equal(loadInventory(path('inventory')).guests['wiki']?.checks.length, 1);
 });

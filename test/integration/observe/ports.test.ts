@@ -8,6 +8,7 @@ import type { ProbeResult } from '../../../lib/model/cluster/observation.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 
 const HOST = '10.0.0.53';
+const PORT_ONLY = 'this check sees only the open port, so it misses a frozen server';
 
 interface Machine {
   readonly open?: readonly number[];
@@ -16,6 +17,10 @@ interface Machine {
   /** The names that it resolves. */
   readonly dns?: readonly string[];
   readonly pings?: boolean;
+  /** The origin to which port 80 redirects. */
+  readonly redirectsTo?: string;
+  readonly failsTrials?: boolean;
+  readonly hasOldHost?: boolean;
 }
 
 async function proposed(machine: Machine, more: readonly number[] = []) {
@@ -28,21 +33,33 @@ async function proposed(machine: Machine, more: readonly number[] = []) {
     await new Promise((resolve) => setImmediate(resolve));
     flying -= 1;
     const [ok, reason, httpStatus] = answer(machine, spec);
-    return { probe: spec.label, ok, answered: ok, latencyMs: null, reason, attempts: 1, httpStatus };
+    const unfollowed = spec.kind === 'http' && spec.url.startsWith('http:') ? machine.redirectsTo : undefined;
+    return {
+      unfollowed,
+      probe: spec.label,
+      ok,
+      answered: ok,
+      latencyMs: null,
+      reason,
+      attempts: 1,
+      httpStatus,
+    };
   };
   const checks = await proposeChecks(HOST, more, {
     runtime: { probe },
     signal: new AbortController().signal,
     limit: pLimit(8),
+    mayWrite: () => machine.hasOldHost !== true,
   });
   assert.ok(most <= 8, `${most} at once`);
   return { checks, asked };
 }
 
 function answer(
-  { open = [], http = {}, dns = [], pings = false }: Machine,
+  { open = [], http = {}, dns = [], pings = false, failsTrials = false }: Machine,
   spec: ProbeSpec,
 ): [boolean, string, number?] {
+  if (failsTrials && ['reply', 'login', 'follow'].some((key) => key in spec)) return [false, 'no response'];
   if (spec.kind === 'tcp') return [open.includes(spec.port), 'connection refused'];
   if (spec.kind === 'dns') return [dns.includes(spec.name), 'SERVFAIL'];
   if (spec.kind === 'ping') return [pings, 'no response within 3s'];
@@ -50,7 +67,7 @@ function answer(
   const url = new URL(spec.url);
   const status = http[Number(url.port === '' ? { 'http:': 80, 'https:': 443 }[url.protocol] : url.port)];
   if (status === undefined) return [false, 'the response is not HTTP'];
-  const ok = status >= 200 && status <= 399;
+  const ok = spec.status.some(([low, high]) => status >= low && status <= high);
   return ok ? [true, 'responded in 3 ms'] : [false, 'any wording', status];
 }
 
@@ -69,10 +86,10 @@ test('proposes a status check for an http port, and a tcp check if the port does
       check: { tcp: `${HOST}:8080` },
       review: `http://${HOST}:8080/ returned status 502; check whether the service works, then use an http check`,
     },
-    { check: { tcp: `${HOST}:3306` }, note: 'MySQL' },
+    { check: { tcp: { address: `${HOST}:3306`, login: 'mysql' } }, review: PORT_ONLY },
   ]);
   const silent = await proposed({ open: [3000] });
-  assert.deepEqual(silent.checks, [{ check: { tcp: `${HOST}:3000` }, note: 'web server' }]);
+  assert.deepEqual(silent.checks, [{ check: { tcp: `${HOST}:3000` }, review: PORT_ONLY }]);
 });
 
 test('prefers a local name to an upstream one for a DNS check', async () => {
@@ -83,7 +100,7 @@ test('prefers a local name to an upstream one for a DNS check', async () => {
   assert.deepEqual(root.checks, [{ check: { dns: { server: HOST, name: '.', type: 'NS' } }, review }]);
   const mute = await proposed({ open: [53] });
   assert.deepEqual(mute.checks, [
-    { check: { tcp: `${HOST}:53` }, note: 'name server; it did not respond to a test query' },
+    { check: { tcp: `${HOST}:53` }, review: `${PORT_ONLY}; use a dns check with a name that it resolves` },
   ]);
 });
 
@@ -91,7 +108,7 @@ test('warns that the check is weak if only ssh, only a ping, or nothing responds
   const ssh = await proposed({ open: [22] });
   assert.deepEqual(
     ssh.checks.map((check) => check.check),
-    [{ tcp: `${HOST}:22` }],
+    [{ tcp: { address: `${HOST}:22`, reply: true } }],
   );
   assert.match(ssh.checks[0]?.review ?? '', /only shows that the guest is running/);
   const ping = await proposed({ pings: true });
@@ -111,10 +128,43 @@ test('proposes at most four checks, starting with the ports that the operator na
     checks.map((check) => check.check),
     [
       { http: `http://${HOST}:9999/` },
-      { tcp: `${HOST}:5432` },
+      { tcp: { address: `${HOST}:5432`, reply: true } },
       { tcp: `${HOST}:443` },
       { tcp: `${HOST}:80` },
     ],
   );
   assert.equal(asked.filter((label) => label === `${HOST}:5432`).length, 1);
+});
+
+test('a stricter check needs a passed trial and upgraded hosts, and is otherwise marked', async () => {
+  const machine = { open: [80, 25, 3306, 6379], http: { 80: 302 } };
+  const summary = async (more: Machine) =>
+    (await proposed({ ...machine, ...more })).checks.map(({ check, review }) => [
+      check,
+      review !== undefined,
+    ]);
+  assert.deepEqual(await summary({}), [
+    [{ http: { url: `http://${HOST}/`, follow: true } }, false],
+    [{ tcp: `${HOST}:25` }, true],
+    [{ tcp: { address: `${HOST}:3306`, login: 'mysql' } }, true],
+    [{ tcp: { address: `${HOST}:6379`, reply: true } }, false],
+  ]);
+  for (const obstacle of [{ failsTrials: true }, { hasOldHost: true }])
+    assert.deepEqual(await summary(obstacle), [
+      [{ http: `http://${HOST}/` }, true],
+      ...[25, 3306, 6379].map((port) => [{ tcp: `${HOST}:${port}` }, true]),
+    ]);
+});
+
+test('a redirect to another origin is marked, unless a check reaches a page there', async () => {
+  for (const [redirectsTo, https, isMarked] of [
+    [`https://${HOST}`, { 443: 200 }, false],
+    [`https://${HOST}`, { 443: 302 }, false],
+    [`https://${HOST}`, { 443: 404 }, true],
+    [`https://${HOST}`, {}, true],
+    ['https://cloud.invalid', { 443: 200 }, true],
+  ] as const) {
+    const { checks } = await proposed({ open: [80, 443], http: { 80: 301, ...https }, redirectsTo });
+    assert.equal(checks[1]?.review !== undefined, isMarked, JSON.stringify(checks));
+  }
 });

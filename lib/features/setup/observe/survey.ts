@@ -20,6 +20,7 @@ import { machineAt } from '../../doctor/observe/network.ts';
 import { withMovedGuests } from '../decide/moved-guests.ts';
 import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft/build.ts';
 import type { DraftCanary, SurveyedCluster, SurveyedGuest } from '../inventory/draft/draft.ts';
+import type { PortCheckDeps } from './port-check.ts';
 import { proposeChecks } from './ports.ts';
 
 /** Parallel requests to the API. */
@@ -32,12 +33,13 @@ const AUTOSTART_MS = 5 * MINUTE_MS;
 /** The nodes report their guests at this interval. */
 const REPORT_INTERVAL_MS = 10_000;
 
-export interface SurveyDeps {
+export interface SurveyDeps extends PortCheckDeps {
   readonly api: PveReads;
   readonly runtime: Pick<Runtime, 'probe' | 'route' | 'clock'>;
-  readonly signal: AbortSignal;
   /** Additional ports to try; null: no ports are tried at all. */
   readonly ports: readonly number[] | null;
+  /** The TCP ports of a container; empty without a root shell. */
+  readonly listeningPorts?: (guest: Pick<SurveyedGuest, 'node' | 'vmid'>) => Promise<readonly number[]>;
   /** The token that will run the checks may not query guest agents, although this login may. */
   readonly withoutAgentChecks?: boolean;
   /** Gateways to propose as canaries, besides those of the guests. */
@@ -239,9 +241,10 @@ async function withServedStorages(
 }
 
 async function withChecks(guests: readonly SurveyedGuest[], deps: SurveyDeps): Promise<SurveyedGuest[]> {
-  const { ports, runtime, signal } = deps;
+  const { ports, listeningPorts: read } = deps;
   if (ports === null) return [...guests];
   const limit = pLimit(MAX_PARALLEL_CONNECTIONS);
+  const limitShells = pLimit(MAX_PARALLEL_REQUESTS);
   return Promise.all(
     guests.map(async (guest) => {
       const [address] = usableAddresses(guest);
@@ -249,9 +252,11 @@ async function withChecks(guests: readonly SurveyedGuest[], deps: SurveyDeps): P
       if (address === undefined || !isScanned || exclusionReason(guest) !== null) return guest;
       const hasAgent = guest.silentAgent === null;
       const otherwise = guest.type === 'qemu' ? RUNS_CHECK : undefined;
+      const listeningPorts =
+        guest.type === 'qemu' || read === undefined ? undefined : () => limitShells(read, guest);
       return {
         ...guest,
-        checks: await proposeChecks(address, ports, { runtime, signal, limit, hasAgent, otherwise }),
+        checks: await proposeChecks(address, ports, { ...deps, limit, hasAgent, otherwise, listeningPorts }),
       };
     }),
   );

@@ -16,6 +16,9 @@ const SINCE = {
   'notify.showInProxmox': '0.2.0',
   'backup.copy': '0.3.0',
   'backup.copy.nightly': '0.4.0',
+  reply: '0.5.0',
+  login: '0.5.0',
+  follow: '0.5.0',
 } as const;
 type NewKey = keyof typeof SINCE;
 

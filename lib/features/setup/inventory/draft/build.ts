@@ -160,7 +160,7 @@ export const RUNS_CHECK: ProposedCheck = {
 };
 
 /** The checks that the survey found; else a ping, which every host should answer. */
-function checksOf(guest: SurveyedGuest): readonly ProposedCheck[] {
+export function checksOf(guest: SurveyedGuest): readonly ProposedCheck[] {
   if (guest.checks.length > 0) return guest.checks;
   const [address] = usableAddresses(guest);
   if (address === undefined)
@@ -180,6 +180,9 @@ export function usableAddresses(guest: Pick<SurveyedGuest, 'addresses'>): string
     .toSorted((a, b) => Number(isIP(a) === 6) - Number(isIP(b) === 6));
 }
 
+/** A later `init` finds such entries by this comment. Never reword it. */
+export const STOPPED_REMARK = 'REVIEW: this guest was not running; remove `mode: off` to protect it';
+
 function remarksOf(
   guest: SurveyedGuest,
   mode: DraftGuest['mode'],
@@ -194,7 +197,7 @@ function remarksOf(
     remarks.push(
       'REVIEW: if this guest uses DHCP, reserve the address for its MAC address, which copies keep',
     );
-  if (!guest.running) remarks.push('REVIEW: this guest was not running; remove `mode: off` to protect it');
+  if (!guest.running) remarks.push(STOPPED_REMARK);
   else if (addresses.length === 0 && guest.type === 'qemu' && guest.silentAgent !== null)
     remarks.push(
       `REVIEW: the address of this VM is unknown, because the guest agent is not available (${guest.silentAgent ?? 'none'}).`,

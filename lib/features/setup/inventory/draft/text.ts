@@ -220,14 +220,18 @@ function guests(draft: Draft): string {
       at.flow('guests', name, 'nodes');
       at.flow('guests', name, 'backup');
       at.flow('guests', name, 'failover');
-      for (const [number, { check, note, review }] of checks.entries()) {
-        const [kind = ''] = Object.keys(check);
+      for (const [number, proposed] of checks.entries()) {
+        const [kind = ''] = Object.keys(proposed.check);
         const path = ['guests', name, 'checks', number, kind];
         at.flow(...path);
-        at.inline(path, review === undefined ? (note ?? '') : `REVIEW: ${review}`);
+        at.inline(path, commentOf(proposed));
       }
     }
   });
+}
+
+export function commentOf({ note = '', review }: ProposedCheck): string {
+  return review === undefined ? note : `REVIEW: ${review}`;
 }
 
 function restoreStorageKeys({ storage, onNodes, inClusters }: NodeStorages): Record<string, unknown> {

@@ -1,6 +1,6 @@
 /** Connects to a cluster that is in no inventory yet: verifies its certificate, logs in, and surveys it. */
 
-import type { Tls } from '../../../../../model/inventory/inventory.ts';
+import type { Inventory, Tls } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { createPveClient } from '../../../../../pve/client.ts';
 import { isLoginRefused, pendingLogin } from '../../../../../pve/http/tickets.ts';
@@ -9,6 +9,7 @@ import { FailedError, PveError } from '../../../../../util/errors.ts';
 import type { Draft, SurveyedCluster } from '../../../inventory/draft/draft.ts';
 import { surveyCluster, type SurveyDeps } from '../../../observe/survey.ts';
 import { askSecondFactor, ROOT_PAM } from '../../root-password.ts';
+import { scanOptions } from '../scan.ts';
 import type { InitContext } from '../types.ts';
 import { chooseEndpoints, type ChosenEndpoints } from './endpoints.ts';
 import { obtainLogin, rootLogin, type InitLogin } from './login.ts';
@@ -48,13 +49,15 @@ export function openClient(
 export async function surveyContact(
   api: PveApi,
   { login, names }: Contact,
-  { flags, invocation: { runtime, signal }, log }: InitContext,
-  more: Pick<SurveyDeps, 'gateways'> = {},
+  context: InitContext,
+  { mutual, ...more }: Pick<SurveyDeps, 'gateways'> & Pick<Inventory, 'mutual'> = {},
 ): Promise<SurveyedCluster> {
-  const ports = flags.skipPorts ? null : flags.ports;
+  const { invocation, log } = context;
+  const { runtime, signal } = invocation;
+  const scan = scanOptions(names, context, { mutual });
   // Root may query guest agents, but before Proxmox VE 9 the token that it creates may not.
   const withoutAgentChecks = login.token === null && Number.parseInt(await api.version({ signal }), 10) < 9;
-  const deps = { api, runtime, signal, ports, withoutAgentChecks, progress: log, ...more };
+  const deps = { api, runtime, signal, ...scan, withoutAgentChecks, progress: log, ...more };
   const surveyed = await surveyCluster(names, deps);
   for (const problem of surveyed.problems) log(`could not read: ${problem}`);
   return surveyed;

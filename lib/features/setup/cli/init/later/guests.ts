@@ -22,6 +22,7 @@ import { findMovedAddresses } from '../../../observe/moved-addresses.ts';
 import { surveyCluster } from '../../../observe/survey.ts';
 import { nextInventoryFile, writeInventoryFile } from '../inventory-file.ts';
 import { editableChange, type Change } from '../plan.ts';
+import { scanOptions } from '../scan.ts';
 import type { InitResult } from '../types.ts';
 import { chooseGuests } from './chosen-guests.ts';
 import { hasRoot, readAsRoot, type KnownCluster } from './known-cluster.ts';
@@ -58,7 +59,7 @@ export async function planGuests(known: KnownCluster, scope: GuestScope): Promis
   const deps = {
     ...invocation,
     api,
-    ports: flags.skipPorts ? null : flags.ports,
+    ...scanOptions(names, context, inventory, cluster.shell),
     isScanned: isNew,
     progress: log,
   };

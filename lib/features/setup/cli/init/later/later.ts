@@ -10,6 +10,7 @@ import { serviceChanges, type RunCommand } from '../replacement/equipment.ts';
 import { NO_REPAIRS, planRepairs, withSurveys, type Repairs } from '../replacement/replacement.ts';
 import type { Survey } from '../replacement/survey.ts';
 import type { InitArgs, InitContext, InitResult } from '../types.ts';
+import { offerBetterEntries } from './better-entries.ts';
 import { planGuests, type GuestPlan } from './guests.ts';
 import { offerPrivileges, storageAccessChanges, withKnownCluster } from './known-cluster.ts';
 import { offerWhatGuestsLack } from './missing-parts.ts';
@@ -78,8 +79,10 @@ export function followChanges(
       });
     await applyChanges([...replacementsIn(fresh), ...changes], context);
     let hasChanged = replacing.length + changes.length > 0;
-    for (const { result } of replacing.length === 0 && flags.allNodes !== true ? plans : [])
+    for (const { result } of replacing.length === 0 && flags.allNodes !== true ? plans : []) {
+      if (await offerBetterEntries(result.draft.cluster, context)) hasChanged = true;
       if (await offerWhatGuestsLack(result, context)) hasChanged = true;
+    }
     const advice = [...fresh.map(({ repairs }) => repairs), ...plans].flatMap((plan) => plan.advice);
     return { status: hasChanged ? 'changed' : 'same', results, unread, advice };
   });
