@@ -13,6 +13,7 @@ import {
   printCreated,
   printProtection,
   printPruned,
+  reportSurplus,
   requireBackup,
   selectAction,
   type BackupArgs,
@@ -66,7 +67,11 @@ function create(session: Session, guests: Guests): Promise<ExitCode> {
   return forEachGuest(
     session,
     guests,
-    async (guest) => ({ container: guest.name, volid: await backUpNow(session, guest) }),
+    async (guest) => {
+      const volid = await backUpNow(session, guest);
+      await reportSurplus(session, guest);
+      return { container: guest.name, volid };
+    },
     (made) => printCreated(session.invocation, made),
   );
 }

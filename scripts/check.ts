@@ -32,6 +32,7 @@ export const check = defineCommand({
 async function poll(session: Session, { names, cluster, count }: CheckArgs): Promise<ExitCode> {
   const { inventory, apis, runtime, signal } = session;
   const only = selectGuests(inventory, names, cluster);
+  const begun = runtime.clock.now();
   const observation = await observe({ inventory, state: session.state.read(), apis, runtime, signal, only });
   const state = await applyObservation(session, observation, { count, moving: busyGuests(session).moving });
   await watchConfirmedNodes(session, observation);
@@ -44,7 +45,7 @@ async function poll(session: Session, { names, cluster, count }: CheckArgs): Pro
     busy: new Map(),
     pendingCopies: [],
   };
-  return printHealth(session, input, decide(input), only);
+  return printHealth(session, input, decide(input), only, count ? begun : null);
 }
 
 runIfMain(import.meta.url);

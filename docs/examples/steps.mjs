@@ -5,8 +5,7 @@
 //                                        restore that backup as stopped vmid 901
 //   proxwarden script steps.mjs --all    check all guests, and recover those that are due
 //
-// The chain neither raises alarms, resumes an interrupted operation, nor retires
-// an original that has returned. So let cron run `check-and-failover` instead.
+// Before you schedule it, read "Single steps" in docs/reference/commands.md.
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 

@@ -70,7 +70,7 @@ defaults:
 # Limits on automatic failovers; typically 6 per hour.
 limits: { failoversPerRun: 3, failoversPerHour: 30 }
 
-containers:
+guests:
   # The name server. It goes first when several guests fail over.
   dns:
     vmid: 101
@@ -108,8 +108,6 @@ containers:
     checks:
       - http: http://127.0.0.1:18081/
 
-# Containers and VMs can both be listed under `guests` or its alias `containers`.
-guests:
   # Home Assistant in a VM. A VM takes the same settings as a container.
   homeassistant:
     vmid: 105

@@ -12,6 +12,7 @@ import { keepLastValues, readCommandLine, type Args, type FlagTable } from './ar
 import { completions } from './arguments/completion.ts';
 import { resolveGuestArgs } from './arguments/guest-names.ts';
 import { formatHelp } from './arguments/help.ts';
+import { withoutNpmConfig } from './arguments/npm-settings.ts';
 import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
 import { reviewInput } from './arguments/slips.ts';
 import { toUsageError, UnknownFlagError, UsageError, withSuggestion } from './arguments/usage-errors.ts';
@@ -137,7 +138,8 @@ async function parseAndRun(
   const line = () => readCommandLine(commandName ?? '', words, cli.getOptions());
   const { io, runtime } = invocation;
   let parsed: Args = {};
-  const review = () => reviewInput({ ...line(), args: parsed, env: runtime.env, takesPassword });
+  const review = () =>
+    reviewInput({ ...line(), args: parsed, env: withoutNpmConfig(runtime.env), takesPassword });
   let cli: Argv = yargs([...words])
     .scriptName('proxwarden')
     .version('version', 'print the version', VERSION)

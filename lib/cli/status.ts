@@ -29,9 +29,10 @@ import { hostOf } from '../tell/notify/send-alerts.ts';
 import { failedRunActions, requiredActionItems, requiredActions } from '../tell/views/action-required.ts';
 import { syncWarnings } from '../tell/views/checkout.ts';
 import { graceLines } from '../tell/views/grace-periods.ts';
+import { autoOffLines } from '../tell/views/inaction.ts';
 import { instanceStatus } from '../tell/views/instances.ts';
 import { nodeRows } from '../tell/views/node-table.ts';
-import { leftInventory, statusRows } from '../tell/views/status-table.ts';
+import { leftInventory, statusRows, withLaterStop } from '../tell/views/status-table.ts';
 import type { Status } from '../tell/views/status-text.ts';
 import { unprotectedLines } from '../tell/views/status-unprotected.ts';
 import { maintenanceRows } from '../tell/views/suspensions.ts';
@@ -91,6 +92,10 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const needs = requiredActions(state, busy, only);
   const twice = observation === null ? [] : runningTwice({ inventory, observation, state }, ended);
   const warnings = [...syncWarnings(inventory, now), ...versionWarnings(state)];
+  const rows = statusRows(inventory, state, observation, cut, now)
+    .filter((r) => isSelected(r.container))
+    .map((r) => withLaterStop(r, { state, observation }, [...ended, ...cut]))
+    .map((r) => (stale && r.verdict === 'healthy' ? { ...r, verdict: 'unknown' } : r));
   return {
     at: now,
     lastRunAt: state.lastRunAt,
@@ -99,9 +104,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     needs,
     items: requiredActionItems(needs),
     nodes,
-    containers: statusRows(inventory, state, observation, cut, now)
-      .filter((r) => isSelected(r.container))
-      .map((r) => (stale && r.verdict === 'healthy' ? { ...r, verdict: 'unknown' } : r)),
+    containers: rows,
     leftInventory: only === undefined ? leftInventory(inventory, state) : [],
     notCovered: Object.keys(inventory.guests).flatMap((container) => {
       const text = state.containers[container]?.coverage?.problem ?? null;
@@ -173,7 +176,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
           ({ guest, copies }) =>
             isSelected(guest.name) && observation?.clusters[(copies.current ?? guest).cluster]?.via === null,
         ),
-      warnings,
+      warnings: [...warnings, ...(invocation.io.tty ? autoOffLines({ inventory, state, rows }) : [])],
       instances: instanceStatus(inventory, assessments, observation),
       graceLines: graceLines({ inventory, state, nodes, busy, now }),
       unprotected: only === undefined ? unprotectedLines(inventory, state, observation) : [],

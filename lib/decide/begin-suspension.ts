@@ -19,7 +19,7 @@ export function mergeSuspensions(present: Suspension | null | undefined, added: 
 }
 
 /** All nodes (`cluster/node`) that the inventory names or that have been seen. */
-function knownNodes(inventory: Inventory, state: State): string[] {
+export function knownNodes(inventory: Inventory, state: State): string[] {
   const named = Object.values(inventory.clusters).flatMap(({ name, nodes }) =>
     Object.keys(nodes).map((node) => nodeKey({ cluster: name, node })),
   );

@@ -87,7 +87,7 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
   const steps =
     forbidden === null || view === undefined
       ? advice`${unplug(situation, peer)}, then ${failOver(situation, peer, { runOn: node })}`
-      : lowerVotes(view, nodes);
+      : advice`${lowerVotes(view, nodes)}${advice`. To recover its guests, ${failOver(situation, peer, { runOn: node })}` ?? ''}`;
   const check = 'check the network between the nodes';
   const step = stepAgainstResponse(peer, situation, new Set());
   const first = step === null ? '' : `${step}, `;

@@ -1,6 +1,6 @@
 /** Describes, for a reviewer, how an inventory change affects each guest's protection. Pure. */
 
-import { nodeKey } from '../model/cluster/node-key.ts';
+import { fencesIn, nodeKey } from '../model/cluster/node-key.ts';
 import { vmidKey } from '../model/copies/identity-note.ts';
 import type { Cluster, ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
 import { withNames } from '../model/inventory/with-names.ts';
@@ -225,8 +225,8 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
 
 /** The fences and the shell that a failover can no longer use. */
 function lostMeans(old: Cluster, now: Cluster): string[] {
-  const risks = Object.entries(old.nodes).flatMap(([node, { fence }]) => {
-    const left = getOwn(now.nodes, node)?.fence ?? [];
+  const risks = Object.keys({ ...old.nodes, ...now.nodes }).flatMap((node) => {
+    const [fence, left] = [fencesIn(old, node), fencesIn(now, node)];
     const loses = (isManual: boolean): boolean => {
       const [had, has] = [fence, left].map((list) =>
         list.some(({ driver }) => (driver === 'manual') === isManual),

@@ -132,7 +132,7 @@ function warnAboutFences(
   for (const guest of Object.values(guests)) {
     const nodes = Object.values(clusters[guest.cluster]?.nodes ?? {});
     if (guest.mode !== 'protect' || guest.failover.proof !== 'fenced') continue;
-    if (nodes.some((node) => node.fence.length > 0)) continue;
+    if (nodes.length === 0 || nodes.some((node) => node.hasNoFence !== true)) continue;
     report.warn(
       `${guest.name}: cannot be failed over from a failed node, because failover.proof is fenced and no node of ${guest.cluster} has a fence`,
     );

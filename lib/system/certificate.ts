@@ -62,9 +62,9 @@ export function vouchedNames(socket: TLSSocket): string[] {
 const NODE_ADVICE = /; if the root CA .*--use-system-ca/;
 
 /** Adds advice for the server's owner to the error of a failed handshake. */
-export function withCertificateHint(why: string): string {
+export function withCertificateHint(why: string, setting = 'tls: { fingerprint: … }'): string {
   return /self-signed certificate|unable to (get|verify)\b.*\bcertificate/.test(why)
-    ? `${why.replace(NODE_ADVICE, '')}; if you trust this server, pin its certificate with tls: { fingerprint: … }`
+    ? `${why.replace(NODE_ADVICE, '')}; if you trust this server, pin its certificate with ${setting}`
     : why;
 }
 

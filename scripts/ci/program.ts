@@ -76,7 +76,7 @@ export async function privilegedProgram(job: Job): Promise<Program> {
 }
 
 /** Explicit directories come first, then the service's, then the cron job's. Otherwise the default branch is used. */
-async function directoriesOf(job: Job): Promise<Directories> {
+export async function directoriesOf(job: Job): Promise<Directories> {
   const { variable, cwd } = job;
   const service = installedDirs();
   const inventory = variable('PROXWARDEN_INVENTORY') || (service?.inventory ?? '');

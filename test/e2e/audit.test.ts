@@ -33,7 +33,7 @@ test('audit --with evaluates a change without running its hooks or contacting it
     .replace(/canaries:\n/, `canaries:\n  - tcp:${there}\n`)
     .replace(/( {2}dns:\n {4}vmid: 101\n {4}priority: 1\n {4}nodes: )\[pve2, pve3\]/, '$1[pve1]')
     .replace(
-      /^containers:\n/m,
+      /^guests:\n/m,
       (line) =>
         `${line}  media:\n    vmid: 104\n    nodes: [pve1]\n    checks: [exec: hooks/new.sh, tcp: '${there}']\n`,
     )

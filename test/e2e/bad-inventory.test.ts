@@ -89,8 +89,8 @@ test('refuses a missing or empty inventory directory, and honors PROXWARDEN_INVE
   );
   const ran = await inProcess(['validate'], { env: { PROXWARDEN_INVENTORY: dir } });
   assert.deepEqual(
-    [ran.code, ran.stdout],
-    [0, '1 file, 1 cluster, 5 guests: 4 protected, 4 with automatic failover\n'],
+    [ran.code, ran.stdout.split('\n')[0]],
+    [0, '1 file, 1 cluster, 5 guests: 4 protected, 4 with automatic failover'],
   );
   const here = await inProcess(['validate'], { cwd: tmpdir() });
   assertRefused(here, 2, /\/inventory: the inventory directory does not exist/);

@@ -66,7 +66,7 @@ test('an invalid inventory is reported once, and commands fall back to the last 
   );
   assert.equal((await stage.run('maintenance', 'end', 'dns')).code, 0);
   assert.equal((await stage.run('ack', 'dns')).code, 0);
-  assertRefused(await stage.run('failover', 'dns', '--planned'), 2, /containers\.wiki\.vmdi/);
+  assertRefused(await stage.run('failover', 'dns', '--planned'), 2, /guests\.wiki\.vmdi/);
 
   await stage.nodeDies('pve1');
   const word = await stage.run('fence', 'confirm', 'pve1', '--despite-power');

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { scratchFolder } from '../scratch.ts';
 import { freeBase } from '../unit/lab/sockets.ts';
@@ -10,7 +11,7 @@ import { proxwarden, told } from './stage.ts';
 
 /** What the README's comments promise, by the start of the command. */
 const RESULTS: Readonly<Record<string, RegExp>> = {
-  check: /^db +protect +healthy/m,
+  zx: /^db +protect +healthy/m,
   'check db --count': /unhealthy +1 of 3/,
   'failover db --plan ': /db is running on pve1/,
   'check-and-failover': /5 of 5 guests healthy/,
@@ -66,7 +67,14 @@ test('the four uses of the README work in the lab', async (t) => {
     // e2e/steps-script tests that `npm run` passes its arguments on.
     const command = /^(?:npx proxwarden|npm run) ([^#]+)/.exec(line)?.[1]?.replace(' -- ', ' ');
     if (name !== undefined) env[name] = value;
-    else if (command === undefined) execSync(line, { cwd });
+    else if (line.includes('npx zx')) {
+      // The scripts are in this clone.
+      const inventory = join(cwd, env['PROXWARDEN_INVENTORY'] ?? '');
+      outputs.push([
+        'zx',
+        execSync(line, { env: { ...process.env, PROXWARDEN_INVENTORY: inventory }, encoding: 'utf8' }),
+      ]);
+    } else if (command === undefined) execSync(line, { cwd });
     else await enter(command.trim());
   }
   for (const [start, result] of Object.entries(RESULTS))

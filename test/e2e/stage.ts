@@ -221,7 +221,7 @@ export async function openStage(t: Ends, options: StageOptions = {}): Promise<St
 
 /** Most tests use only the example's four containers. */
 function withoutVm(yaml: string): string {
-  return yaml.slice(0, yaml.search(/\n#.*\nguests:\n/));
+  return yaml.slice(0, yaml.search(/\n {2}#.*\n {2}homeassistant:\n/));
 }
 
 export function quick(yaml: string): string {

@@ -1,4 +1,4 @@
-/** Runs forge/story.ts, in which real Gitea, act and cron run the shipped workflows beside an installed service. */
+/** Runs the stories in forge/, in which real Gitea, act and cron run the shipped workflows. */
 
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -20,24 +20,30 @@ rm -rf "$1/etc/proxwarden"
 mount --bind "$1/etc" /etc
 for dir in /run /srv /var/lib /var/log /var/spool /usr/local/sbin; do mount -t tmpfs -o mode=755 none $dir; done
 mkdir -p /var/spool/cron/crontabs
-"$2" scripts/dev/run.mjs test/programs/forge/story.ts & wait $!`;
+"$2" scripts/dev/run.mjs test/programs/forge/"$3" & wait $!`;
 
-test(
-  'with Gitea, a pull request reaches the service and a dispatch recovers a node',
-  { timeout: 1_200_000 },
-  async (t) => {
+const STORIES = {
+  'story.ts': 'with Gitea, a pull request reaches the service and a dispatch recovers a node',
+  'crontab-story.ts': 'single steps, a crontab, a pull request and a dispatch share one installation',
+};
+
+for (const [file, title] of Object.entries(STORIES))
+  test(title, { timeout: 1_200_000 }, async (t) => {
     const missing = ['gitea', 'act', 'cron', 'ip'].filter((name) => spawnSync('which', [name]).status !== 0);
     if (process.env['CI'] !== undefined) assert.deepEqual(missing, [], 'CI must install these programs');
     if (missing.length > 0) return t.skip(`needs ${missing.join(', ')}`);
     if (process.getuid?.() !== 0) return t.skip('needs root');
     const folder = scratchFolder('forge');
     t.after(() => rmSync(folder, { recursive: true, force: true }));
-    const story = spawn('unshare', [...NAMESPACES, 'sh', '-ec', ENTER, 'sh', folder, process.execPath], {
-      stdio: ['ignore', 'inherit', 'pipe'],
-      signal: t.signal,
-      killSignal: 'SIGKILL',
-    });
+    const story = spawn(
+      'unshare',
+      [...NAMESPACES, 'sh', '-ec', ENTER, 'sh', folder, process.execPath, file],
+      {
+        stdio: ['ignore', 'inherit', 'pipe'],
+        signal: t.signal,
+        killSignal: 'SIGKILL',
+      },
+    );
     const [errors] = await Promise.all([text(story.stderr), once(story, 'close')]);
     assert.equal(story.exitCode, 0, errors);
-  },
-);
+  });

@@ -1,11 +1,11 @@
 /** Records an operator's confirmation that a node is off, after checking that the node shows no sign of running. */
 
+import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
 import { addConfirmation } from '../../decide/proof/extension.ts';
 import { afterPoweredConfirmation } from '../../decide/remedies/replies.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
-import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
-import type { Inventory } from '../../model/inventory/inventory.ts';
+import { parseNodeKey, fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 import type { PveReads } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
@@ -29,20 +29,8 @@ export interface FenceConfirmation extends NodeRef {
 export type ConfirmContext = Pick<ActContext, 'inventory' | 'runtime' | 'state' | 'apis' | 'signal'>;
 
 /** Finds a node by name. Throws InputError if no cluster, or more than one, has such a node. */
-export function resolveNode(inventory: Inventory, named: string): NodeRef {
-  const found = Object.values(inventory.clusters).flatMap((cluster) =>
-    Object.keys(cluster.nodes)
-      .filter((node) => named === node || named === nodeKey({ cluster: cluster.name, node }))
-      .map((node): NodeRef => ({ cluster: cluster.name, node })),
-  );
-  const [only, second] = found;
-  if (only === undefined) {
-    const names = Object.values(inventory.clusters).flatMap((cluster) => Object.keys(cluster.nodes));
-    throw new InputError(`node ${named} is not in the inventory (nodes: ${names.join(', ') || 'none'})`);
-  }
-  if (second !== undefined)
-    throw new InputError(`${named} exists in several clusters; specify it as CLUSTER/${named}`);
-  return only;
+export function resolveNode({ inventory, state }: ConfirmContext, named: string): NodeRef {
+  return parseNodeKey(resolveNodeKey(inventory, state.read(), named));
 }
 
 /**

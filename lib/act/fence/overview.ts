@@ -6,10 +6,11 @@ import { powerSwitches, readPower } from '../../fence/driver.ts';
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import { fenceName, switchesPower, type FenceConfig } from '../../model/inventory/fence.ts';
+import { provesOff, fenceName, switchesPower, type FenceConfig } from '../../model/inventory/fence.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { orUnknown, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
 import { formatAgo, formatUntil } from '../../util/units.ts';
 import type { NodeRef, ConfirmContext } from './confirm.ts';
 import { createPveFence } from './pve.ts';
@@ -37,6 +38,28 @@ export async function fenceRows(context: ConfirmContext, places: readonly NodeRe
     return Promise.all(configs.map((config) => rowsOf(context, place, config, view)));
   });
   return (await Promise.all(rows)).flat(2);
+}
+
+/** What keeps the guests of these nodes waiting for an operator, although no fence fails its test. */
+export async function whyNotAutomatic(
+  context: ConfirmContext,
+  places: readonly NodeRef[],
+): Promise<string[]> {
+  const { inventory, apis, signal } = context;
+  const bare = places.filter((place) => !fencesOf(inventory, place).some(provesOff));
+  const reasons =
+    bare.length === 0 ? [] : [`there is no fence device to test for ${listed(bare.map(nodeKey))}`];
+  for (const name of new Set(places.filter((place) => !bare.includes(place)).map(({ cluster }) => cluster))) {
+    const api = apis.get(name);
+    if (api === undefined || inventory.clusters[name]?.lowerVotes !== undefined) continue;
+    if ((await viewOf(context, name))?.nodes.length !== 2) continue;
+    // The sentence is also true if the QDevice could not be read.
+    if ((await orUnknown(api.inspect.qdevice({ signal }), signal)) == null)
+      reasons.push(
+        `cluster ${name} has two nodes, so without a QDevice it loses quorum when one fails, and that failover is not automatic; see docs/two-nodes.md`,
+      );
+  }
+  return reasons;
 }
 
 /** The cluster as it is now; null: the inventory has no such cluster. */

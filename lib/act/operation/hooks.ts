@@ -1,11 +1,12 @@
 /**
- * Runs hooks, the operator's executables, around a failover: with an argument array, no shell and nothing inherited.
+ * Runs hooks, the operator's executables, around a failover: with an argument array, no shell and only HOME inherited.
  */
 
+import { userInfo } from 'node:os';
 import { whyUnsafeToRun } from '../../inventory/resolve/programs.ts';
 import type { Hook } from '../../model/inventory/references.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { FailedError } from '../../util/errors.ts';
+import { FailedError, trySyscall } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import type { OperationContext } from './steps.ts';
@@ -31,6 +32,8 @@ export async function runHooks(
       env: {
         PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
         LC_ALL: 'C.UTF-8',
+        // systemd sets no HOME for a unit without a user.
+        HOME: runtime.env['HOME'] ?? trySyscall(() => userInfo().homedir) ?? '/',
         ...facts,
       },
       stdin: `${JSON.stringify(facts)}\n`,

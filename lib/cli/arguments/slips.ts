@@ -69,6 +69,7 @@ const RULES = [
   afterDashes,
   loneDashes,
   keptByNpm,
+  misreadByNpm,
   unusedFlags,
 ];
 
@@ -227,6 +228,33 @@ function keptByNpm(input: Input): Slip[] {
       { ...slip, advice: 'put `--` after the name of the script, as in `npm run check -- db --count`' },
     ];
   });
+}
+
+/** Flags whose variables do not have the name of one of ours. */
+function misreadByNpm({ command, env, table, flags }: Input): Slip[] {
+  if (env['npm_command']?.startsWith('run') !== true) return [];
+  // A scheduled run that is refused protects nothing.
+  const isHarmless = !('dry-run' in table.key) || ['check-and-failover', 'sync'].includes(command);
+  const candidates = [
+    // npm reads `-n` as `--no-yes`.
+    { typed: '-n', meant: 'dry-run', isSet: env['npm_config_yes'] === '' },
+    { typed: '--target-node', meant: 'to', isSet: (env['npm_config_target_node'] ?? '') !== '' },
+    // npm 10 expands it to `--node-options`, whose real values start with a dash.
+    { typed: '--node', meant: 'node', isSet: /^\w/.test(env['npm_config_node_options'] ?? '') },
+    {
+      typed: '--node',
+      meant: 'node',
+      isSet: !('node' in table.key) && /^\w/.test(env['npm_config_node'] ?? ''),
+    },
+  ];
+  return candidates
+    .filter(({ isSet, meant }) => isSet && !flags.some((flag) => flag.name === meant && isOn(flag)))
+    .map(({ typed, meant }) => ({
+      text: `npm has kept ${typed} for itself`,
+      isHarmless,
+      advice:
+        meant in table.key ? `put \`--\` after the name of the script, and use --${meant}` : `omit ${typed}`,
+    }));
 }
 
 function flagOfSetting(setting: string, { table, env }: Input): string | undefined {

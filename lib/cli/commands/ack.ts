@@ -35,7 +35,7 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
       throw new InputError('--fenced NODE cannot be combined with a guest name or --forget-copy');
     const { fenced } = args;
     return withSession(args, invocation, { lenient: true, despiteBroken: true }, (session) =>
-      confirm(session, resolveNode(session.inventory, fenced), args),
+      confirm(session, resolveNode(session, fenced), args),
     );
   }
   if (args.name === undefined)

@@ -1,6 +1,7 @@
 /** Checks the arguments of `proxwarden backup`, and prints its results. */
 
 import { listGuestBackups, listingNode } from '../../act/backup/list.ts';
+import { planPrune } from '../../act/backup/prune.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { toJson } from '../../tell/formats/json.ts';
@@ -12,7 +13,15 @@ import {
   type BackupRow,
   type PruneRow,
 } from '../../tell/views/backup-table.ts';
-import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
+import {
+  EXIT,
+  FailedError,
+  InputError,
+  messageOf,
+  rethrowUnlessExpected,
+  type ExitCode,
+} from '../../util/errors.ts';
+import { listed, shellWord } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
@@ -45,6 +54,12 @@ export function selectAction(
   const given = ACTIONS.find((each) => each === args.action);
   const action = given ?? 'create';
   const names = given === undefined ? [args.action, ...args.names] : args.names;
+  if (args.action === 'restore' && !Object.hasOwn(session.inventory.guests, 'restore')) {
+    const [name = 'NAME', volid = args.volid ?? 'latest'] = args.names;
+    throw new InputError('`restore` is a separate command', {
+      hint: `for a stopped copy, run \`proxwarden restore ${shellWord(name)} --backup ${shellWord(volid)} --vmid VMID\` with an unused vmid`,
+    });
+  }
   const isNamed = names.length > 0;
   const all = isNamed
     ? names.map((name) => requireGuest(session.inventory, name))
@@ -117,6 +132,29 @@ export function printCreated(
     text: io.tty ? [] : made.map(({ container, volid }) => `${container}: ${volid}`),
   });
   return EXIT.ok;
+}
+
+/** Only `backup prune` applies `backup.keep`, so this names what it would remove. */
+export async function reportSurplus(session: Session, guest: ProtectedGuest): Promise<void> {
+  const { keep } = guest.backup;
+  if (keep === null) return;
+  const note = (level: 'info' | 'warn', text: string): void =>
+    session.reporter.report({ kind: 'note', level, container: guest.name, text });
+  try {
+    const found = await listGuestBackups(session, guest, { all: false, own: true });
+    const volids = planPrune(session, guest, found, { keep, all: false }).flatMap((entry) =>
+      entry.remove ? entry.backup.volid : [],
+    );
+    if (volids.length > 0)
+      note(
+        'info',
+        `backup.keep is exceeded by ${listed(volids)}; to prune, run \`proxwarden backup prune ${guest.name}\``,
+      );
+  } catch (error) {
+    // The backup itself has succeeded.
+    rethrowUnlessExpected(error, session.signal);
+    note('warn', `cannot compare the backups with backup.keep (${messageOf(error)})`);
+  }
 }
 
 export function printBackups(

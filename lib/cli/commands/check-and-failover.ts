@@ -15,7 +15,8 @@ import { toJson } from '../../tell/formats/json.ts';
 import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
 import { protectionSummary } from '../../tell/notify/broken-inventory.ts';
 import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
-import { healthText, statusRows } from '../../tell/views/status-table.ts';
+import { autoOffLines, uncountedLines } from '../../tell/views/inaction.ts';
+import { healthText, statusRows, type StatusRow } from '../../tell/views/status-table.ts';
 import { pauseLines } from '../../tell/views/suspensions.ts';
 import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -84,7 +85,7 @@ async function pollAndReport(args: RunArgs, given: Invocation, runOnce: RunOnce)
   const changes = logsChangesOnly(args, given)
     ? new ChangeLog(given.runtime.clock, given.io.tty ? null : folder)
     : null;
-  const invocation = captureLog(given, log, changes);
+  const invocation = captureLog(given, log, changes, args.quiet);
   const { runtime, signal, io } = invocation;
   const heartbeat: { begun?: Heartbeat; notifier?: Session['notifier'] } = {};
   const last: { broken: InventoryError | null } = { broken: null };
@@ -230,6 +231,7 @@ async function runAndPrint(
         : [['the inventory is invalid', ...protectionSummary(session.inventory)].join('. ')]),
       ...pauseLines(result.state, now),
       ...rare.slice(0, 1),
+      ...terminalHints(session, args, { state: result.state, rows, begun }),
       ...result.problems.map(problemText),
     ]);
   if (args.json)
@@ -275,6 +277,22 @@ async function runAndPrint(
   };
   if (!seriesRun.isOvertaken()) quickPolls?.recordFullRun(begun, run, session, result);
   return result.decisions.some(({ kind }) => kind === 'blocked') ? { ...run, hasNews: isConfirmed } : run;
+}
+
+function terminalHints(
+  { inventory, invocation, runtime }: Session,
+  args: RunArgs,
+  {
+    state,
+    rows,
+    begun,
+  }: Pick<RunResult, 'state'> & { readonly rows: readonly StatusRow[]; readonly begun: number },
+): string[] {
+  if (!invocation.io.tty || args.dryRun) return [];
+  const polled = { inventory, state, rows };
+  // A series counts the next failure itself.
+  const uncounted = args.for === undefined ? uncountedLines(polled, begun, runtime.clock.now()) : [];
+  return [...uncounted, ...autoOffLines(polled)];
 }
 
 function printExplanations({ inventory, invocation }: Session, result: RunResult, dryRun: boolean): void {

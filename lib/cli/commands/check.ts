@@ -7,6 +7,7 @@ import type { DecideInput } from '../../decide/decision-input.ts';
 import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
 import type { Decision } from '../../model/decision.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { uncountedLines } from '../../tell/views/inaction.ts';
 import { statusList, statusRows } from '../../tell/views/status-table.ts';
 import { pauseLines } from '../../tell/views/suspensions.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
@@ -20,12 +21,13 @@ export interface CheckArgs extends CommonArgs {
   readonly count: boolean;
 }
 
-/** `input.state` includes this poll. `only`: the guests that were checked. */
+/** `input.state` includes this poll. `only`: the guests that were checked. `countedSince`: when it began, if it counts. */
 export function printHealth(
   session: Session,
   input: DecideInput,
   all: readonly Decision[],
   only: ReadonlySet<string> | undefined,
+  countedSince: number | null,
 ): ExitCode {
   const { args, invocation } = session;
   const { inventory, observation, state: folded, now } = input;
@@ -57,7 +59,8 @@ export function printHealth(
         })
       : statusList(rows, invocation.io.columns),
   );
-  printWarnings(invocation.io, [...pauseLines(folded, now), ...problems, ...endpoints]);
+  const uncounted = countedSince === null ? [] : uncountedLines({ ...poll, rows }, countedSince, now);
+  printWarnings(invocation.io, [...uncounted, ...pauseLines(folded, now), ...problems, ...endpoints]);
   const verdicts = twice.size > 0 ? EXIT.unhealthy : verdictExitCode(decisions);
   const code =
     verdicts === EXIT.ok && guestsInErrorState(folded, decisions).length > 0 ? EXIT.blocked : verdicts;

@@ -2,16 +2,17 @@
 
 import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/confirm.ts';
 import { powerOffManually, powerOnManually } from '../../act/fence/manual-power.ts';
-import { fenceRows, type FenceRow } from '../../act/fence/overview.ts';
+import { whyNotAutomatic, fenceRows, type FenceRow } from '../../act/fence/overview.ts';
 import { planBootWatch, watchBoot } from '../../act/run/watch-boot.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { knownNodes } from '../../decide/begin-suspension.ts';
+import { parseNodeKey, nodeKey } from '../../model/cluster/node-key.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
 import { withSession, type Session } from '../session.ts';
-import { printErr, printOut } from '../terminal/print.ts';
+import { printWarnings, printErr, printOut } from '../terminal/print.ts';
 import { prompterFor } from '../terminal/prompt.ts';
 import { operatorName } from '../user-name.ts';
 import { setWatchdogs } from './fence-arm.ts';
@@ -44,7 +45,7 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
     }
     if (node === undefined)
       throw new InputError(`missing node name; run \`proxwarden fence ${action} NODE\``);
-    const place = resolveNode(session.inventory, node);
+    const place = resolveNode(session, node);
     if (action === 'confirm' && args.dryRun)
       throw new InputError('`fence confirm` only records your confirmation, so it has no --dry-run', {
         hint: `to see the power state, run \`proxwarden fence status ${node}\``,
@@ -91,12 +92,11 @@ async function overview(
   const { inventory, args, invocation } = session;
   const places =
     named === undefined
-      ? Object.values(inventory.clusters).flatMap((cluster) =>
-          Object.keys(cluster.nodes).map((node): NodeRef => ({ cluster: cluster.name, node })),
-        )
-      : [resolveNode(inventory, named)];
+      ? knownNodes(inventory, session.state.read()).map(parseNodeKey)
+      : [resolveNode(session, named)];
   const rows = await fenceRows(session, places);
   invocation.io.out(args.json ? toJson(rows) : print(invocation, action, rows));
+  if (action === 'test') printWarnings(invocation.io, await whyNotAutomatic(session, places));
   const bad =
     action === 'test'
       ? rows.some((r) => r.problem !== null)

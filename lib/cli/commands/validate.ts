@@ -14,6 +14,7 @@ import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/stat
 import { stateLocation } from '../../state/directory/location.ts';
 import { virtualMachines } from '../../state/kinds.ts';
 import { toJson } from '../../tell/formats/json.ts';
+import { failureOutlook, graceWarnings } from '../../tell/views/failure-outlook.ts';
 import { changesMarkdown, changesText } from '../../tell/views/inventory-changes.ts';
 import { EXIT, InputError, ProxwardenError, type ExitCode } from '../../util/errors.ts';
 import { counted, listed } from '../../util/text.ts';
@@ -61,12 +62,13 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
   // Valid files may still conflict with the state, as with a renamed cluster.
   await openInventoryFromArgs(args, invocation);
   const guests = Object.values(inventory.guests);
+  const protectedOnes = guests.filter((c) => c.mode === 'protect');
   const warnings = [
     ...inventory.warnings,
     ...fileWarnings(inventory),
+    ...graceWarnings(protectedOnes),
     ...ofVms(guests, stateDir(args, invocation)),
   ];
-  const protectedOnes = guests.filter((c) => c.mode === 'protect');
   const auto = protectedOnes.filter((c) => c.failover.auto).length;
   if (args.json)
     invocation.io.out(
@@ -91,6 +93,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
       invocation.io,
       `${counted(inventory.files.length, 'file')}, ${counted(Object.keys(inventory.clusters).length, 'cluster')}, ${counted(guests.length, 'guest')}: ${protectedOnes.length} protected, ${auto} with automatic failover`,
     );
+    for (const line of failureOutlook(inventory, protectedOnes)) printOut(invocation.io, line);
     const unasked = protectedOnes.filter(hasOnlyStatusCheck).map(({ name }) => name);
     if (unasked.length > 0) printOut(invocation.io, `${listed(unasked)}: ${STATUS_ONLY_TEXT} (runs: true)`);
   }

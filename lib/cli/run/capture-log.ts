@@ -7,7 +7,12 @@ import type { ChangeLog } from './change-log.ts';
 const LOG_LINES = 500;
 
 /** Captures all lines for the heartbeat, and prints those that are not repeats. */
-export function captureLog(invocation: Invocation, log: string[], changes: ChangeLog | null): Invocation {
+export function captureLog(
+  invocation: Invocation,
+  log: string[],
+  changes: ChangeLog | null,
+  quiet: boolean,
+): Invocation {
   const { io } = invocation;
   let hasResult = false;
   const keep = (text: string): void => {
@@ -23,7 +28,7 @@ export function captureLog(invocation: Invocation, log: string[], changes: Chang
       ascii: io.ascii,
       json: io.json,
       verbose: io.verbose,
-      changesOnly: changes !== null,
+      shownCounts: changes === null ? undefined : quiet ? 'first' : 'to-threshold',
       get columns() {
         return io.columns;
       },

@@ -5,8 +5,9 @@ import { readLogged, writeLogged } from '../../state/logged.ts';
 import type { Clock } from '../../util/clock.ts';
 import { HOUR_MS } from '../../util/units.ts';
 
-/** What changes while nothing happens: times, durations and failure counts. */
-const TICKING = /\d{4}-\d\d-\d\d[T ][\d:]+|(?: ?\b[\d.]+ (?:ms|s|min|h|d)\b)+|\b\d+ (?:of \d+ )?failures?\b/g;
+/** What changes while nothing happens: times, durations and failure counts outside the line of a count. */
+const TICKING =
+  /\d{4}-\d\d-\d\d[T ][\d:]+|(?: ?\b[\d.]+ (?:ms|s|min|h|d)\b)+|\b\d+ (?:of \d+ )?failures?\b(?!\):)/g;
 /** Stands among the digests of a poll that has found something to report. */
 const NOT_WELL = 'not well';
 

@@ -19,8 +19,8 @@ export interface Io {
   readonly ascii?: boolean | undefined;
   /** `--json`: warnings and errors are machine-readable too. */
   readonly json?: boolean | undefined;
-  /** The output is the log of repeated polls, which omits what has not changed. */
-  readonly changesOnly?: boolean | undefined;
+  /** The failure counts that a log of repeated polls shows; undefined: all. */
+  readonly shownCounts?: 'first' | 'to-threshold' | undefined;
   /** Why operations have failed, as far as a terminal or that log shows it. The command's error does not repeat that. */
   readonly shownFailures?: string[] | undefined;
   /** Also shows what went as expected: passed preconditions and checks, and operation ids. */

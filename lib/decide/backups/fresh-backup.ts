@@ -40,7 +40,9 @@ export function planFreshBackup(
 ): { gate: Gate; storage: string } {
   const planFor = (storage: string): { gate: Gate; storage: string } => ({
     storage,
-    gate: freshBackupGate(view, guest, storage, current, observation.backups, { record, writer }),
+    gate:
+      refusedReadGate(observation.backups, storage, current) ??
+      freshBackupGate(view, guest, storage, current, observation.backups, { record, writer }),
   });
   const [first = ''] = backupStoragesIn(guest, current.cluster);
   if (!hasSeveralStorages(guest)) {
@@ -55,6 +57,18 @@ export function planFreshBackup(
     `compare backup.storage with \`pvesm status\` on ${current.node}, and run \`proxwarden doctor\``,
   );
   return plans.find((plan) => plan.gate.ok) ?? plans[0] ?? { gate, storage: first };
+}
+
+/** A restore begins by reading the config in its backup, and by then the source is stopped. */
+function refusedReadGate(backups: readonly BackupView[], id: string, { cluster, vmid }: Copy): Gate | null {
+  const own = backups.filter((b) => b.cluster === cluster && b.storage === id && b.vmid === vmid);
+  const refused = own.find(({ isReadRefused }) => isReadRefused === true);
+  if (refused === undefined || own.some(({ archived }) => archived !== null)) return null;
+  return fail(
+    'backup',
+    `a fresh backup on ${id} could not be restored, because the API refuses extractconfig for the last one (${refused.problem})`,
+    'run `proxwarden doctor` to check the privileges, and make sure that no proxy blocks that call',
+  );
 }
 
 /** Within a cluster, such a storage has other content on each node, even with the same ID. */

@@ -3,7 +3,7 @@
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';
-import { hasBegun, phaseOf } from '../../model/phase.ts';
+import { hasBegun, phaseOf, stepsAt } from '../../model/phase.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { copyName } from '../copies/names.ts';
 
@@ -27,4 +27,17 @@ export function whyNotRunning(
   // An operation may have started the copy since this observation.
   const isOutdated = (lastHealthyAt ?? 0) > Math.max(detail.readAt, countedAt ?? 0);
   return isOutdated ? null : stopped;
+}
+
+/** The move that has stopped the guest since it last passed its checks. `polledAt`: when it was last checked. */
+export function unverifiedMove(
+  { lastHealthyAt }: GuestState,
+  operations: readonly Operation[],
+  polledAt: number,
+): Operation | undefined {
+  return operations.findLast((op) => {
+    const stop = op.kind === 'failover' && op.data.weStopped ? stepsAt(op, 'stopSource').at(-1) : undefined;
+    if (stop === undefined || polledAt > (op.endedAt ?? Infinity)) return false;
+    return (stop.endedAt ?? stop.startedAt) > (lastHealthyAt ?? 0);
+  });
 }

@@ -13,6 +13,9 @@ import type { InventoryProblem } from '../problems.ts';
 import { fileDigest, findClone, readSyncRecord, snapshotDir } from './clone.ts';
 import { isSharedInventory, localPartOf } from './shared-inventory.ts';
 
+const FIRST_INVENTORY =
+  'run `proxwarden init` to create one, write one as in docs/cron.md, or try the simulator with `proxwarden lab up`';
+
 const MAX_FILES = 200;
 const MAX_FILE_BYTES = 1024 ** 2;
 /** The total size limit for all files, which allows thousands of guests. */
@@ -107,7 +110,7 @@ function readFiles(dir: string, from = dir, only?: string): InventoryDirectory {
       ? {
           ...fail(
             `the inventory ${isInventoryFile(basename(dir)) ? 'file' : 'directory'} does not exist`,
-            'specify it with --inventory DIR or PROXWARDEN_INVENTORY, or run `proxwarden init` to create one',
+            `specify it with --inventory DIR or PROXWARDEN_INVENTORY, or ${FIRST_INVENTORY}`,
           ),
           withdrawn: true,
         }
@@ -115,7 +118,7 @@ function readFiles(dir: string, from = dir, only?: string): InventoryDirectory {
   }
   if (names.length === 0)
     return {
-      ...fail('the inventory directory contains no *.yaml file', 'run `proxwarden init` to create one'),
+      ...fail('the inventory directory contains no *.yaml file', FIRST_INVENTORY),
       withdrawn: true,
     };
   if (names.length > MAX_FILES) {

@@ -3,6 +3,7 @@
 import type * as z from 'zod';
 import { getOwn } from '../../util/lists.ts';
 import { closestMatch, formatPath, quoteValue, type YamlPath, type InventoryProblem } from '../problems.ts';
+import { correctionOf } from './corrections.ts';
 import type { JsonMap, YamlFile } from './yaml.ts';
 
 type Issue = z.core.$ZodIssue;
@@ -72,7 +73,10 @@ export function schemaFindings(issues: readonly Issue[], data: JsonMap, limit: n
   const findings: SchemaFinding[] = [];
   for (const issue of issues) {
     if (findings.length >= limit) break;
-    for (const schemaFinding of finding(issue, [], data)) findings.push(schemaFinding);
+    for (const found of finding(issue, [], data)) {
+      const correction = found.isKey ? undefined : correctionOf(found.path, valueAt(data, found.path));
+      findings.push({ ...found, fix: correction ?? found.fix });
+    }
   }
   return findings.slice(0, limit);
 }

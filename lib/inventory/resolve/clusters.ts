@@ -162,6 +162,7 @@ function resolveCluster(
         node,
         {
           fence: resolveFences(given?.fence ?? [], part, ['nodes', node, 'fence'], context),
+          ...(given?.fence?.length === 0 ? { hasNoFence: true } : {}),
           ...(given?.orphans === undefined ? {} : { orphans: given.orphans }),
         },
       ]),

@@ -2,14 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import type { FenceConfig, SwitchConfig } from '../../model/inventory/fence.ts';
+import { MANUAL_VALID_MS, type FenceConfig, type SwitchConfig } from '../../model/inventory/fence.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { agent } from './fence-agent.ts';
 import { shelly, tasmota } from './fence-plugs.ts';
 import * as f from './fields.ts';
 import { tls } from './tls.ts';
 
-const MANUAL_VALID_MS = 1_800_000;
 const HTTP_TIMEOUT_MS = 10_000;
 
 const timeout = f.duration({ maxMs: 600_000 }).optional();

@@ -104,7 +104,9 @@ export const InventoryFile = f.strict({
             .array(fence)
             .max(10)
             .optional()
-            .describe('Fence methods, in order. The node is fenced if one reports off and none reports on.'),
+            .describe(
+              'Fence methods, in order. The node is fenced if one reports off and none reports on. Default: manual.',
+            ),
           bridges: bridges
             .optional()
             .describe(

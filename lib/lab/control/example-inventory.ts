@@ -109,7 +109,7 @@ defaults:
 # Limits on automatic failovers; typically 6 per hour.
 limits: { failoversPerRun: 3, failoversPerHour: 30 }
 
-containers:${containers(ports, shape, alone)}${guests(ports, shape, alone)}`;
+guests:${containers(ports, shape, alone)}${virtualMachine(ports, shape, alone)}`;
 }
 
 /** The other node's job backs up a copy, so its storage is read too. */
@@ -122,11 +122,9 @@ function backupSetting(shape: Topology, alone: string | undefined): string {
 }
 
 /** The virtual machine's part of the inventory. */
-function guests(ports: ExamplePorts, shape: Topology, alone: string | undefined): string {
+function virtualMachine(ports: ExamplePorts, shape: Topology, alone: string | undefined): string {
   if (alone !== undefined && placeOf('homeassistant', shape).home !== alone) return '';
   return `
-# Containers and VMs can both be listed under \`guests\` or its alias \`containers\`.
-guests:
   # Home Assistant in a VM. A VM takes the same settings as a container.
   homeassistant:
     vmid: 105

@@ -1,8 +1,8 @@
 /** Node keys, `CLUSTER/NODE`, as used in the inventory, in plans and in the state. Pure. */
 
 import { hostIn } from '../../util/url.ts';
-import type { FenceConfig } from '../inventory/fence.ts';
-import type { Inventory, Target } from '../inventory/inventory.ts';
+import { MANUAL_VALID_MS, type FenceConfig } from '../inventory/fence.ts';
+import type { Cluster, Inventory, Target } from '../inventory/inventory.ts';
 
 export function nodeKey({ cluster, node }: Target): string {
   return `${cluster}/${node}`;
@@ -22,12 +22,18 @@ export function isEndpointOfNode(
   return ip === host || name === nodeOfHost(host);
 }
 
-/** The fences that the inventory names for a node. */
 export function fencesOf(
   { clusters }: Pick<Inventory, 'clusters'>,
   { cluster, node }: Target,
 ): readonly FenceConfig[] {
-  return clusters[cluster]?.nodes[node]?.fence ?? [];
+  const config = clusters[cluster];
+  return config === undefined ? [] : fencesIn(config, node);
+}
+
+/** A node without a `fence` key accepts a confirmation, so that an outage needs no change of the inventory. */
+export function fencesIn({ nodes }: Pick<Cluster, 'nodes'>, node: string): readonly FenceConfig[] {
+  const { fence = [], hasNoFence = false } = nodes[node] ?? {};
+  return fence.length > 0 || hasNoFence ? fence : [{ driver: 'manual', validMs: MANUAL_VALID_MS }];
 }
 
 /** A host name may include a domain; a node name never does. */

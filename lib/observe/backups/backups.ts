@@ -305,6 +305,7 @@ async function withArchivedConfig(
     const key = entry.encrypted === null ? null : await keys.problem(entry);
     return {
       ...entry,
+      ...(error instanceof PveError && [403, 501].includes(error.status ?? 0) ? { isReadRefused: true } : {}),
       problem: `its config cannot be read: ${key === null ? messageOf(error) : `${key} (${messageOf(error)})`}`,
     };
   }

@@ -3,7 +3,7 @@
 import pLimit from 'p-limit';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
-import { nodeKey } from '../../model/cluster/node-key.ts';
+import { fencesIn, nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { isAtLeast } from '../../model/cluster/node-version.ts';
 import type { ClusterView, GuestDetail, NodeView, PowerTask } from '../../model/cluster/observation.ts';
@@ -110,9 +110,7 @@ export async function readPrivileges(
   nodeVersions: Promise<Reading>,
   { api, cluster, signal }: ViewDeps,
 ): Promise<Reading> {
-  const fenced = Object.entries(cluster.nodes).flatMap(([name, { fence }]) =>
-    fence.length === 0 ? [] : [name],
-  );
+  const fenced = view.nodes.flatMap(({ name }) => (fencesIn(cluster, name).length === 0 ? [] : [name]));
   const shell = cluster.shell === null ? {} : { offByShell: fenced };
   try {
     const [granted, { nodes = [] }] = await Promise.all([api.permissions({ signal }), nodeVersions]);

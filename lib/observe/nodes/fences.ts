@@ -7,7 +7,7 @@ import { isBeingPowerCycled } from '../../decide/proof/power-cycle.ts';
 import { fenceDrivers, readPower } from '../../fence/driver.ts';
 import type { PowerRead } from '../../fence/switch.ts';
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';
-import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { fencesIn, nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import type { ViewDeps } from '../cluster/view.ts';
@@ -28,7 +28,7 @@ export async function readFences(
     (node) => doubts.get(node)?.others.map((place) => parseNodeKey(place).node) ?? [],
   );
   const reads = [...new Set([...nodes, ...failedTogether])].map(async (node): Promise<FenceStatus[]> => {
-    const configs = cluster.nodes[node]?.fence ?? [];
+    const configs = fencesIn(cluster, node);
     const isCycled = isBeingPowerCycled(state, nodeKey({ cluster: cluster.name, node }), runtime.clock.now());
     const doubt = isCycled
       ? { why: `${node} is being power-cycled`, others: [] }

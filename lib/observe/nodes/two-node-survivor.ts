@@ -5,7 +5,7 @@
 
 import { hasOneVoteEach } from '../../decide/nodes/quorum-without.ts';
 import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../../decide/nodes/two-node.ts';
-import { ifFailed } from '../../decide/remedies/failed-node.ts';
+import { failOver, ifFailed } from '../../decide/remedies/failed-node.ts';
 import { lowerVotes } from '../../decide/remedies/safeguards.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
@@ -24,7 +24,7 @@ import { viewOfLoneBootedNode } from './booted-alone.ts';
 import { shellOutput, readAutostartGuests } from './shell-reads.ts';
 
 interface SurvivorContext {
-  readonly inventory: Pick<Inventory, 'guests'>;
+  readonly inventory: Pick<Inventory, 'guests' | 'clusters'>;
   readonly state: State;
 }
 
@@ -48,7 +48,7 @@ export async function viewOfSurvivor(
       : unreachableView;
   if (survivorEndpoint === undefined) return viewOfLoneBootedNode(unreachableView, deps, context.state);
   if (deps.cluster.lowerVotes === undefined)
-    return withManualSteps(unreachableView, survivorEndpoint, deps, context.state);
+    return withManualSteps(unreachableView, survivorEndpoint, deps, context);
   return viewThroughSurvivor(unreachableView, survivorEndpoint.endpoint, deps, context);
 }
 
@@ -60,7 +60,7 @@ async function withManualSteps(
   view: ClusterView,
   { endpoint, node }: Pick<ClusterView['endpoints'][number], 'endpoint' | 'node'>,
   { api, runtime, signal }: ViewDeps,
-  { clusters, lastSeenOnline }: State,
+  { inventory, state: { clusters, lastSeenOnline } }: SurvivorContext,
 ): Promise<ClusterView> {
   const [other, third] = (clusters[view.cluster]?.nodes ?? []).filter(({ name }) => name !== node);
   if (node === null || other === undefined || third !== undefined) return view;
@@ -81,8 +81,13 @@ async function withManualSteps(
     rethrowUnlessRequestFailed(error, signal);
     return view;
   }
+  // Quorum alone recovers no guest.
+  const recover = failOver(
+    { inventory, observation: { clusters: { [view.cluster]: view } } },
+    { cluster: view.cluster, node: other.name },
+  );
   const steps = ifFailed(
-    advice`. If ${other.name} has failed, ${lowerVotes(view, { node, other: other.name })}`,
+    advice`. If ${other.name} has failed, ${lowerVotes(view, { node, other: other.name })}${advice`. To recover its guests, ${recover}` ?? ''}`,
   );
   return {
     ...view,
@@ -195,7 +200,7 @@ async function viewThroughSurvivor(
     };
     if (survivor.device !== 'none' || hasOneVoteEach(votes)) return refused;
     return state.ownNode === undefined
-      ? await withManualSteps(refused, seen, deps, state)
+      ? await withManualSteps(refused, seen, deps, { inventory, state })
       : { ...refused, hasWeightedVotes: true };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);

@@ -278,11 +278,7 @@ const KNOWN_ERRORS: readonly Entry[] = [
     'this requires root@pam, not an API token',
     'restore the guest manually with `pct restore`',
   ],
-  [
-    /Method '.*' not implemented|method '.*' not available/,
-    'this Proxmox VE version does not have this API call',
-    'upgrade to Proxmox VE 8 or later',
-  ],
+  [/Method '.*' not implemented|method '.*' not available/, 'the API does not have this route'],
   [
     /Parameter verification failed/,
     'Proxmox VE rejects the parameters that ProxWarden sent',

@@ -8,6 +8,7 @@ import type * as z from 'zod';
 import { clusterSuffix } from '../../model/fragments.ts';
 import type { Tls } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import { withCertificateHint } from '../../system/certificate.ts';
 import { abortReason, DeadlineError, onDeadline } from '../../util/clock.ts';
 import { ProxwardenError, PveError } from '../../util/errors.ts';
 import { MAX_RESPONSE_MIB } from '../../util/read-body.ts';
@@ -123,7 +124,7 @@ export function createTransport(options: TransportOptions): Transport {
       const text = redact(
         error instanceof DeadlineError && !sent
           ? `no connection within ${formatDuration(timeoutMs)}`
-          : trouble.text,
+          : withCertificateHint(trouble.text, TLS_SETTING),
       );
       const api = `${endpoint}${clusterSuffix(cluster)}`;
       const sentence =
@@ -195,6 +196,7 @@ export function createTransport(options: TransportOptions): Transport {
   return { send, skipped: () => [...skipped], close };
 }
 
+const TLS_SETTING = 'api.tls, as in tls: { ca: pve-root-ca.pem } (a copy from /etc/pve)';
 const TLS_HINT =
   'compare the fingerprint or CA in the inventory with `pvenode cert info` on that node; no request was sent';
 

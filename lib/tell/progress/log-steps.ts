@@ -4,6 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { ListrLogLevels, ListrTaskWrapper, SimpleRenderer } from 'listr2';
 import type { Event, Reporter } from '../../model/events.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { isWarning } from '../../model/step-note.ts';
 import type { Clock } from '../../util/clock.ts';
 import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
@@ -75,10 +76,11 @@ function startStep(title: string, { clock, queue, write }: StepLog): (end: StepE
   let finish: ((end: StepEnd) => void) | undefined;
   let drawn: Promise<unknown> | undefined;
   queue.add(async () => {
-    const { Listr, ListrLogger, ProcessOutput } = await import('listr2');
+    const { figures, Listr, ListrLogger, ProcessOutput } = await import('listr2');
     const print = (line: string): void =>
       write(redact(`${formatStamp(at)} ${stripVTControlCharacters(line)}`));
     const processOutput = Object.assign(new ProcessOutput(), { toStdout: print, toStderr: print });
+    const logger = new ListrLogger<ListrLogLevels>({ processOutput });
     await new Promise<void>((started) => {
       async function task(
         _: unknown,
@@ -88,11 +90,13 @@ function startStep(title: string, { clock, queue, write }: StepLog): (end: StepE
         const { status, note } = await new Promise<StepEnd>((resolve) => (finish = resolve));
         if (status === 'skipped') return step.skip(note);
         step.title = `${title}${status === 'done' ? `: ${note}` : ''} [${formatDuration(at - startedAt)}]`;
+        if (isWarning({ note }) && logger.options?.icon !== undefined)
+          logger.options.icon = { ...logger.options.icon, COMPLETED: figures.warning };
         if (status === 'failed') throw new Error(note);
       }
       drawn = new Listr([{ title, task }], {
         renderer: 'simple',
-        rendererOptions: { logger: new ListrLogger<ListrLogLevels>({ processOutput }) },
+        rendererOptions: { logger },
         exitOnError: false,
         registerSignalListeners: false,
       }).run();

@@ -23,7 +23,7 @@ export interface ReporterOptions {
     readonly tty: boolean;
     readonly columns: number;
     readonly ascii?: boolean | undefined;
-    readonly changesOnly?: boolean | undefined;
+    readonly shownCounts?: 'first' | 'to-threshold' | undefined;
     readonly shownFailures?: string[] | undefined;
   };
   readonly clock: Clock;
@@ -88,6 +88,11 @@ interface PlainReporter extends Reporter {
   readonly failed: Map<string, string[]>;
 }
 
+function isHiddenCount(event: Event, { shownCounts }: ReporterOptions['io']): boolean {
+  if (event.kind !== 'counted' || shownCounts === undefined) return false;
+  return event.failures > (shownCounts === 'first' ? 1 : event.threshold);
+}
+
 function plainReporter({ io, clock, level, json, brief }: ReporterOptions): PlainReporter {
   const next = new Map<string, { at: number; pauseMs: number }>();
   const failed = new Map<string, string[]>();
@@ -96,7 +101,7 @@ function plainReporter({ io, clock, level, json, brief }: ReporterOptions): Plai
     report(event, now = clock.now()) {
       if (event.kind === 'step-failed') addTo(failed, event.operation, event.note);
       if (RANK[levelOf(event, json)] > RANK[level]) return;
-      if (io.changesOnly === true && event.kind === 'counted' && event.failures > 1) return;
+      if (isHiddenCount(event, io)) return;
       if (event.kind === 'step-progress') {
         const key = `${event.operation} ${event.step}`;
         const due = next.get(key);

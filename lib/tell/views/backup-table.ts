@@ -8,9 +8,12 @@ import { RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { groupBy } from '../../util/lists.ts';
-import { shellWord } from '../../util/text.ts';
+import { oneLine, shellWord } from '../../util/text.ts';
 import { formatSpan, formatSize, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
+import { wrapLines } from '../formats/wrap.ts';
+
+const USED = 'would be used';
 
 /** A backup; also a row of `--json`. Times are epoch ms, sizes bytes. */
 export interface BackupRow {
@@ -57,9 +60,7 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
     unfinished: backup.unfinished !== null,
     damaged: backup.damaged !== null,
     use,
-    verdict: use
-      ? `would be used${choice.doubt === null ? '' : `; ${choice.doubt}`}`
-      : (rejected ?? whoseWhy),
+    verdict: use ? `${USED}${choice.doubt === null ? '' : `; ${choice.doubt}`}` : (rejected ?? whoseWhy),
   };
 }
 
@@ -73,10 +74,27 @@ export function recentRows<Row extends { readonly container: string }>(
   );
 }
 
+/** Below this width, a reason does not fit beside a volid, and becomes a footnote. */
+const NARROW = 120;
+
+/** Whether the row needs no reason, because a newer backup would be used and nothing is known against this one. */
+function isJustOlder(row: BackupRow, used: readonly BackupRow[]): boolean {
+  const isSound = !row.damaged && !row.unfinished && row.verification !== 'failed' && row.of !== 'foreign';
+  return isSound && used.some(({ container, at }) => container === row.container && at > row.at);
+}
+
 export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {
   // A single guest needs no name. With several, the date in the volid stands in for the age.
   const lastToDrop = new Set(rows.map((row) => row.container)).size === 1 ? 'GUEST' : 'AGE';
-  return table(
+  const used = rows.filter(({ use }) => use);
+  const explained =
+    columns < NARROW ? rows.filter((row) => row.verdict !== USED && !isJustOlder(row, used)) : [];
+  const reasons = [...new Set(explained.map(({ verdict }) => verdict))];
+  const shortVerdict = (row: BackupRow): string => {
+    if (!explained.includes(row)) return row.use ? 'yes' : 'older';
+    return `${row.use ? 'yes' : 'no'} [${reasons.indexOf(row.verdict) + 1}]`;
+  };
+  const text = table(
     ['GUEST', 'VOLID', 'CREATED', 'AGE', 'SIZE', 'COPY', 'VERIFIED', 'FLAGS', 'USE'],
     rows.map((row) => [
       row.container,
@@ -93,11 +111,13 @@ export function backupTable(rows: readonly BackupRow[], now: number, columns: nu
       ]
         .filter((flag) => flag !== '')
         .join(' '),
-      row.verdict,
+      columns < NARROW ? shortVerdict(row) : row.verdict,
     ]),
     columns,
-    ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', lastToDrop],
+    ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', lastToDrop, ...(columns < NARROW ? ['GUEST'] : [])],
   );
+  const footnotes = reasons.map((reason, index) => wrapLines(oneLine(`[${index + 1}] ${reason}`), columns));
+  return [text, ...footnotes].join('\n');
 }
 
 /** A backup, and what prune does with it; also a row of `--json`. */

@@ -9,7 +9,7 @@ import type { Operation, Requester } from '../../model/operation.ts';
 import { operationLabel, statusLabel, stepLabel } from '../../model/step-names.ts';
 import { formatDuration, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
-import { wrapLines, wrapText } from '../formats/wrap.ts';
+import { wrapLines } from '../formats/wrap.ts';
 
 export interface HistoryRow extends FailoverCost {
   readonly operation: string;
@@ -22,7 +22,7 @@ export interface HistoryRow extends FailoverCost {
   /** The cluster of the copy with which the operation began; null: it moves nothing. */
   readonly cluster: string | null;
   readonly status: Operation['status'];
-  readonly [INTERNAL]?: { readonly statusLabel: string };
+  readonly [INTERNAL]?: { readonly statusLabel: string; readonly downSince?: number | undefined };
   /** Epoch ms. */
   readonly startedAt: number;
   /** null: the operation is in progress, or was interrupted. */
@@ -70,7 +70,7 @@ function rowOf(op: Operation): HistoryRow {
     ...kind,
     cluster: action?.from.cluster ?? null,
     status: op.status,
-    [INTERNAL]: { statusLabel: statusLabel(op) },
+    [INTERNAL]: { statusLabel: statusLabel(op), downSince: data.downSince },
     startedAt: op.createdAt,
     endedAt: op.endedAt,
     ...(op.requestedBy === undefined ? {} : { requestedBy: op.requestedBy }),
@@ -95,26 +95,32 @@ export function statusCell(row: HistoryRow): string {
   return row[INTERNAL]?.statusLabel ?? row.status;
 }
 
-/** Below this width, each operation's id, move and cost go below its row. */
+/** Below this width, the move is left to `--operation`, so that each operation has one line. */
 const NARROW = 140;
 
 function narrowTable(rows: readonly HistoryRow[], width: number): string {
-  const [header = '', ...lines] = table(
-    ['STARTED', 'GUEST', 'TYPE', 'STATUS'],
-    rows.map((row) => [formatStamp(row.startedAt).slice(0, -3), row.container, row.label, statusCell(row)]),
-    Infinity,
-  ).split('\n');
-  const body = rows.flatMap((row, index) => {
-    const cost = [
-      ...(row.outageMs === null ? [] : [`downtime ${outageText(row.outageMs, row.uncountedMs)}`]),
-      ...(row.lostMs === null ? [] : [`data loss ${formatDuration(row.lostMs)}`]),
-    ];
-    const details = [[row.operation, ...(row.moveText === null ? [] : [row.moveText])], cost]
-      .filter((parts) => parts.length > 0)
-      .flatMap((parts) => wrapText(parts.join(', '), width, '    '));
-    return [lines[index] ?? '', ...details];
-  });
-  return wrapLines([header, ...body].join('\n'), width);
+  const text = table(
+    ['STARTED', 'GUEST', 'TYPE', 'STATUS', 'DOWNTIME', 'DATA LOSS', 'OPERATION'],
+    rows.map((row) => [
+      formatStamp(row.startedAt).slice(5, -3),
+      row.container,
+      row.label,
+      statusCell(row),
+      ...costCells(row),
+      row.operation,
+    ]),
+    width,
+    // The id contains the start too.
+    ['DATA LOSS', 'STARTED', 'DOWNTIME'],
+  );
+  return `${text}\n${wrapLines('For details, add --operation ID.', width)}`;
+}
+
+function costCells({ outageMs, uncountedMs, lostMs }: HistoryRow): string[] {
+  return [
+    outageMs === null ? '-' : outageText(outageMs, uncountedMs),
+    lostMs === null ? '-' : formatDuration(lostMs),
+  ];
 }
 
 /** A table with one row per operation. */
@@ -128,8 +134,7 @@ export function historyTable(rows: readonly HistoryRow[], width: number): string
       row.label,
       statusCell(row),
       row.endedAt === null ? '-' : formatDuration(row.endedAt - row.startedAt),
-      row.outageMs === null ? '-' : outageText(row.outageMs, row.uncountedMs),
-      row.lostMs === null ? '-' : formatDuration(row.lostMs),
+      ...costCells(row),
       row.operation,
       row.moveText ?? '-',
     ]),

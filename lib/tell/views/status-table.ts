@@ -1,7 +1,7 @@
 /** The table of `check`, `status` and the demo: one line per guest. Pure. */
 
 import { copyKey, copyName } from '../../decide/copies/names.ts';
-import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
+import { unverifiedMove, whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { failoversWithinDay } from '../../decide/limits.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { leftOutNotes } from '../../decide/target/left-out.ts';
@@ -77,6 +77,27 @@ export function statusRows(
         detail: detailOf(guest, op, { state, observation, now }),
       };
     });
+}
+
+/** Withdraws a stored health that is older than the guest's stop by one of these operations. */
+export function withLaterStop(
+  row: StatusRow,
+  { state, observation }: Omit<SuspensionsInput, 'now'>,
+  operations: readonly Operation[],
+): StatusRow {
+  const record = state.containers[row.container];
+  if (row.verdict !== 'healthy' || record === undefined) return row;
+  const own = operations.filter(({ container }) => container === row.container);
+  const op = unverifiedMove(
+    record,
+    own,
+    observation?.probes[row.container] === undefined ? 0 : observation.at,
+  );
+  if (op === undefined) return row;
+  // Their details name the operation already.
+  if (op.status === 'running' || row.error !== null) return { ...row, verdict: 'unhealthy', latencyMs: null };
+  const detail = `not polled since its ${operationLabel(op)} stopped it; run \`proxwarden check\``;
+  return { ...row, verdict: 'inconclusive', latencyMs: null, detail };
 }
 
 /** Guests that were failed over and have since left the inventory. Only the state knows them. */

@@ -12,8 +12,7 @@ import { test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
-import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
+import { openOperations } from '../../../lib/state/operations.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
 import { inProcess } from '../../e2e/in-process.ts';
 import { playOn } from '../../faults/staged.ts';
@@ -30,6 +29,7 @@ const LOG_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d /gm;
 const COLUMNS = 80;
 
 const WORLD = WorldFile.parse({
+  nodes: ['pve1', 'pve2'],
   outside: ['10.0.0.1:53', '10.0.0.9:445'],
   storages: [
     { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
@@ -43,17 +43,6 @@ const WORLD = WorldFile.parse({
   jobs: [{ id: 'nightly', storage: 'nas' }],
 });
 
-/** Answers for the Shelly plug at 10.0.0.7N with the lab's plug of pveN. */
-async function shellyPlug({ serve }: Start, origin: string, request: LabRequest): Promise<LabResponse> {
-  const url = new URL(request.path, origin);
-  const on = url.searchParams.get('on');
-  const turn = on === null ? '' : `?turn=${on === 'true' ? 'on' : 'off'}`;
-  const path = `/plug/pve${url.hostname.slice(-1)}/relay${turn}`;
-  const response = await serve('http', origin, { ...request, path });
-  const { ison } = z.object({ ison: z.boolean() }).parse(JSON.parse(response.body));
-  return { ...response, body: JSON.stringify({ output: ison, initial_state: 'restore_last' }) };
-}
-
 class Reader {
   readonly #stage: Stage;
   readonly #step: (text: string) => Promise<void>;
@@ -63,7 +52,7 @@ class Reader {
   #printed: { readonly isResult: boolean; readonly text: string }[] = [];
   /** Selects the lines that the next output shows. */
   #only: RegExp | null = null;
-  #cronLine = '';
+  #crontab = '';
   #mails: string[] = [];
 
   constructor(stage: Stage, step: (text: string) => Promise<void>) {
@@ -95,7 +84,7 @@ class Reader {
     else if (kind === 'token') writeFileSync(join(repository, 'inventory', 'home.token'), `${TOKEN}\n`);
     else if (kind === 'merge') this.#shell(`git push origin ${body.trim()}:main`);
     else if (kind === 'only') this.#only = new RegExp(body.trim());
-    else if (kind === 'cron') this.#cronLine = lines.at(-1) ?? '';
+    else if (kind === 'cron') this.#crontab += body;
     else for (const step of z.array(z.string()).parse(parse(body))) await this.#labStep(step);
     return body;
   }
@@ -103,8 +92,10 @@ class Reader {
   async #labStep(step: string): Promise<void> {
     const minutes = /^cron (\d+)$/.exec(step)?.[1];
     if (minutes === undefined) return this.#step(step);
-    const [, directory, flags] = /cd (\S+) && \S+ check-and-failover (.*)/.exec(this.#cronLine) ?? [];
+    const [, directory, flags] = /cd (\S+) && \S+ check-and-failover (.*)/.exec(this.#crontab) ?? [];
     this.#shell(`cd ${directory ?? ''}`);
+    const sync = /proxwarden sync.*/.exec(this.#crontab)?.[0];
+    if (sync !== undefined) await this.#enter(sync, [0]);
     this.#mails = [];
     for (let minute = 0; minute < Number(minutes); minute += 1) {
       await this.#step(`cron 1 ${flags ?? ''}`);
@@ -125,7 +116,7 @@ class Reader {
     const [, seconds, words, pipe] = /^(?:sleep (\d+); )?proxwarden (.*?)( [|>] .*)?$/.exec(line) ?? [];
     if (words === undefined) return this.#shell(line);
     // The virtual clock cannot wait for git.
-    if (words.startsWith('validate')) {
+    if (/^(validate|sync)/.test(words)) {
       const ran = await inProcess(words.split(' '), { cwd: this.#cwd, env: this.#env });
       assert.ok(codes.includes(ran.code ?? -1), ran.stderr);
       return ran.stderr + ran.stdout;
@@ -162,13 +153,12 @@ class Reader {
 
   /** Starts a command without the stage's own --inventory and --state. */
   #start(start: Start): Promise<number | null> {
-    const { argv, io, runtime, clock } = start;
+    const { argv, io, runtime } = start;
     this.#printed = [];
     const printer = (isResult: boolean) => (text: string) => {
       this.#printed.push({ isResult, text });
       io[isResult ? 'out' : 'err'](text);
     };
-    const plugs = { handle: (origin: string, request: LabRequest) => shellyPlug(start, origin, request) };
     return plain({
       ...start,
       argv: argv.slice(0, argv.indexOf('--inventory')),
@@ -177,7 +167,6 @@ class Reader {
       runtime: {
         ...runtime,
         env: { ...this.#env, USER: 'anna' },
-        httpDispatcher: () => Promise.resolve(labDispatcher(plugs, clock, (origin) => origin)),
       },
     });
   }
@@ -201,4 +190,34 @@ test('the page leads from an empty repository to an automatic failover, and show
   });
   assert.deepEqual(wanted.match(/(?<=state\.json\n)\d+/g), ['1', '2', '3']);
   assertCurrent(FILE, wanted);
+});
+
+test("the README's inventory and crontab line move a failed service, without a plug or a third node", async () => {
+  const readme = readFileSync('README.md', 'utf8');
+  const stage = new Stage(WORLD, { inventory: '' });
+  await playOn(stage, async (step) => {
+    const reader = new Reader(stage, step);
+    await reader.follow(
+      'sh',
+      'mkdir -p homelab/inventory\nscp pve-root-ca.pem homelab/inventory/\ninstall -m 600 /dev/null homelab/inventory/home.token',
+    );
+    await reader.follow('token', '');
+    for (const [, language = '', code = ''] of readme.matchAll(PART))
+      if (['yaml', 'cron'].includes(language)) await reader.follow(language, code);
+    await reader.follow(
+      'lab',
+      '[cron 1, break dns on pve1, cron 1, expect no calls, cron 9, expect running dns on pve2, expect answers dns]',
+    );
+    const { operations } = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list();
+    assert.deepEqual(
+      operations.map(({ kind }) => kind),
+      ['restart', 'failover'],
+    );
+    assert.deepEqual(
+      operations[1]?.steps
+        .map(({ name }) => name)
+        .filter((name) => /^(stop source|backup source|restore)$/.test(name)),
+      ['stop source', 'backup source', 'restore'],
+    );
+  });
 });

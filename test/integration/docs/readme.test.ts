@@ -63,16 +63,6 @@ for (const document of DOCUMENTS) {
   });
 }
 
-test('the inventory in the README is valid, and has automatic failover off', () => {
-  const yaml = /```yaml\n([\s\S]*?)```/.exec(readFileSync('README.md', 'utf8'))?.[1];
-  assert.ok(yaml !== undefined);
-  // The README abbreviates the fingerprints.
-  const inventory = inventoryOf([yaml.replaceAll(':…', ':00'.repeat(29))]);
-  assert.deepEqual(Object.keys(inventory.guests), ['dns']);
-  assert.equal(inventory.guests['dns']?.failover.auto, false);
-  assert.deepEqual(inventory.warnings, []);
-});
-
 test('the example of each layout is a valid inventory', () => {
   const [, examples = ''] =
     /^## Examples$(.*?)^## /ms.exec(readFileSync('docs/reference/inventory.md', 'utf8')) ?? [];

@@ -14,7 +14,7 @@ async function example() {
       backups: (p.world.backups ?? []).map((b) => (b.vmid === 103 ? { ...b, ageSeconds: 30 * 3600 } : b)),
     };
     p.files['home.yaml'] = unplugged(healthyInventory([1, 2, 3]), 'pve1')
-      .replace(/ {2}pve2:\n {4}fence:\n.*\n.*\n.*\n/, '')
+      .replace(/ {2}pve2:\n {4}fence:\n.*\n.*\n.*\n/, '  pve2: { fence: [] }\n')
       .replace('ct3:\n', 'ct3:\n    failover: { auto: false }\n');
   });
 }

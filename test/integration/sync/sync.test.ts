@@ -221,7 +221,7 @@ test('a commit is reported by its effect', async (t) => {
     ],
     [{ 'hooks/a.sh': '#!/bin/sh\ntrue\n' }, 'info', /Changed: hooks\/a\.sh\./],
     [{ 'home.yaml': `${home}nodes: { pve1: { fence: [manual] } }\n` }, 'info', /Changed: cluster home/],
-    [{ 'home.yaml': home }, 'warning', /pve1 loses its last fence/],
+    [{ 'home.yaml': `${home}nodes: { pve1: { fence: [] } }\n` }, 'warning', /pve1 loses its last fence/],
     [
       { 'guests/db.yaml': DB['db.yaml'], 'db.yaml.txt': DB['db.yaml'] },
       'warning',

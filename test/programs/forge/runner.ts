@@ -120,3 +120,16 @@ async function act(
   if (process.env['SHOW'] !== undefined) console.log(log);
   return { ok, log };
 }
+
+export function assertJob({ ok, log }: JobResult, expected: boolean, pattern: RegExp): void {
+  assert.equal(ok, expected, log);
+  assert.match(log, pattern);
+}
+
+/** The inputs that a plan asks for. */
+export function inputsOf({ log }: JobResult): Record<string, string> {
+  const line = /To execute this plan.*/.exec(log)?.[0] ?? assert.fail(log);
+  return Object.fromEntries(
+    [...line.matchAll(/(\w+) `(.*?)`/g)].map(([, name = '', value = '']) => [name, value]),
+  );
+}

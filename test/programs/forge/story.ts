@@ -12,7 +12,7 @@ import { openStage } from '../../e2e/stage.ts';
 import { password } from '../../secrets.ts';
 import { REPOSITORY, SERVER, SSH_URL, startGitea } from './gitea.ts';
 import { as, eventually } from './host.ts';
-import { registerRunner, type JobResult } from './runner.ts';
+import { assertJob, inputsOf, registerRunner, type JobResult } from './runner.ts';
 
 const CLONE = '/etc/proxwarden/inventory';
 /** The owner's working copy. */
@@ -30,11 +30,6 @@ function fromManual(pattern: RegExp): string {
     pattern.exec(readFileSync('docs/workflows.md', 'utf8'))?.[1] ??
     assert.fail(`workflows.md lacks ${pattern}`)
   );
-}
-
-function assertJob({ ok, log }: JobResult, expected: boolean, pattern: RegExp): void {
-  assert.equal(ok, expected, log);
-  assert.match(log, pattern);
 }
 
 chapter('a cluster, a forge and an installed program');
@@ -179,13 +174,6 @@ async function dispatch(
 ): Promise<JobResult> {
   await gitea.api('POST', `/actions/workflows/${name}.yml/dispatches`, { ref, inputs });
   return runner();
-}
-/** The inputs that a plan asks for. */
-function inputsOf({ log }: JobResult): Record<string, string> {
-  const line = /To execute this plan.*/.exec(log)?.[0] ?? assert.fail(log);
-  return Object.fromEntries(
-    [...line.matchAll(/(\w+) `(.*?)`/g)].map(([, name = '', value = '']) => [name, value]),
-  );
 }
 
 chapter('a dispatch needs the default branch and the account of the service');

@@ -14,3 +14,4 @@ containers:
 ---
 cluster: attic
 api: { endpoints: ['https://10.0.1.11:8006'], token: env:PROXWARDEN_TOKEN }
+nodes: { pve9: { fence: [] } }

@@ -99,7 +99,7 @@ test('never advises waiting for a proof that would not be enough', () => {
   const way = (w: World): string => w.decides().gates.find((g) => g.gate === 'proof')?.flip ?? '';
   assert.match(
     way(lately),
-    /^check the network cable of pve1; if it is connected, make sure that pve1 is powered off, then add `- manual` to the fence of home\/pve1 in the inventory and run `proxwarden failover --node pve1`$/,
+    /^check the network cable of pve1; if it is connected, make sure that pve1 is powered off, then run `proxwarden failover --node pve1`$/,
   );
   assert.match(
     way(lately.entry('dns', { failover: { proof: 'offline-accepted' } })),

@@ -306,7 +306,7 @@ test('warns about a node name that looks like a typo, unless several guests use 
 
 test('warns about unsafe settings', (t) => {
   const text = HEAD.replace('  token:', '  tls: { insecure: true }\n  token:');
-  const fenced = `containers:\n${container('a', 101, '    failover: { proof: fenced }\n')}`;
+  const fenced = `nodes: { pve1: { fence: [] } }\ncontainers:\n${container('a', 101, '    failover: { proof: fenced }\n')}`;
   const { warnings } = loadInventory(folder(t, { 'a.yaml': text + fenced }));
   assert.equal(warnings.length, 2);
   assert.match(

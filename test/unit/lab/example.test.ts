@@ -34,7 +34,7 @@ test('a port base with too few ports above it is refused', () => {
 const Inventory = z.object({
   cluster: z.string(),
   nodes: z.record(z.string(), z.object({ fence: z.array(z.unknown()).min(1) })),
-  containers: z.record(
+  guests: z.record(
     z.string(),
     z.object({
       vmid: z.number(),
@@ -48,16 +48,17 @@ const Inventory = z.object({
 test('the inventory matches the world’s cluster, nodes and containers, with the other nodes as targets', () => {
   const inventory = Inventory.parse(parse(exampleInventory(18_000)));
   assert.equal(inventory.cluster, world.cluster);
+  const guests = [...world.containers, ...(world.vms ?? [])];
   const nodes = world.nodes.map(({ name }) => name);
   assert.deepEqual(Object.keys(inventory.nodes), nodes);
   assert.deepEqual(
-    Object.entries(inventory.containers)
+    Object.entries(inventory.guests)
       .map(([name, { vmid }]) => `${vmid} ${name}`)
       .toSorted(),
-    world.containers.map(({ vmid, hostname }) => `${vmid} ${hostname}`),
+    guests.map(({ vmid, hostname }) => `${vmid} ${hostname}`),
   );
-  for (const { vmid, nodes: targets } of Object.values(inventory.containers)) {
-    const home = world.containers.find((container) => container.vmid === vmid)?.node;
+  for (const { vmid, nodes: targets } of Object.values(inventory.guests)) {
+    const home = guests.find((container) => container.vmid === vmid)?.node;
     for (const target of targets)
       assert.ok(nodes.includes(target) && target !== home, `${vmid} to ${target}`);
   }
@@ -83,8 +84,8 @@ test('every address that the lab reports is local, because `init` connects to al
 });
 
 test('the hook that the inventory names can be executed', async () => {
-  const { containers } = Inventory.parse(parse(exampleInventory(18_000)));
-  const hooks = Object.values(containers).flatMap((container) => container.hooks?.after ?? []);
+  const { guests } = Inventory.parse(parse(exampleInventory(18_000)));
+  const hooks = Object.values(guests).flatMap((container) => container.hooks?.after ?? []);
   assert.equal(hooks.length, 1);
   for (const hook of hooks) await access(`inventory/example/${hook}`, constants.X_OK);
 });

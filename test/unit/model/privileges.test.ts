@@ -61,7 +61,7 @@ test('reports exactly the missing privileges, with the command that grants them'
   const { '/storage/nas': _, ...noNas } = FULL;
   assert.deepEqual(await missing(() => noNas), [
     [
-      'the token lacks Datastore.Audit and Datastore.AllocateSpace on /storage/nas, needed to list, create and read backups',
+      'storage nas may not exist (the token sees local); if it does, the token lacks Datastore.Audit and Datastore.AllocateSpace on /storage/nas, needed to list, create and read backups',
       ['proxwarden init --rights'],
     ],
   ]);

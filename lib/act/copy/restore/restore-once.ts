@@ -84,11 +84,11 @@ export async function restoreOnce(
     if (detail === null || (action.ownVmid !== undefined && isRetired(detail) && detail.lock === null))
       throw error;
     if ((await ownRestoreStatus(context, copy, detail)) !== null) throw error;
-    assertOwnCopy(context, detail, copy, error);
+    assertOwnCopy(context, detail, copy, { cause: error });
     if (detail.lock !== null || isIncomplete(context, copy)) throw error;
   }
   const made = await readCopy(context, api, copy);
-  if (made !== null) assertOwnCopy(context, made, copy);
+  if (made !== null) assertOwnCopy(context, made, copy, { hasRestored: true });
   if (made?.node !== copy.node)
     throw new FailedError(`${guestLabel(copy)} is not on ${copy.node} after its restore`);
   if (made.onboot)
@@ -140,7 +140,7 @@ function assertOwnCopy(
   context: OperationContext,
   detail: GuestDetail,
   copy: AttemptCopy,
-  cause?: unknown,
+  { cause, hasRestored = false }: { readonly cause?: unknown; readonly hasRestored?: boolean } = {},
 ): void {
   const { op } = context;
   const line = parseLineage(detail.description);
@@ -159,6 +159,10 @@ function assertOwnCopy(
   if (isHalfRestored(detail) && (line === null || isRetired(detail)))
     throw new CancelledError(
       `${guestLabel(copy)} is already being created on ${detail.node}, possibly by another ProxWarden host`,
+    );
+  if (line === null && hasRestored)
+    throw new BlockedError(
+      `${op.container}: ${guestLabel(copy)} on ${detail.node} lacks the notes that its restore should have set, so it cannot be identified as the copy; check it, and delete it if it is not needed`,
     );
   if (!isCopyOfOperation(context, detail, copy))
     throw new BlockedError(

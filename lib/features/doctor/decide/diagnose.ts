@@ -4,7 +4,7 @@ import { backupListProblem } from '../../../decide/backups/fresh-backup.ts';
 import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../../decide/copies/names.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
-import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { fencesIn, nodeKey } from '../../../model/cluster/node-key.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';
@@ -215,7 +215,7 @@ function nodeSummary({ view, facts, config }: ClusterContext, name: string): str
   const node = view?.nodes.find((n) => n.name === name);
   const free = node?.memTotal == null || node.memUsed === null ? null : node.memTotal - node.memUsed;
   const offset = facts.nodes.find((n) => n.name === name)?.clockOffsetMs;
-  const fences = (config.nodes[name]?.fence ?? []).map((f) => {
+  const fences = fencesIn(config, name).map((f) => {
     const read = view?.fences.find((r) => r.node === name && r.driver === fenceName(f));
     return f.driver === 'manual' ? 'manual' : `${fenceName(f)} (${read?.power ?? 'not read'})`;
   });

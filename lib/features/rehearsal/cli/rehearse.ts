@@ -36,7 +36,7 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
       hint: `to see the plan, run \`proxwarden rehearse ${args.node} --dry-run\``,
     });
   return withSession(args, invocation, {}, async (session) => {
-    const place = resolveNode(session.inventory, args.node);
+    const place = resolveNode(session, args.node);
     const [unfinished] = args.dryRun ? [] : await endInterruptedRehearsals(session);
     if (unfinished !== undefined)
       throw new BlockedError(unfinished.why, { hint: `${unfinished.fix}; then run this command again` });

@@ -1,5 +1,6 @@
 /** Lists the reported outages from events and journals: start, duration, cause and ProxWarden's actions. Pure. */
 
+import { INTERNAL } from '../../../model/internal.ts';
 import type { EventRecord } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
 import { statusCell, type HistoryRow } from '../../../tell/views/history.ts';
@@ -31,7 +32,11 @@ export function outagesOf(
   return new Map(
     [...outagesInEvents(events)].map(([guest, recorded]) => {
       const own = remedies.filter((op) => op.container === guest);
-      const outages = recorded.toReversed().map((outage, index): Outage => {
+      const split = recorded.flatMap((outage, index) => {
+        const isOpen = outage.until === null && index === recorded.length - 1;
+        return splitAtFailovers(outage, own, isOpen ? guests[guest]?.downSince : outage.lastSince);
+      });
+      const outages = split.toReversed().map((outage, index): Outage => {
         const { since, until } = outage;
         const lasts = until === null && index === 0 && guests[guest]?.down === true;
         const end = until ?? (lasts ? Number.POSITIVE_INFINITY : since);
@@ -43,7 +48,28 @@ export function outagesOf(
   );
 }
 
-type RecordedOutage = Pick<Outage, 'since' | 'until' | 'cause'>;
+interface RecordedOutage extends Pick<Outage, 'since' | 'until' | 'cause'> {
+  /** The start according to the event of its end. */
+  readonly lastSince?: number | undefined;
+}
+
+/** A guest that fails again right after its failover has no events in between, so the journals separate its outages. */
+function splitAtFailovers(
+  { since, until, cause }: RecordedOutage,
+  operations: readonly HistoryRow[],
+  lastSince: number | null | undefined,
+): RecordedOutage[] {
+  const ended = operations.flatMap(({ outageMs, [INTERNAL]: internal }) => {
+    const start = internal?.downSince;
+    if (start === undefined || outageMs === null || start < since) return [];
+    return start + outageMs < (lastSince ?? since) ? { since: start, until: start + outageMs } : [];
+  });
+  if (ended.length === 0) return [{ since, until, cause }];
+  return [...ended, { since: lastSince ?? since, until }].map((span, index) => ({
+    ...span,
+    cause: index === 0 ? cause : 'failed again after its failover',
+  }));
+}
 
 /**
  * The outages in the events, oldest first. Events of earlier versions lack the real start and end, which came several
@@ -58,7 +84,7 @@ function outagesInEvents(events: readonly EventRecord[]): Map<string, RecordedOu
     const last = outages.at(-1);
     const cause = outageCause(event);
     if (cause !== null) outages.push({ since, until: null, cause });
-    else if (last?.until === null) outages.splice(-1, 1, { ...last, until });
+    else if (last?.until === null) outages.splice(-1, 1, { ...last, until, lastSince: event.since });
     else outages.push({ since, until, cause: null });
     found.set(container, outages);
   }

@@ -25,8 +25,8 @@ test('a hook gets its arguments unchanged, and only the hook variables in its en
   const [request] = bench.execs;
   assert.deepEqual(request?.args, HOOK.args);
   assert.equal(request?.file, HOOK.path);
-  const { PATH, LC_ALL, ...facts } = request?.env ?? {};
-  assert.ok(PATH !== undefined && LC_ALL !== undefined);
+  const { PATH, LC_ALL, HOME, ...facts } = request?.env ?? {};
+  assert.ok(PATH !== undefined && LC_ALL !== undefined && HOME?.startsWith('/') === true);
   assert.deepEqual(JSON.parse(request?.stdin ?? ''), facts);
   assert.deepEqual(facts, {
     PROXWARDEN_HOOK: 'before',

@@ -7,6 +7,7 @@ import { main, type Commands } from '../../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../../../scripts/commands.ts';
 import { wordsOf } from '../../../scenarios/harness/advice-rule.ts';
+import { folder } from '../../../unit/inventory/folder.ts';
 
 interface Parsed {
   readonly code: number;
@@ -143,6 +144,11 @@ const REFUSED: readonly (readonly [string, Record<string, string>, string])[] = 
   ['failover db', { ...NPM, npm_config_token_description: 'pve2' }, '`npm run failover -- db --to pve2`'],
   ['failover pve1', { ...NPM, npm_config_node: 'true' }, 'put `--` after the name of the script'],
   ['failover db 0a1b', { ...NPM, npm_config_parseable: 'true', npm_config_long: 'true' }, 'has kept --plan'],
+  ['failover db', { ...NPM, npm_config_yes: '' }, 'has kept -n'],
+  ['backup db', { ...NPM, npm_config_yes: '' }, 'use --dry-run'],
+  ['failover db', { ...NPM, npm_config_target_node: 'pve3' }, 'use --to'],
+  ['failover db', { ...NPM, npm_config_node_options: 'pve1' }, 'has kept --node'],
+  ['restore db', { ...NPM, npm_config_node: 'pve1' }, 'omit --node'],
   ['restore db 901', { npm_config_vmid: 'true' }, 'has kept --vmid'],
   ['unpause', { npm_config_dry_run: 'true' }, 'has no --dry-run'],
   ['check-and-failover', { PROXWARDEN_STATE: '' }, 'unset PROXWARDEN_STATE'],
@@ -180,6 +186,9 @@ const ACCEPTED: readonly (readonly [string, Record<string, string>, Args, boolea
   ['check-and-failover --quiet=1', {}, { quiet: false }, true],
   ['check-and-failover -- --quiet --for 55s', {}, { quiet: false }, true],
   ['check-and-failover', { npm_command: 'run', npm_config_for: '55s' }, {}, true],
+  ['check-and-failover', { ...NPM, npm_config_yes: '', npm_config_target_node: 'pve3' }, {}, true],
+  ['failover db', { ...NPM, npm_config_node_options: '--no-warnings' }, {}, false],
+  ['failover db', { npm_command: 'exec', npm_config_yes: '' }, {}, false],
   ['status -- db', {}, {}, true],
   ['backup list db --volid x', {}, {}, true],
   ['fence confirm pve1 --force', {}, {}, true],
@@ -204,6 +213,19 @@ test('every spelling of a dry run is one, or is refused', async () => {
   for (const flag of ['--dryRun', '--dryrun', '--DRY-RUN', '--Dry-Run', '--dry_run', '-dry-run', '--dry'])
     for (const line of [`backup ${flag}`, `backup ${flag} db`, `${flag} backup`, `backup ${flag}=yes`])
       assert.notEqual((await parse(line)).args?.['dryRun'], false, line);
+});
+
+test('a setting from an .npmrc is not taken for a flag', async (t) => {
+  const dir = folder(t, { '.npmrc': 'target-node = "pve2" ; why\r\n', user: 'yes=false\n' });
+  const env = {
+    ...NPM,
+    npm_config_local_prefix: dir,
+    npm_config_userconfig: `${dir}/user`,
+    npm_config_globalconfig: '/dev/null',
+    npm_config_yes: '',
+  };
+  assert.equal((await parse('failover db', { ...env, npm_config_target_node: 'pve2' })).said, '');
+  assert.equal((await parse('failover db', { ...env, npm_config_target_node: 'pve3' })).code, 2);
 });
 
 test('help is shown despite a slip', async () => {

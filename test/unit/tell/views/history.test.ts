@@ -127,19 +127,18 @@ test('the table names a VM as one, and fits 80 columns', () => {
   );
 });
 
-test('on a narrow terminal, the id and the cost are below the row', () => {
+test('on a narrow terminal, an operation has one line', () => {
   assert.deepEqual(historyTable(historyOf([moved()]), 80).split('\n'), [
-    'STARTED           GUEST  TYPE      STATUS',
-    '2026-11-22 12:03  web    failover  done',
-    `    ${ID}`,
-    '    downtime 5 min, data loss 4 h',
+    'STARTED      GUEST  TYPE      STATUS  DOWNTIME  OPERATION',
+    `11-22 12:03  web    failover  done    5 min     ${ID}`,
+    'For details, add --operation ID.',
   ]);
 });
 
 test('a restart after which the checks still fail did not help, and is cancelled only in JSON', () => {
   const op = moved({ kind: 'restart', status: 'cancelled' });
   const rows = historyOf([op]);
-  assert.match(historyTable(rows, 80), /restart {2}did not help$/m);
+  assert.match(historyTable(rows, 80), /restart {2}did not help /);
   assert.doesNotMatch(JSON.stringify(rows), /did not help/);
   const titles = [op, { ...op, steps: [] }].flatMap(noticesOfOperation).map(({ title }) => title);
   assert.deepEqual(titles, ['web is still down after a restart', 'the restart of web was cancelled']);

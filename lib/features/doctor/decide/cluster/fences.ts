@@ -6,7 +6,7 @@ import { armingAdvice, FASTER_POLLS } from '../../../../decide/nodes/watchdog-ad
 import { hasMisreported, waitsForRehearsal } from '../../../../decide/nodes/wrong-plug.ts';
 import { requiredLevel } from '../../../../decide/proof/proof.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
-import { nodeKey } from '../../../../model/cluster/node-key.ts';
+import { fencesIn, nodeKey } from '../../../../model/cluster/node-key.ts';
 import { fenceDeviceIds, switchesPower, type PowerOnSetting } from '../../../../model/inventory/fence.ts';
 import { addTo } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
@@ -133,7 +133,7 @@ function checkMissingFences({ name: cluster, config, view, containers }: Cluster
     (c) => c.isProtected && requiredLevel(c.guest.failover) >= FENCE_LEVEL,
   );
   return [...groupByNode(needingFence)].flatMap(([node, on]): DoctorFinding[] => {
-    const fences = config.nodes[node]?.fence ?? [];
+    const fences = fencesIn(config, node);
     if (fences.some(switchesPower)) return [];
     const who = listed(on.map((c) => c.guest.name));
     const about = nodeSubject(cluster, node);

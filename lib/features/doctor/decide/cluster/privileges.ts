@@ -131,12 +131,20 @@ function checkMissingPrivileges(cluster: ClusterContext, about: Subject): Doctor
     );
     // If the privilege is missing on all paths below, it is enough to name the path at which to grant it.
     const paths = needing.length === all.length ? [first.grantAt] : [...new Set(needing.map((n) => n.path))];
+    const [, id] = /^\/storage\/(.+)/.exec(first.grantAt) ?? [];
+    const visible = [...new Set(cluster.view?.storages.map(({ storage }) => storage))].toSorted();
+    // Proxmox VE hides a storage from a token without privileges on it, so a wrong name looks the same.
+    const mayBeMistyped = id !== undefined && visible.length > 0 && !visible.includes(id);
+    const doubt = mayBeMistyped
+      ? `storage ${id} may not exist (the token sees ${listed(visible, 20)}); if it does, `
+      : '';
     return [
       finding(
         'privilege-missing',
         about,
-        `the token lacks ${listed(first.privileges)} on ${listed(paths)}, needed to ${first.purpose}`,
-        first.byHand?.fix ?? 'grant the missing privileges (asks for the root password):',
+        `${doubt}the token lacks ${listed(first.privileges)} on ${listed(paths)}, needed to ${first.purpose}`,
+        first.byHand?.fix ??
+          `${mayBeMistyped ? 'correct the name in the inventory, or ' : ''}grant the missing privileges (asks for the root password):`,
         first.byHand?.commands ?? [grantPrivilegesCommand(cluster)],
       ),
     ];

@@ -49,8 +49,8 @@ export async function offerPlugs(
 /** `init --plugs`. Returns a report. */
 export async function addPlugs(cluster: Cluster, asker: Prompter, context: InitContext): Promise<string> {
   const result = { ...secretPlaceOf(cluster), file: cluster.file };
-  const nodes = Object.entries(cluster.nodes).flatMap(([node, { fence }]) =>
-    fence.some(switchesPower) ? [] : [{ node, result }],
+  const nodes = Object.entries(cluster.nodes).flatMap(([node, { fence, hasNoFence = false }]) =>
+    fence.some(switchesPower) ? [] : [{ node, result, hasDefault: fence.length === 0 && !hasNoFence }],
   );
   if (nodes.length === 0) return `${cluster.file} lists no node without a fence device`;
   return `added ${counted(await askForPlugs(nodes, asker, context), 'plug')} to ${cluster.file}`;
@@ -58,14 +58,18 @@ export async function addPlugs(cluster: Cluster, asker: Prompter, context: InitC
 
 /** Returns how many were added. */
 async function askForPlugs(
-  nodes: readonly { readonly node: string; readonly result: SecretPlace & Pick<InitResult, 'file'> }[],
+  nodes: readonly {
+    readonly node: string;
+    readonly result: SecretPlace & Pick<InitResult, 'file'>;
+    readonly hasDefault?: boolean;
+  }[],
   asker: Prompter,
   context: InitContext,
 ): Promise<number> {
   const { log } = context;
   log('Enter HOST, or HOST/2 for the second outlet of a device. No plug is switched.');
   const owners = new Map<string, string>();
-  for (const { node, result } of nodes)
+  for (const { node, result, hasDefault = false } of nodes)
     for (;;) {
       const answer = await asker.ask(`Address of the plug of ${node} (Enter for none):`);
       if (answer === '') break;
@@ -78,7 +82,10 @@ async function askForPlugs(
         const plug = await identifyPlug(address, secret, context);
         const entry = storeSecret(plug, `${node}-plug`, result, context);
         // `manual` remains for when the plug does not respond.
-        editInventory([{ file: result.file, path: ['nodes', node, 'fence'], prepend: entry }]);
+        const entries = hasDefault ? ['manual', entry] : [entry];
+        editInventory(
+          entries.map((prepend) => ({ file: result.file, path: ['nodes', node, 'fence'], prepend })),
+        );
         owners.set(outlet, node);
         log(
           `The plug of ${node} reports power on. \`proxwarden doctor\` shows how to verify that it powers off ${node}.`,
