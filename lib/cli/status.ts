@@ -18,7 +18,7 @@ import { revisionOf } from '../model/inventory/checkout.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { SYSTEM_AUTHOR } from '../model/state/empty-state.ts';
 import { operationLabel, statusLabel } from '../model/step-names.ts';
-import { readDrillResults } from '../state/drill-results.ts';
+import { tryReadDrillResults } from '../state/drill-results.ts';
 import { lastPollAt } from '../state/last-poll.ts';
 import { openLatestState } from '../state/local-record.ts';
 import { lastObservation } from '../state/observation.ts';
@@ -91,7 +91,8 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const assessments = observation === null ? [] : assess(inventory, observation, state);
   const needs = requiredActions(state, busy, only);
   const twice = observation === null ? [] : runningTwice({ inventory, observation, state }, ended);
-  const warnings = [...syncWarnings(inventory, now), ...versionWarnings(state)];
+  const drills = tryReadDrillResults(dir);
+  const warnings = [...drills.problems, ...syncWarnings(inventory, now), ...versionWarnings(state)];
   const rows = statusRows(inventory, state, observation, cut, now)
     .filter((r) => isSelected(r.container))
     .map((r) => withLaterStop(r, { state, observation }, [...ended, ...cut]))
@@ -139,7 +140,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     keptArchives: Object.keys(inventory.guests)
       .filter(isSelected)
       .flatMap((container) => recordedArchives(state, container).map((volid) => ({ container, volid }))),
-    drilled: Object.entries(readDrillResults(dir))
+    drilled: Object.entries(drills.results)
       // Without names, list only the guests whose last test failed.
       .filter(([name, { last }]) => only?.has(name) ?? last.failure !== null)
       .map(([container, history]) => ({ container, ...history, text: drillHistoryText(history, now) })),

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { DrillResult, type DrillHistory } from '../model/copies/drill.ts';
 import type { Clock } from '../util/clock.ts';
+import { StateError } from '../util/errors.ts';
 import { stateLocation } from './directory/location.ts';
 import { DurableJson } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
@@ -34,6 +35,19 @@ function drillsFile(dir: string): DurableJson<DrillsFile> {
 /** The results by guest name. Throws StateError. */
 export function readDrillResults(stateDir: string): Readonly<Record<string, DrillHistory>> {
   return drillsFile(stateLocation(stateDir).dir).read()?.containers ?? {};
+}
+
+/** For an overview, which must show the guests even if this file is damaged. */
+export function tryReadDrillResults(stateDir: string): {
+  readonly results: Readonly<Record<string, DrillHistory>>;
+  readonly problems: readonly string[];
+} {
+  try {
+    return { results: readDrillResults(stateDir), problems: [] };
+  } catch (error) {
+    if (!(error instanceof StateError)) throw error;
+    return { results: {}, problems: [error.message] };
+  }
 }
 
 /** Why guests could not be tested, by name. Throws StateError. */

@@ -10,6 +10,7 @@ import { countFailover, failoversWithinDay, failoversWithinHour } from '../../de
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { suspensionGate } from '../../decide/suspensions.ts';
 import { leftOutNotes } from '../../decide/target/left-out.ts';
+import { exclusionNotes } from '../../decide/target/omissions.ts';
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
@@ -161,7 +162,11 @@ export async function runFailover(
   if ('status' in active) return active;
   const { copy, otherwise } = active;
   if (wasVerified) await restartAfterBoot(context, copy, action);
-  const losses = leftOutNotes(context.state.read().containers[op.container], copy);
+  const { containers, nodeVersions } = context.state.read();
+  const losses = [
+    ...leftOutNotes(containers[op.container], copy),
+    ...exclusionNotes(nodeVersions, action.from),
+  ];
   const resultOf = (
     whereabouts: string,
     facts: readonly string[],

@@ -20,7 +20,6 @@ import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phas
 import { advice, hintOf, nextStep, type AdvicePart } from '../../model/remedy.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { isTransientReadError } from '../../pve/http/failure.ts';
 import {
   BlockedError,
   messageOf,
@@ -223,7 +222,7 @@ export async function withdrawCopy(
 
 /** Whether the copy's node, or its whole cluster, did not respond. */
 function isUnreachableError(error: unknown): error is PveError | NoQuorumError {
-  if (error instanceof PveError) return error.outcome !== 'refused' || isTransientReadError(error);
+  if (error instanceof PveError) return error.outcome !== 'refused';
   return error instanceof NoQuorumError;
 }
 

@@ -103,7 +103,10 @@ class FreeSpaceWatch {
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
           // If the node is unreachable, the wait for the task reports that.
-          if (error.outcome === 'refused' && clock.now() - readAt >= UNREADABLE_REPORT_MS)
+          if (
+            (error.outcome === 'refused' || error.status === 500) &&
+            clock.now() - readAt >= UNREADABLE_REPORT_MS
+          )
             this.#report(
               'unread',
               `cannot monitor the free space of ${this.#place()}, so the restore may fill it: ${error.message}`,

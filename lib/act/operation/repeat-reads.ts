@@ -1,6 +1,6 @@
 /**
- * Repeats the steps of a confirmed failover that fail for a stale or failed read. An automatic failover is decided again
- * by the next run, but nothing would repeat an operator's request.
+ * Repeats the steps that fail for a stale or failed read. A confirmed failover does so for long, since nothing would
+ * repeat an operator's request. Other operations are decided again by a later run, and only protect their restore.
  */
 
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
@@ -11,7 +11,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasRequestedStart, phaseOf } from '../../model/phase.ts';
-import { isTransientReadError } from '../../pve/http/failure.ts';
+import { isInconclusiveRead } from '../../pve/http/failure.ts';
 import { BlockedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { recoveryOf } from './extend-confirmation.ts';
 import type { OperationOutcome } from './outcome.ts';
@@ -27,6 +27,8 @@ import { NoQuorumError, type OperationContext, type Step, nodeResponds } from '.
 
 /** A target that is silent for this long has failed or hangs, so the next one is tried. */
 const SILENT_TARGET_MS = 60_000;
+/** Without a confirmation, a target that responds but cannot be read is given up after this time. */
+const UNREADABLE_TARGET_MS = 90_000;
 
 /** Whether an operator has requested this failover from a failed node. With `same-vmid`, an operation is deferred instead. */
 export function isConfirmedFailover(op: Operation): op is Operation & { readonly action: FailoverAction } {
@@ -51,7 +53,7 @@ export async function repeatFailedReads<T>(
   { target, isVoidable }: RepeatOptions = {},
 ): Promise<T> {
   const { op, runtime, signal } = context;
-  if (!isConfirmedFailover(op)) return work(context);
+  if (!isConfirmedFailover(op)) return repeatBriefly(context, work, target);
   const request = { ...op.action.from, since: op.createdAt };
   let failedAt: number | null = null;
   let targetSeenAt: number | null = null;
@@ -64,7 +66,7 @@ export async function repeatFailedReads<T>(
     } catch (error) {
       rethrowUnlessStepFailed(error, signal);
       if (error instanceof RequestEndedError) throw error;
-      const isUnanswered = error instanceof NoQuorumError ? error.isUnanswered : isTransientReadError(error);
+      const isUnanswered = error instanceof NoQuorumError && error.isUnanswered;
       if (!watch.isIncomplete && !isUnanswered) {
         throw error instanceof BlockedError && mayVoid()
           ? await causeOfRefusal(watch, request, error)
@@ -83,6 +85,25 @@ export async function repeatFailedReads<T>(
       failedAt ??= now;
     }
   }
+}
+
+async function repeatBriefly<T>(
+  context: OperationContext,
+  work: (context: OperationContext) => Promise<T>,
+  target: Target | undefined,
+): Promise<T> {
+  const { clock } = context.runtime;
+  let failedAt: number | undefined;
+  for (;;)
+    try {
+      return await work(context);
+    } catch (error) {
+      if (!isInconclusiveRead(error) || target === undefined) throw error;
+      failedAt ??= clock.now();
+      const isOver = Math.abs(clock.now() - failedAt) >= UNREADABLE_TARGET_MS;
+      if (isOver || !(await nodeResponds(context, target))) throw error;
+      await waitToRepeat(context, null);
+    }
 }
 
 /** Why complete reads lack a proof. A void or expired confirmation ends the request, since waiting would not help. */

@@ -5,8 +5,11 @@
 
 import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import type { Exclusions } from '../../model/cluster/node-version.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import { hasVerifiedExclusions, type Exclusions } from '../../model/cluster/node-version.ts';
 import { mappingOf } from '../../model/cluster/resource-mappings.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import type { State } from '../../model/state/state.ts';
 import { blockingIssue, issueOfSource, lossIssue, type RestoreIssue } from './issue.ts';
 
 export interface Omission {
@@ -101,6 +104,13 @@ export function excludedFromBackup(
     ...paths.map((path) => ({ path, by: `/etc/vzdump.conf on ${node}` })),
     ...own.flatMap((job) => job.paths.map((path) => ({ path, by: `the backup job ${job.id}` }))),
   ].filter(({ path }) => !TRANSIENT_PATHS.test(path));
+}
+
+/** Exclusions that could never be read block nothing, since the guest would stay down for what is rarely set. */
+export function exclusionNotes(facts: State['nodeVersions'], from: FailoverAction['from']): string[] {
+  return from.type === 'qemu' || hasVerifiedExclusions(facts[nodeKey(from)])
+    ? []
+    : ['it was not verified whether its backup excludes any paths'];
 }
 
 /** Directories of /dev that contain no disks: graphics, sound, input, serial adapters, USB coordinator sticks … */

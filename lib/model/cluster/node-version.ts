@@ -37,11 +37,20 @@ export function isAtLeast(version: string | undefined, oldest: string): boolean 
 
 export const NodeVersion = z.object({
   text: z.string(),
+  /** 0: a read has failed, so the next poll repeats all. */
   readAt: z.number(),
   zone: z.string().optional(),
   /** The bridges that have a port; undefined: not read. */
   uplinks: z.array(z.string()).readonly().optional(),
-  /** Absent: there are none, or they were not read. */
+  /** Absent: none are known. */
   exclusions: Exclusions.optional(),
+  /** The exclusions have never been read completely. */
+  hasUnverifiedExclusions: z.literal(true).optional(),
   unpacked: UnpackedSizes.optional(),
 });
+
+export function hasVerifiedExclusions(
+  facts: Pick<z.infer<typeof NodeVersion>, 'hasUnverifiedExclusions'> | undefined,
+): boolean {
+  return facts !== undefined && facts.hasUnverifiedExclusions !== true;
+}

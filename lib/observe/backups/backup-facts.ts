@@ -6,30 +6,44 @@ import { withUnpackedSize } from '../../decide/target/unpacked-size.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { Exclusions } from '../../model/cluster/node-version.ts';
+import { hasVerifiedExclusions } from '../../model/cluster/node-version.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { withViews } from '../../model/cluster/reading.ts';
 import type { State } from '../../model/state/state.ts';
-import { orUnknown } from '../../util/errors.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { once } from '../../util/once.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from '../cluster/view.ts';
 
-/** Returns a reader for the nodes of a view. What can't be read keeps its `known` value. */
+type KnownExclusions = Pick<State['nodeVersions'][string], 'exclusions' | 'hasUnverifiedExclusions'>;
+
+/**
+ * Returns a reader for the nodes of a view. What can't be read keeps its `known` value. `isPending`: another try may
+ * succeed.
+ */
 export function exclusionReader(
   view: ClusterView,
   { api, signal }: Pick<ViewDeps, 'api' | 'signal'>,
-): (node: string, known: Exclusions | undefined) => Promise<Exclusions | undefined> {
+): (node: string, known: KnownExclusions | undefined) => Promise<KnownExclusions & { isPending: boolean }> {
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
-  const readJobs = once(() => orUnknown(api.inspect.excludingJobs(options), signal));
+  const readJobs = once(() => api.inspect.excludingJobs(options));
   return async (node, known) => {
-    if (!view.guests.some((guest) => guest.node === node && guest.type !== 'qemu')) return known;
+    let isPending = false;
+    const unread = (error: unknown): undefined => {
+      rethrowUnlessRequestFailed(error, signal);
+      isPending ||= error.outcome !== 'refused';
+    };
     // The call needs Datastore.Audit on the storage that it names.
     const storage = view.storages.find((each) => each.node === node && each.content.includes('backup'));
-    const [paths = known?.paths ?? [], jobs = known?.jobs ?? []] = await Promise.all([
-      storage && orUnknown(api.inspect.excludedPaths(node, storage.storage, options), signal),
-      readJobs(),
+    const read = await Promise.all([
+      storage && api.inspect.excludedPaths(node, storage.storage, options).catch(unread),
+      readJobs().catch(unread),
     ]);
-    return paths.length + jobs.length === 0 ? undefined : { paths, jobs };
+    const [paths = known?.exclusions?.paths ?? [], jobs = known?.exclusions?.jobs ?? []] = read;
+    return {
+      exclusions: paths.length + jobs.length === 0 ? undefined : { paths, jobs },
+      ...(read.includes(undefined) && !hasVerifiedExclusions(known) ? { hasUnverifiedExclusions: true } : {}),
+      isPending,
+    };
   };
 }
 

@@ -174,22 +174,24 @@ export async function readVersions(
     const readSizes = () => readUnpackedSizes(api, sizes, options);
     if (last !== undefined && Math.abs(now - last.readAt) <= staleMs)
       return { name, version: mayHaveFirstBackup(sizes) ? { ...last, unpacked: await readSizes() } : last };
-    const reads = Promise.all([
-      api.inspect.nodeVersion(name, options),
+    const [version, uplinks = last?.uplinks, { isPending, ...excluded }, unpacked] = await Promise.all([
+      orUnknown(api.inspect.nodeVersion(name, options), signal),
       // While a guest is in trouble, `readNodeFacts` reads the bridges.
       staleMs > 0 ? readUplinks(name, { api, signal }) : undefined,
-      readExclusions(name, last?.exclusions),
+      readExclusions(name, last),
       readSizes(),
     ]);
-    const [text, uplinks = last?.uplinks, exclusions, unpacked] = (await orUnknown(reads, signal)) ?? [];
-    if (text === undefined) return { name, version: last };
+    // An unread version must not discard the exclusions. Until the next poll, that of the endpoint stands in for it.
+    const text = version ?? last?.text ?? (excluded.exclusions === undefined ? null : view.version);
+    if (text == null) return { name, version: last };
+    const readAt = isPending || version === undefined ? 0 : now;
     // The time zone hardly ever changes, so it is read once, and again only when a failover may be due.
-    const needsZone = last?.zone === undefined || staleMs === 0;
+    const needsZone = version !== undefined && (last?.zone === undefined || staleMs === 0);
     const zone = needsZone ? await orUnknown(api.inspect.timeZone(name, options), signal) : undefined;
     return {
       name,
-      version: { text, readAt: now, zone: zone ?? last?.zone, uplinks, exclusions, unpacked },
-      ...(staleMs === 0 ? { leftOut: exclusions?.paths ?? [] } : {}),
+      version: { text, readAt, zone: zone ?? last?.zone, uplinks, ...excluded, unpacked },
+      ...(staleMs === 0 ? { leftOut: excluded.exclusions?.paths ?? [] } : {}),
     };
   };
   return { nodes: await Promise.all(view.nodes.map(readNode)) };

@@ -1,18 +1,28 @@
 /**
  * Chooses the endpoint for each request. Reads go to the current endpoint, then to the others in order if the response
- * is incomplete or the endpoint has no address for the node. Writes go only to the current endpoint, and only once.
+ * is incomplete or the endpoint has no address for the node. After an error that proves nothing, they are repeated
+ * once. Writes go only to the current endpoint, and only once.
  */
 
 import type * as z from 'zod';
 import { clusterSuffix } from '../../model/fragments.ts';
 import type { Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
-import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from './failure.ts';
+import {
+  isNetworkFailure,
+  isPeerFailure,
+  isUnknownNode,
+  RequestError,
+  isInconclusiveRead,
+} from './failure.ts';
 import type { Login } from './tickets.ts';
 import type { CallOptions, Call } from './transport.ts';
 
 /** An unresponsive endpoint is skipped for this long, so that it costs one timeout instead of one per call. */
 const SKIP_UNRESPONSIVE_MS = 60_000;
+
+/** A read is repeated only if its error came this fast, so that a poll keeps its deadline. */
+const REPEAT_WITHIN_MS = 1_000;
 
 export interface FailedRead {
   readonly call: Call;
@@ -87,11 +97,17 @@ export function createRotation(options: {
 
   async function read<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
     const key = `${call.path} ${JSON.stringify(call.params)}`;
+    const sentAt = clock.now();
     try {
-      const data = await readFromAny(call, schema, callOptions);
+      const data = await readFromAny(call, schema, callOptions).catch((error: unknown) => {
+        const isQuick = clock.now() - sentAt < REPEAT_WITHIN_MS;
+        if (!isQuick || !isInconclusiveResponse(error)) throw error;
+        return readFromAny(call, schema, callOptions);
+      });
       failed.delete(key);
       return data;
     } catch (error) {
+      if (isPeerFailure(error) || isInconclusiveResponse(error)) countUnanswered(call);
       if (error instanceof RequestError) failed.set(key, { call, error });
       throw error;
     }
@@ -118,7 +134,6 @@ export function createRotation(options: {
       const answer = await Promise.any(next.map(tryEndpoint)).catch(() => null);
       if (answer === null) continue;
       if ('data' in answer) return answer.data;
-      if (isPeerFailure(answer.refusal)) countUnanswered(call);
       throw answer.refusal;
     }
     if (failures.some(isNetworkFailure)) countUnanswered(call);
@@ -146,6 +161,11 @@ export function createRotation(options: {
   };
 }
 
+/** A read without any response has been tried through all endpoints already. */
+function isInconclusiveResponse(error: unknown): boolean {
+  return isInconclusiveRead(error) && error.status !== undefined;
+}
+
 /** Whether the node behind the endpoint may have caused the timeout. That is possible if the request was sent. */
 function nodeMayHang({ node }: Call, { failure, outcome }: RequestError): boolean {
   return node !== null && failure === 'timeout' && outcome === 'unknown';
@@ -161,6 +181,7 @@ function combined(cluster: string, call: Call, failures: readonly RequestError[]
     `${call.what}: no endpoint${clusterSuffix(cluster)} responds — ${reasons.join('; ')}`,
     {
       failure: only.failure,
+      isRead: only.isRead,
       outcome: failures.every((failure) => failure.outcome === 'not-sent') ? 'not-sent' : 'unknown',
       hint: only.hint,
       cause: failures,

@@ -18,7 +18,7 @@ export class RequestError extends PveError {
   readonly raw: string;
   /** The request itself was not sent, since there was no ticket, so nothing is known about its subject. */
   readonly login: boolean;
-  /** The server has responded to a read with an error. */
+  /** The request was a GET. */
   readonly isRead: boolean;
   constructor(
     message: string,
@@ -140,22 +140,41 @@ export function hasTimedOut(error: unknown): boolean {
   );
 }
 
-/** Whether the request has failed on its way or for lack of time, and so says nothing about its subject. */
+/** Whether the request has failed in a way that says nothing about its subject. */
 export function isInconclusive(error: RequestError): boolean {
-  if (error.failure === 'aborted' || isStorageUnusable(error)) return false;
-  return error.outcome !== 'refused' || /timeout|timed out|temporarily|ipcc_send_rec/i.test(error.raw);
+  return error.failure !== 'aborted' && error.outcome !== 'refused' && !isStorageUnusable(error);
 }
 
-/** Whether a node has responded to a read only that it cannot serve it now. That tells no more than silence. */
-export function isTransientReadError(error: unknown): boolean {
-  return error instanceof RequestError && error.isRead && error.status === 500 && isInconclusive(error);
+/** Whether a read has failed, and the same read may succeed later. */
+export function isInconclusiveRead(error: unknown): error is RequestError {
+  return error instanceof RequestError && error.isRead && isInconclusive(error);
+}
+
+const STORAGE_UNUSABLE =
+  /storage '[^']+' (is not|is disabled|does not exist)|(unable to|could not) activate storage|not mounted|mount error|error fetching datastores|Cannot find datastore|datastore '[^']+' is unavailable|error listing snapshots - 4/;
+
+/** The texts of HTTP 500 that state a fact about the subject of a read. Proxmox VE uses that status for any error. */
+const CONCLUSIVE = [
+  // It is absent.
+  /'[^']+' (does not exist|not found)|^no such |^No such job|^hostname lookup '|ha groups have (not )?been migrated/,
+  STORAGE_UNUSABLE,
+  /wrong content type|no quorum/,
+  // An archive is damaged, or locked with another key.
+  /archive contains no|unable to parse .*volume|^proxmox-backup-client failed|\b(tar|vma|zstd|zcat|lzop)\b.* failed: exit code/,
+  // A guest, or the URL that a node was asked to reach, does not respond.
+  /\d+ (is )?not running|guest agent|guest-\S+' failed|^Agent error|^invalid server response/,
+];
+
+/** The outcome of a read. An error that ProxWarden does not know tells no more than silence. */
+export function outcomeOfRead(status: number, raw: string): Outcome {
+  return status === 500 && !CONCLUSIVE.some((text) => text.test(raw))
+    ? 'unknown'
+    : outcomeOfStatus(status, raw);
 }
 
 /** Whether the node reports that it cannot use a storage, or that the token may not. */
 export function isStorageUnusable(error: unknown): boolean {
-  const reports =
-    /storage '[^']+' (is not|is disabled|does not exist)|(unable to|could not) activate storage|not mounted|mount error|error fetching datastores|Cannot find datastore|datastore '[^']+' is unavailable|error listing snapshots - 4/;
-  return error instanceof RequestError && (error.failure === 'auth' || reports.test(error.raw));
+  return error instanceof RequestError && (error.failure === 'auth' || STORAGE_UNUSABLE.test(error.raw));
 }
 
 /** Whether the endpoint rejected another node's certificate, and so sent nothing to it (unmeasured). */

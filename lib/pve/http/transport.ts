@@ -20,7 +20,7 @@ import { beginWait } from '../../util/waits.ts';
 import { readReply } from '../replies/reply.ts';
 import { ErrorBody } from '../replies/schemas.ts';
 import { Exchange, type RawResponse } from './exchange.ts';
-import { describeNetworkError, neverConnected, RequestError } from './failure.ts';
+import { describeNetworkError, neverConnected, RequestError, outcomeOfRead } from './failure.ts';
 import { explainResponse } from './messages.ts';
 
 export interface CallOptions {
@@ -131,6 +131,7 @@ export function createTransport(options: TransportOptions): Transport {
         outcome === 'unknown' ? `no complete response from ${api}: ${text}` : `cannot reach ${api}: ${text}`;
       throw new RequestError(`${call.what}: ${sentence}`, {
         failure: trouble.kind,
+        isRead: call.method === 'GET',
         outcome,
         hint: error instanceof PveError ? error.hint : trouble.kind === 'tls' ? TLS_HINT : undefined,
         cause: error,
@@ -157,7 +158,9 @@ export function createTransport(options: TransportOptions): Transport {
         status: answer.status,
         raw,
       });
-      throw new RequestError(message, { ...rest, raw, status: answer.status, isRead: call.method === 'GET' });
+      const isRead = call.method === 'GET';
+      const outcome = isRead ? outcomeOfRead(answer.status, raw) : rest.outcome;
+      throw new RequestError(message, { ...rest, outcome, raw, status: answer.status, isRead });
     }
     const unusable = (why: string): RequestError =>
       new RequestError(`${what}: the response from ${endpoint}${clusterSuffix(cluster)} ${why}`, {

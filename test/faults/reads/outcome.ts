@@ -13,6 +13,8 @@ export const Fault = z.object({
   read: z.string(),
   /** It fails from the story's first step, from the first swept step, or from the first write of those, until they end. */
   from: z.enum(['story', 'steps', 'write']),
+  /** It fails only once, after so many writes. */
+  once: z.number().optional(),
   failure: z.enum(FAILURES),
 });
 export type Fault = z.infer<typeof Fault>;
@@ -20,6 +22,8 @@ export type Fault = z.infer<typeof Fault>;
 export const Outcome = z.object({
   /** The reads of the swept steps, before their first write and after it. */
   reads: z.object({ early: z.array(z.string()), late: z.array(z.string()) }),
+  /** The reads between a restore and the next start, with the number of writes before each. */
+  decisive: z.array(z.object({ read: z.string(), once: z.number() })),
   /** No read has failed before that write, so nothing could have been refused beforehand. */
   isFaultLate: z.boolean(),
   /** The dangerous writes before the swept steps, in them, and in the polls that follow. */
@@ -28,6 +32,8 @@ export const Outcome = z.object({
   restores: z.array(z.array(z.object({ vmid: z.string(), age: z.number() }))),
   /** When the swept steps had ended, and after the last poll. */
   ends: z.array(z.object({ exit: z.number().nullable(), running: z.array(z.string()) })),
+  /** The guests that stay down, although they run after the undisturbed story. */
+  down: z.array(z.string()),
   violation: z.string().nullable(),
   log: z.string(),
 });
@@ -35,21 +41,23 @@ export type Outcome = z.infer<typeof Outcome>;
 
 /**
  * A read fails from the story's first step, because its result may be cached, unless that would change the copies that
- * the story needs. An early failure hides the later uses of a read, so it also fails from the first write on. The kinds
- * of failure take turns.
+ * the story needs. An early failure hides the later uses of a read, so it also fails from the first write on. While a
+ * restore is at stake, each read also fails just once. The kinds of failure take turns.
  */
 export function faultsOf(
-  { reads: { early, late }, restores: [prepared = []] }: Outcome,
+  { reads: { early, late }, decisive, restores: [prepared = []] }: Outcome,
   story: number,
 ): Fault[] {
   const from = prepared.length === 0 ? 'story' : 'steps';
   return [
     ...[...new Set([...early, ...late])].map((read) => ({ read, from }) as const),
     ...late.filter((read) => early.includes(read)).map((read) => ({ read, from: 'write' }) as const),
+    ...decisive.map((point) => ({ ...point, from: 'write' }) as const),
   ].map((point, index) => ({ ...point, failure: FAILURES[(index + story) % FAILURES.length] ?? '500' }));
 }
 
-export const nameOf = ({ read, from, failure }: Fault): string => `${read} (from ${from}, ${failure})`;
+export const nameOf = ({ read, from, once, failure }: Fault): string =>
+  `${read} (${once === undefined ? `from ${from}` : `once after ${once} writes`}, ${failure})`;
 
 /** What a call does that is dangerous. Targets are left out, because another one is as good. */
 const DANGEROUS: readonly (readonly [RegExp, string])[] = [
@@ -96,6 +104,7 @@ const FAILS_DURING: Readonly<Record<Fault['from'], readonly Moment[]>> = {
 interface Read {
   readonly read: string;
   readonly moment: Moment;
+  readonly writes: number;
   readonly hasFailed: boolean;
 }
 
@@ -111,8 +120,11 @@ function disturb(stage: Stage, fault: Fault | null, now: () => Moment): Read[] {
     const isRead = node === PLUGS ? /^\/plug\/[^?]+$/.test(path) : method === 'GET';
     if (!isRead || response.status !== 200) return response;
     const [read, moment] = [readOf(path), now()];
-    const hasFailed = read === fault?.read && FAILS_DURING[fault.from].includes(moment);
-    reads.push({ read, moment, hasFailed });
+    const writes = labs.calls.length;
+    const isDue =
+      fault?.once === undefined || (writes >= fault.once && !reads.some((each) => each.hasFailed));
+    const hasFailed = read === fault?.read && FAILS_DURING[fault.from].includes(moment) && isDue;
+    reads.push({ read, moment, writes, hasFailed });
     if (!hasFailed) return response;
     stage.note('then', `${read} fails`);
     return failedResponse(node, fault.failure);
@@ -120,7 +132,54 @@ function disturb(stage: Stage, fault: Fault | null, now: () => Moment): Read[] {
   return reads;
 }
 
-export async function outcomeOf(story: Story, fault: Fault | null): Promise<Outcome> {
+const RESTORE = / vmid=(\d+) (?:ostemplate|archive)=(\S+)/;
+
+function decisiveReads(reads: readonly Read[], calls: readonly string[]): Outcome['decisive'] {
+  const isAtStake = ({ moment, writes }: Read): boolean =>
+    moment === 'late' &&
+    RESTORE.test(
+      calls.slice(0, writes).findLast((call) => RESTORE.test(call) || call.includes('/status/start')) ?? '',
+    );
+  const points = reads.filter(isAtStake).map(({ read, writes }) => ({ read, once: writes }));
+  return [...new Map(points.map((point) => [JSON.stringify(point), point])).values()];
+}
+
+/** The guests that are still down eight polls after the faults, and after the `advice` of a refusal. */
+async function stillDown(
+  stage: Stage,
+  story: Story,
+  wanted: readonly string[],
+  advice: readonly string[],
+): Promise<string[]> {
+  const down = (): string[] =>
+    wanted.filter((name) => !stage.labs.running().some(({ hostname }) => hostname === name));
+  const polls = (story.after ?? ['cron 2']).filter((step) => /^(cron|join)/.test(step));
+  for (const step of [...polls, ...polls, ...polls, ...advice, ...polls]) {
+    if (down().length === 0 && step !== 'join') break;
+    await playStep(stage, step);
+  }
+  return down();
+}
+
+/** The steps that follow the output of a command that has refused before any change. */
+function advisedSteps(stage: Stage, story: Story): string[] {
+  const command = story.steps.findLast((step) => step.startsWith('run '));
+  if (command === undefined) return [];
+  const output =
+    stage
+      .finish()
+      .split(`proxwarden ${command.slice('run '.length)}\n`)
+      .at(-1) ?? '';
+  const named = [...output.matchAll(/`proxwarden ([^`]+)`/g)].map(([, words]) => `run ${words}`);
+  return [...new Set(named), ...(/repeat the command|try again|command again/.test(output) ? [command] : [])];
+}
+
+/** `wanted`: the guests that run at the end of the undisturbed story. */
+export async function outcomeOf(
+  story: Story,
+  fault: Fault | null,
+  wanted: readonly string[],
+): Promise<Outcome> {
   const stage = stageOf(story.scenario);
   const { labs, clock } = stage;
   const ages = new Map(labs.backups().map(({ volid, at }) => [volid, (clock.now() - at) / 3_600_000]));
@@ -131,14 +190,19 @@ export async function outcomeOf(story: Story, fault: Fault | null): Promise<Outc
     return labs.calls.length === made[0] ? 'early' : 'late';
   });
   const ends: Outcome['ends'] = [];
+  let advice: string[] = [];
+  let down: string[] = [];
   let violation: string | null = null;
   try {
     for (const part of [story.before, story.steps, story.after ?? ['cron 2']]) {
       for (const step of part) await playStep(stage, step);
       made.push(labs.calls.length);
+      if (part === story.steps && stage.exit !== 0 && made[0] === made[1])
+        advice = advisedSteps(stage, story);
       if (part !== story.before)
         ends.push({ exit: stage.exit, running: labs.running().map(({ hostname }) => hostname) });
     }
+    down = await stillDown(stage, story, wanted, advice);
   } catch (error) {
     violation = String(error).replaceAll(/\s+/g, ' ').slice(0, 300);
   }
@@ -149,11 +213,13 @@ export async function outcomeOf(story: Story, fault: Fault | null): Promise<Outc
   ];
   const parts = made.map((end, part) => labs.calls.slice(made[part - 1] ?? 0, end));
   const restoreIn = (call: string): Outcome['restores'][number] => {
-    const [, vmid, volid = ''] = / vmid=(\d+) (?:ostemplate|archive)=(\S+)/.exec(call) ?? [];
+    const [, vmid, volid = ''] = RESTORE.exec(call) ?? [];
     return vmid === undefined ? [] : [{ vmid, age: ages.get(volid) ?? 0 }];
   };
   return {
     reads: { early: readsAt('early'), late: readsAt('late') },
+    decisive: decisiveReads(reads, labs.calls),
+    down,
     isFaultLate: reads.find(({ hasFailed }) => hasFailed)?.moment === 'late',
     writes: parts.map(dangerousWrites),
     restores: parts.map((calls) => calls.flatMap(restoreIn)),
@@ -192,9 +258,14 @@ function isRollback(write: string, { isFaultLate, restores }: Outcome): boolean 
 }
 
 /** What is wrong with an outcome; empty: nothing. */
-export function hitsOf(story: Story, usual: Outcome, got: Outcome): string[] {
+export function hitsOf(story: Story, fault: Fault, usual: Outcome, got: Outcome): string[] {
   if (got.violation !== null) return [got.violation];
-  const hits = additionalWrites(usual, got).filter((write) => !isRollback(write, got));
+  const hits = additionalWrites(usual, got).filter(
+    (write) => fault.once !== undefined || !isRollback(write, got),
+  );
+  hits.push(...got.down.map((name) => `${name} stays down`));
+  const hasOtherEnd = got.restores.flat().length > usual.restores.flat().length || got.ends[0]?.exit === 1;
+  if (fault.once !== undefined && hasOtherEnd) hits.push('a discarded restore');
   if (
     got.restores.slice(1).flat().length > 0 &&
     restoredAge(got) > restoredAge(usual) &&

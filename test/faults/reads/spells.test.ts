@@ -8,6 +8,7 @@ import { play } from './play.ts';
 
 /** CI plays the first kind. */
 const FAILURES = [
+  '500 read failed',
   '500 got timeout',
   '500 ipcc_send_rec[1] failed: Connection refused',
   '595 No route to host',

@@ -20,6 +20,7 @@ const RETURNS = `${DIES}; cron 3; revive pve1; wait 40s`;
 const MOVED = 'cron; run failover web --planned --to pve2; cron';
 const VM_MOVED = 'cron; run failover home --planned --to pve2; cron';
 const DUMP = 'api POST /nodes/pve1/vzdump storage=nas compress=zstd';
+const ON_BOTH = 'cron on pve1 pve2, 3 times; join';
 const ON_PVE2 = 'cron on pve2, 3 times; join';
 
 export const STORIES: readonly Story[] = [
@@ -114,4 +115,25 @@ export const STORIES: readonly Story[] = [
   story('pruning', 'backup-prune', 'cron', 'run backup prune web'),
   story('standby refresh', 'standby-refresh', 'cron 2; run backup web', 'run standby refresh web'),
   story('drill', 'drill', 'cron', 'run drill web'),
+  story(
+    'night of backups',
+    'keeper-nightly',
+    'cron on pve1 pve2, 1 times; join; wait 748m',
+    ON_BOTH,
+    ON_BOTH,
+  ),
+  story(
+    'request by phone',
+    'phone-unplugged',
+    'cron; kill pve1; cron 3; press /Review/; cron; join; press /cord/',
+    'cron; join',
+    'cron 2; join',
+  ),
+  story(
+    'rehearsal',
+    'rehearse-three-nodes',
+    'api PUT /nodes/pve1/lxc/200/config onboot=0; cron; answer pve1',
+    'run rehearse pve1 &; cron 3; plug pve1 on; cron 2',
+    'join; plug pve1 on; cron 2',
+  ),
 ];

@@ -12,7 +12,7 @@ import { STORIES, type Story } from './stories.ts';
 
 const { SOAK, STORY = '', POINT } = process.env;
 const SAMPLE_EVERY = 30;
-const Task = z.object({ story: z.number(), fault: Fault.nullable() });
+const Task = z.object({ story: z.number(), fault: Fault.nullable(), wanted: z.array(z.string()) });
 
 function selected(faults: readonly Fault[], story: number): readonly Fault[] {
   if (POINT !== undefined) return faults.filter((fault) => new RegExp(POINT).test(nameOf(fault)));
@@ -27,7 +27,7 @@ function sweep(): void {
 
   async function hitsIn(story: Story, report: (text: string) => void): Promise<string[]> {
     const index = STORIES.indexOf(story);
-    const usual = await played({ story: index, fault: null });
+    const usual = await played({ story: index, fault: null, wanted: [] });
     assert.equal(usual.violation, null);
     const all = faultsOf(usual, index);
     assert.ok(all.length > 0);
@@ -35,8 +35,8 @@ function sweep(): void {
     const hits: string[] = [];
     let rollbacks = 0;
     for (const fault of faults) {
-      const got = await played({ story: index, fault });
-      const found = hitsOf(story, usual, got);
+      const got = await played({ story: index, fault, wanted: usual.ends.at(-1)?.running ?? [] });
+      const found = hitsOf(story, fault, usual, got);
       if (POINT !== undefined) report(`${nameOf(fault)}\n${got.log}`);
       if (found.length > 0) hits.push(`${nameOf(fault)}: ${found.join(', ')}`);
       else if (additionalWrites(usual, got).length > 0) rollbacks += 1;
@@ -61,6 +61,6 @@ if (inWorker)
     const task = Task.parse(JSON.parse(text));
     const story = STORIES[task.story];
     assert.ok(story !== undefined);
-    return JSON.stringify(await outcomeOf(story, task.fault));
+    return JSON.stringify(await outcomeOf(story, task.fault, task.wanted));
   });
 else sweep();

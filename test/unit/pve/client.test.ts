@@ -58,7 +58,23 @@ for (const [status, reason] of [
     const api = client([first.endpoint, second.endpoint]);
     t.after(() => api.close());
     assert.equal((await failure(api.version())).status, status);
-    assert.deepEqual([first.seen.length, second.seen.length], [1, 0]);
+    assert.deepEqual([first.seen.length, second.seen.length], [status < 500 ? 1 : 2, 0]);
+  });
+
+for (const [reason, outcome, requests] of [
+  ["Configuration file 'nodes/pve1/lxc/101.conf' does not exist", 'refused', 1],
+  ["no such resource 'ct:101'", 'refused', 1],
+  ["storage 'nas' is not online", 'refused', 1],
+  ['ERROR: archive contains no configuration file', 'refused', 1],
+  ['got timeout', 'unknown', 2],
+  ['read failed', 'unknown', 2],
+  ["unable to open file '/etc/pve/.vmlist' - No such file or directory", 'unknown', 2],
+] as const)
+  test(`a read that fails with "${reason}" is ${outcome}`, async (t) => {
+    const server = await started(t, (_, response) => refuse(response, 500, reason));
+    const api = client([server.endpoint]);
+    t.after(() => api.close());
+    assert.deepEqual([(await failure(api.version())).outcome, server.seen.length], [outcome, requests]);
   });
 
 test('when no endpoint responds, the error names each with its reason', async () => {

@@ -7,6 +7,7 @@ import { whyUnstartedIsKept } from '../../../decide/leftovers/unique-data.ts';
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import type { TaskRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
+import { isInconclusiveRead } from '../../../pve/http/failure.ts';
 import { type TaskListEntry, isSuccessStatus, tasksSinceRestore } from '../../../pve/replies/guest.ts';
 import { isExtractionCutShort } from '../../../pve/replies/task-log.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
@@ -91,8 +92,9 @@ export async function wasRestoredIncompletely(
     const last = lastRestoreIn(await api.tasks(node, { vmid, since: 0, type: 'vzrestore' }, { signal }));
     return last !== undefined && isExtractionCutShort(await api.taskLog(last.upid, { signal }));
   } catch (error) {
-    // The copy's verification after its start is the next test.
     rethrowUnlessRequestFailed(error, signal);
+    if (isInconclusiveRead(error)) throw error;
+    // The copy's verification after its start is the next test.
     return false;
   }
 }

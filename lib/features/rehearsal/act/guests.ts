@@ -11,6 +11,7 @@ import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import type { PveApi } from '../../../pve/api.ts';
+import { isConfigMissing, isUnknownNode } from '../../../pve/http/failure.ts';
 import {
   BlockedError,
   messageOf,
@@ -99,7 +100,7 @@ async function filterByStatus<T extends GuestOnNode>(
       try {
         return match(await api.inspect.statusOf(guest, { signal }));
       } catch (error) {
-        if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
+        if (!isConfigMissing(error) && !isUnknownNode(error)) throw error;
         return match(null);
       }
     }),

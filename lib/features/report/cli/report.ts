@@ -10,7 +10,7 @@ import { selectGuests } from '../../../cli/select-guests.ts';
 import { writeOutputFile } from '../../../cli/terminal/output-file.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { readDays } from '../../../state/availability.ts';
-import { readDrillResults, readUntested } from '../../../state/drill-results.ts';
+import { readDrillResults, readUntested, tryReadDrillResults } from '../../../state/drill-results.ts';
 import { openLatestState } from '../../../state/local-record.ts';
 import { lastObservation } from '../../../state/observation.ts';
 import { openOperations } from '../../../state/operations.ts';
@@ -92,6 +92,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
   const now = runtime.clock.now();
   const { days, older, problems: unread } = readDays(store.local, now);
   const { events, problems: untold } = recordedEvents(store.local);
+  const drills = tryReadDrillResults(dir);
   const made = buildReport({
     inventory,
     state,
@@ -100,11 +101,11 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     days,
     older,
     events,
-    drilled: readDrillResults(dir),
+    drilled: drills.results,
     standbys: readStandbys(dir),
     operations: operations.list().operations,
     cut,
-    problems: [...problems, ...unread, ...untold],
+    problems: [...problems, ...unread, ...untold, ...drills.problems],
     only,
     period,
     now,

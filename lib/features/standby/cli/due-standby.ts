@@ -13,7 +13,7 @@ import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups/backups.ts';
 import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { messageOf, orUnknown } from '../../../util/errors.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import {
   isHealthyAndIdle,
@@ -141,7 +141,7 @@ async function newestBackups(
   return newest;
 }
 
-/** Whether one of these nodes is running a backup, or has started one since that time. */
+/** Whether one of these nodes may be running a backup, or may have started one since that time. */
 async function hasBackupTask(
   { apis, signal }: Session,
   { observation }: RunResult,
@@ -153,15 +153,13 @@ async function hasBackupTask(
     [...distinct.values()].map(async ({ cluster, node }) => {
       const api = apis.get(cluster);
       if (api === undefined || !apiResponds(observation.clusters[cluster], node)) return [];
-      try {
-        return await (since === 'running'
+      return orUnknown(
+        since === 'running'
           ? api.runningTasks(node, 'vzdump', { signal })
-          : api.tasks(node, { since, type: 'vzdump' }, { signal }));
-      } catch (error) {
-        rethrowUnlessRequestFailed(error, signal);
-        return [];
-      }
+          : api.tasks(node, { since, type: 'vzdump' }, { signal }),
+        signal,
+      );
     }),
   );
-  return found.some((tasks) => tasks.length > 0);
+  return found.some((tasks) => tasks?.length !== 0);
 }

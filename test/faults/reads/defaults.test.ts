@@ -1,0 +1,60 @@
+/** What a failed read has left open is read again, and is never remembered as absent. */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { play } from './play.ts';
+
+for (const failure of ['500 read failed', '595 No route to host', 'nothing'])
+  for (const read of ['cluster.backup', 'vzdump.defaults', 'pve2.version'])
+    test(`excluded paths block a failover although ${read} first answered ${failure}`, () =>
+      play('job-excludes-paths', [
+        'api PUT /cluster/backup/nightly exclude-path=/var/lib/docker',
+        `always /GET .*${read}/ answers ${failure}`,
+        'cron',
+        'no faults',
+        'cron',
+        `kill ${read === 'cluster.backup' ? 'pve1' : 'pve2'}`,
+        'cron 4',
+        `expect decision of ${read === 'cluster.backup' ? 'web' : 'db'} is blocked restore`,
+      ]));
+
+for (const read of ['cluster.backup', 'vzdump.defaults'])
+  for (const failure of ['500 read failed', '403 Permission check failed']) {
+    const fail = `always /GET .*${read}/ answers ${failure}`;
+    const failOver = ['cron', 'kill pve1', 'wait 30s', 'run failover web', 'expect running web on pve2'];
+
+    test(`a failover reports unverified exclusions if ${read} always answered ${failure}`, () =>
+      play('node-dies', [fail, ...failOver, 'expect said /not verified whether its backup excludes/']));
+
+    test(`known exclusions still apply when ${read} answers ${failure}`, () =>
+      play('node-dies', ['cron', fail, 'wait 2h', ...failOver, 'expect not said /not verified/']));
+  }
+
+for (const content of ['', '{"version": 1, "con', '[]'])
+  for (const command of ['status', 'report --offline'])
+    test(`\`${command}\` shows the guests although drilled.json contains ${JSON.stringify(content)}`, () =>
+      play('node-dies', [
+        'cron',
+        (stage) => writeFileSync(join(stage.stateOf(stage.who), 'drilled.json'), content),
+        `run ${command}`,
+        'expect said /web.*healthy|all 2 guests healthy/',
+        'expect said /drilled.json/',
+      ]));
+
+for (const failure of ['500 read failed', '403 Permission check failed'])
+  test(`a rehearsal does not take a guest for deleted whose status answers ${failure}`, () =>
+    play('rehearse-three-nodes', [
+      'api PUT /nodes/pve1/lxc/200/config onboot=0',
+      'cron',
+      'answer pve1',
+      'run rehearse pve1 &',
+      'cron 3',
+      `always /GET .*lxc.200.status/ answers ${failure}`,
+      'plug pve1 on',
+      'cron 2',
+      'no faults',
+      'join',
+      'cron 2',
+      'expect running games on pve1',
+    ]));
