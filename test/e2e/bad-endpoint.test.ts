@@ -114,3 +114,9 @@ describe('faulty endpoints among working ones', () => {
     assertUntouched(stage);
   });
 });
+
+test('without api.tls, the warning names that key', async (t) => {
+  const stage = await openInside(t);
+  const dir = stage.inventory('untrusted', (yaml) => yaml.replace(/^ +tls:.*/m, ''));
+  assert.match((await inProcess(['check', '--inventory', dir])).stderr, /api\.tls, as in tls: \{ ca: /);
+});

@@ -37,12 +37,12 @@ const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[]
   [
     'a duplicate vmid',
     (y) => y.replace('vmid: 103', 'vmid: 101'),
-    /home\.yaml:\d+:11: containers\.db\.vmid: vmid 101 is already used by dns/,
+    /home\.yaml:\d+:11: guests\.db\.vmid: vmid 101 is already used by dns/,
   ],
   [
     'a duplicate name',
     (y) => y.replace('  db:\n', '  dns:\n'),
-    /home\.yaml:\d+:3: containers\.dns: is defined twice \(first on line \d+\)/,
+    /home\.yaml:\d+:3: guests\.dns: is defined twice \(first on line \d+\)/,
   ],
   [
     'an unknown key',
@@ -85,7 +85,7 @@ test('refuses a missing or empty inventory directory, and honors PROXWARDEN_INVE
     { dir: missing, state },
     ['check'],
     2,
-    /nowhere: the inventory directory contains no \*\.yaml file/,
+    /nowhere: the inventory directory contains no \*\.yaml file.*docs\/cron\.md.*lab up/,
   );
   const ran = await inProcess(['validate'], { env: { PROXWARDEN_INVENTORY: dir } });
   assert.deepEqual(
@@ -120,7 +120,7 @@ test('refuses names that are not in the inventory', async (t) => {
   ])
     await refused(place, words, 2, nobody);
   await refused(place, ['check', '--cluster', 'away'], 2, /unknown cluster away \(the inventory has home\)/);
-  const node = /node pve9 is not in the inventory \(nodes: pve1, pve2, pve3\)/;
+  const node = /unknown node pve9 \(known nodes: home\/pve1, home\/pve2, home\/pve3\)/;
   await refused(place, ['fence', 'confirm', 'pve9'], 2, node);
   await refused(place, ['fence', 'status', 'pve9'], 2, node);
   await refused(place, ['fence', 'confirm'], 2, /missing node name; run `proxwarden fence confirm NODE`/);

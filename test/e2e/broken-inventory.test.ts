@@ -43,11 +43,11 @@ test('an invalid inventory is reported once, and commands fall back to the last 
   writeFileSync(home, yaml.replace(/( {2}wiki:\n)/, '$1    vmdi: 1\n'));
   const broken = await stage.run('check-and-failover');
   assert.equal(broken.code, 2, told(broken));
-  assert.match(broken.stderr, /^proxwarden: .*home\.yaml:\d+:5: containers\.wiki\.vmdi: is an unknown key/m);
+  assert.match(broken.stderr, /^proxwarden: .*home\.yaml:\d+:5: guests\.wiki\.vmdi: is an unknown key/m);
   assert.match(broken.stderr, /Still protected: dns, db, web\. Monitored only: wiki \(/);
   assert.match(broken.stdout, /^4 of 4 guests healthy/);
   assert.equal(heard.length, 1);
-  assert.match(heard[0] ?? '', /^the inventory is invalid: .*home\.yaml:\d+:5: containers\.wiki\.vmdi/);
+  assert.match(heard[0] ?? '', /^the inventory is invalid: .*home\.yaml:\d+:5: guests\.wiki\.vmdi/);
   assert.equal((await stage.run('check-and-failover')).code, 2);
   assert.equal(heard.length, 1, 'the alert must not be repeated');
 

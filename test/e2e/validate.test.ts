@@ -51,7 +51,7 @@ test('--against compares with a git ref from any directory, and refuses an inval
   assertRefused(
     await validate('--against', 'main'),
     2,
-    /^proxwarden: main:\.\/home\.yaml:\d+:\d+: containers\.dns/,
+    /^proxwarden: main:\.\/home\.yaml:\d+:\d+: guests\.dns/,
   );
   assert.deepEqual(
     readdirSync(tmpdir()).filter((name) => name.startsWith('proxwarden-version-')),

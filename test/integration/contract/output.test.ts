@@ -27,6 +27,7 @@ const WITHOUT_JSON = new Set(['demo', 'ci', 'script', 'workflows', 'completion']
 const SCENARIOS = [
   'ack-then-node-dies',
   'all-nodes-dead',
+  'audit-other-cluster',
   'backup-damaged',
   'backup-prune',
   'backup-unverified',

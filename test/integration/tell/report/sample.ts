@@ -20,7 +20,7 @@ const NAMES = ['dns', 'database', 'web', 'mail', 'git', 'photos', 'vpn'];
 function plant(patient: Patient): void {
   const text = healthyInventory()
     .replaceAll(/ct(\d)/g, (_, n: string) => NAMES[Number(n) - 1] ?? '')
-    .replace(/ {2}pve5:\n[\s\S]*? {2}pve6:/, '  pve6:')
+    .replace(/ {2}pve5:\n[\s\S]*? {2}pve6:/, '  pve5: { fence: [] }\n  pve6:')
     .replace('photos:\n', 'photos:\n    mode: observe\n')
     .replace('vpn:\n', 'vpn:\n    failover: { auto: false }\n');
   patient.files = { 'home.yaml': text };

@@ -71,6 +71,15 @@ test('the progress of concurrent operations opens no empty groups', async () => 
   );
 });
 
+test('a step that ends with a warning has the mark of one', async () => {
+  const [started, done] = [EVENTS['step-started'], EVENTS['step-done']];
+  const lines = await log([started, { ...done, note: 'warning: hook exited with code 2' }, started, done]);
+  assert.deepEqual(
+    lines.filter((line) => line.endsWith('[0 s]')).map((line) => line[0]),
+    ['⚠', '✔'],
+  );
+});
+
 test('Listr2 shows each step in order, and a failed one before the result, which does not repeat it', async () => {
   const [started, done] = [EVENTS['step-started'], EVENTS['step-done']];
   const failed = { ...EVENTS['step-failed'], note: 'no space' };
