@@ -37,8 +37,8 @@ export const HOUSEKEEPING: readonly HousekeepingTask[] = [
     run: deletePartialBackups,
   },
   { name: 'copy the backups', needs: ['all guests'], run: keepBackups },
-  { name: 'look for gaps in the backups', needs: ['all guests'], run: findBackupGaps },
   { name: 'start the nightly backups', needs: ['all guests'], run: startNightlyBackups },
+  { name: 'look for gaps in the backups', needs: ['all guests'], run: findBackupGaps },
   { name: 'find out what fills a disk', needs: ['all guests'], run: explainTightDisks },
   { name: 'run the daily check', needs: ['all guests', 'valid inventory'], run: runDailyCheck },
   {

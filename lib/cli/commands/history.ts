@@ -51,7 +51,7 @@ export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<E
 }
 
 /** The backups of one night would fill the table, so routine work that has succeeded is left out first. */
-function mostNotable(rows: readonly HistoryRow[], limit: number): HistoryRow[] {
+export function mostNotable(rows: readonly HistoryRow[], limit: number): HistoryRow[] {
   const notable = rows.filter(
     (row, index) => index < ALWAYS_SHOWN || row.status !== 'done' || !isRoutineKind(row),
   );

@@ -160,20 +160,21 @@ describe('create', () => {
     ]);
   });
 
-  test('a cleanup that fails in every run does not displace completed operations', () => {
-    const dir = newDir();
-    const store = openOperations(dir, system);
-    const done = store.create(draftOperation('op-20260101T000000-00000a', 'web'));
-    store.save({ ...done, status: 'done', endedAt: 5 });
-    for (let i = 0; i < 230; i += 1) {
-      const id = `op-20260102T000000-${i.toString(16).padStart(6, '0')}`;
-      const tidy = store.create({ ...draftOperation(id, 'web'), kind: 'reconcile' });
-      store.save({ ...tidy, status: 'failed', endedAt: 5 });
-    }
-    const names = readdirSync(join(dir, 'operations'));
-    assert.equal(names.length, 200);
-    assert.equal(names[0], `${done.id}.json`);
-  });
+  for (const kind of ['reconcile', 'backup', 'prune'] as const)
+    test(`a recurring ${kind} does not displace a failover`, () => {
+      const dir = newDir();
+      const store = openOperations(dir, system);
+      const done = store.create(draftOperation('op-20260101T000000-00000a', 'web'));
+      store.save({ ...done, status: 'done', endedAt: 5 });
+      for (let i = 0; i < 230; i += 1) {
+        const id = `op-20260102T000000-${i.toString(16).padStart(6, '0')}`;
+        const tidy = store.create({ ...draftOperation(id, 'web'), kind });
+        store.save({ ...tidy, status: 'failed', endedAt: 5 });
+      }
+      const names = readdirSync(join(dir, 'operations'));
+      assert.equal(names.length, 200);
+      assert.equal(names[0], `${done.id}.json`);
+    });
 });
 
 describe('load', () => {

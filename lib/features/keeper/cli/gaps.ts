@@ -7,6 +7,7 @@ import { isNightly, nightAround } from '../../../decide/backups/nightly.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { BackupGaps } from '../../../model/state/nightly.ts';
+import type { State } from '../../../model/state/state.ts';
 import { orUnknown } from '../../../util/errors.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { abandonedGuests, whyLate } from '../decide/gaps.ts';
@@ -69,9 +70,17 @@ async function reportLate(
     if (newestAt >= night.since) continue;
     const since = before[vmid]?.newestAt === newestAt ? before[vmid].since : now;
     late[vmid] = { since, newestAt };
+    if (isCatchingUp(state.read(), node, now)) continue;
     const tasks = (await orUnknown(api.runningTasks(node, 'vzdump', { signal }), signal)) ?? [];
     const cause = whyLate({ guest, record, node, tasks, since }, now);
     if (cause !== null) await recordUnsaved({ ...session, guest }, cause);
   }
   return late;
+}
+
+/** A node that was off overnight has just begun its backups, so an alert can wait for the next comparison. */
+function isCatchingUp({ containers }: State, node: string, now: number): boolean {
+  return Object.values(containers).some(
+    ({ current, nightly }) => current?.node === node && Math.abs(now - (nightly?.startedAt ?? 0)) < MINUTE_MS,
+  );
 }

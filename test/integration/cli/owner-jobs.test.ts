@@ -1,0 +1,102 @@
+/** `init` replaces an owner's job only with something as good, and `uninstall` gives it back. */
+
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { archiveHome, ct } from './archive-home.ts';
+import { jobsOf, runJobCommands, setInInventory, uninstall } from './owner-acts.ts';
+
+process.umask(0o077);
+const AGREE = [[/Disable the job/, 'yes']] as const;
+
+async function homeOf(t: TestContext, ...settings: string[]) {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'web', 'pve1', 1), ct(102, 'dns', 'pve2', 1)],
+    jobs: [{ id: 'week', storage: 'local', prune: { 'keep-last': 7 } }],
+  });
+  await home.steps('wait 48h', `api PUT /cluster/backup/week comment=mine ${settings.join(' ')}`.trim());
+  const onLocal = (): string[] =>
+    home.stage.lab.storages.archives.flatMap(({ storage, volid }) => (storage === 'local' ? volid : []));
+  return { ...home, onLocal, setup: await home.init(AGREE) };
+}
+
+for (const [what, settings, isEnabled, said] of [
+  ['a job for all guests', [], 1, /week is enabled again/],
+  ['a job that misses a guest', ['vmid=101'], 1, /No job backs up dns/],
+  ['a job without the mark', ['enabled=0'], 0, /week is disabled, and creates no backups/],
+] as const)
+  test(`after uninstall, each guest gets backups and keeps its archives: ${what}`, async (t) => {
+    const { stage, steps, onLocal } = await homeOf(t, ...settings);
+    assert.equal((await jobsOf(stage))[0]?.enabled, 0);
+    const [before, text] = [onLocal(), await uninstall(t, stage)];
+    assert.match(text, said);
+    assert.deepEqual(
+      (await jobsOf(stage)).map(({ enabled, comment }) => [enabled, comment]),
+      [[isEnabled, 'mine']],
+    );
+    await runJobCommands(stage, text);
+    await steps('wait 24h');
+    assert.deepEqual([onLocal().slice(0, 4), onLocal().length], [before, 6]);
+  });
+
+test('a job whose next run would use the reserve stays disabled', async (t) => {
+  const { stage, steps, squeeze } = await homeOf(t);
+  squeeze('pve1', 7);
+  await steps('wait 1m');
+  assert.match(await uninstall(t, stage), /free \S+ MiB on pve1.*pvesm free.*week --enabled 1/);
+  assert.equal((await jobsOf(stage))[0]?.enabled, 0);
+});
+
+for (const setting of ['script=/root/hook', 'mode=stop', 'exclude-path=/srv'])
+  test(`init does not offer to disable a job with ${setting}`, async (t) => {
+    const { stage, setup } = await homeOf(t, setting);
+    assert.doesNotMatch(setup.prompts.join(), /Disable/);
+    assert.equal((await jobsOf(stage))[0]?.enabled, 1);
+  });
+
+for (const [key, value] of [
+  ['mode', 'observe'],
+  ['mode', 'off'],
+  ['backup.copy.nightly', false],
+] as const)
+  test(`${key}: ${value} raises one alert, which its command ends`, async (t) => {
+    const { stage, nights, inbox, onLocal } = await homeOf(t);
+    setInInventory(stage, 'web', key, value);
+    await nights(3, 2);
+    const alerts = inbox.filter((text) => text.includes('web gets no backups'));
+    assert.equal(alerts.length, 1, inbox.join('\n'));
+    await runJobCommands(stage, alerts.join());
+    await nights(1, 2);
+    assert.equal(onLocal().length, 5, alerts.join());
+    assert.match(inbox.join(), /backup of web needs no action/);
+  });
+
+test('a new guest that the disabled job would have covered raises that alert', async (t) => {
+  const { steps, polls, inbox } = await homeOf(t);
+  await steps('api POST /nodes/pve1/qemu vmid=105 name=fresh scsi0=local-lvm:1');
+  for (const hours of [1, 6]) {
+    await steps(`wait ${hours}h`);
+    await polls(2);
+  }
+  assert.match(inbox.join(), /fresh\S* gets no backups.*--vmid 105/);
+});
+
+test('init names a smaller job that protects more guests, and leaves the change to the owner', async (t) => {
+  const home = await archiveHome(
+    t,
+    {
+      containers: [ct(101, 'web', 'pve1', 5), ct(102, 'dns', 'pve2', 5), ct(103, 'cloud', 'pve1', 28)],
+      jobs: [{ id: 'week', storage: 'local', prune: { 'keep-last': 7 } }],
+    },
+    { pool: 50 },
+  );
+  const { text } = await home.init(AGREE);
+  assert.doesNotMatch(text, /now keep each other/);
+  assert.ok(!home.stage.labs.calls.some((call) => /^PUT \S*cluster.backup/.test(call)));
+  await runJobCommands(
+    home.stage,
+    /A smaller backup job week .*?proxwarden init/.exec(text)?.[0] ?? assert.fail(text),
+  );
+  await home.init(AGREE);
+  await home.nights(1, 6);
+  assert.ok(home.keepers('web').length + home.keepers('dns').length > 0);
+});
