@@ -13,7 +13,7 @@ import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups/backups.ts';
 import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
-import { messageOf, orUnknown } from '../../../util/errors.ts';
+import { messageOf, orUnknown, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import {
   isHealthyAndIdle,
