@@ -59,7 +59,7 @@ export function createGuestKindCache(
         } catch (error) {
           const isKnown = type !== undefined || (kinds.size > 0 && ![...kinds.values()].includes('qemu'));
           if (isKnown || !isConfigMissing(error)) throw error;
-          await resources(options).catch(() => null);
+          await resources(options);
           if (kinds.get(vmid) !== 'qemu') throw error;
           return action({ vmid, type: 'qemu' });
         }

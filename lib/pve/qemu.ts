@@ -80,6 +80,7 @@ export async function isBackupOnlyQemu(
     }
     return await isEmpty();
   } catch (error) {
+    // The VM then counts as running, which blocks the start of another copy.
     rethrowUnlessRequestFailed(error, callOptions?.signal);
     return false;
   }

@@ -132,6 +132,7 @@ function watchBackupLog(context: OperationContext, { cluster, node }: Copy): () 
     const api = apis.get(cluster);
     if (api === undefined || runtime.clock.now() - readAt < LOG_INTERVAL_MS) return progressAt;
     readAt = runtime.clock.now();
+    // An unread log shows no progress, and the next interval reads it again.
     const [task] = (await orUnknown(api.runningTasks(node, 'vzdump', { signal }), signal)) ?? [];
     if (task === undefined) return progressAt;
     const start = task.upid === known.upid ? known.lines : 0;

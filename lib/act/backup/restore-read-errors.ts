@@ -86,6 +86,7 @@ async function isConfigReadable(
     await api.archivedConfig(node, volid, { signal: context.signal });
     return true;
   } catch (error) {
+    // The backup is then not marked as damaged.
     rethrowUnlessRequestFailed(error, context.signal);
     return false;
   }

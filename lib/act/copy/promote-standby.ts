@@ -177,6 +177,7 @@ export async function originalHadOnboot(
   try {
     return (await api.archivedConfig(node, volidInCluster(guest, cluster, op.data.volid), { signal })).onboot;
   } catch (error) {
+    // It is the only current copy, so starting it at a boot does no harm.
     rethrowUnlessRequestFailed(error, signal);
     return true;
   }

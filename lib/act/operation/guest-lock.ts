@@ -55,6 +55,7 @@ export function backupLockWaiter(context: LockContext, guest: LockedGuest): () =
   };
   return () =>
     wait().catch((error: unknown) => {
+      // The guest then still counts as locked.
       rethrowUnlessRequestFailed(error, signal);
       return false;
     });

@@ -42,6 +42,7 @@ async function acceptsNotes(
     await api.noteBackup(node, volid, await api.inspect.backupNotes(node, volid, { signal }), { signal });
     return true;
   } catch (error) {
+    // The caller then reports the original error.
     rethrowUnlessRequestFailed(error, signal);
     return false;
   }

@@ -77,6 +77,7 @@ async function isOutsideCluster(
     const all = Object.values(votes).reduce((sum, vote) => sum + vote, device === null ? 0 : 1);
     return all >= VOTES_MIN && !macs.flat().some((mac) => machine.macs.includes(mac));
   } catch (error) {
+    // A host that may be inside the cluster gets the stricter rule for canaries.
     rethrowUnlessRequestFailed(error, signal);
     return false;
   }

@@ -52,6 +52,7 @@ export async function recordNewerCopies(
   const guests = Object.values(inventory.guests).filter((g) => g.cluster === cluster && g.mode === 'protect');
   const copied = guests.filter(({ backup }) => backup.copy !== undefined);
   const views =
+    // If the list is unread, no storage is skipped below.
     copied.length === 0 ? [] : ((await orUnknown(api.resources({ signal }), signal))?.storages ?? []);
   const ofOther = copied.map((guest) => storageOfNode(guest, { cluster, storages: views }, nodes.other));
   const storages = [...new Set(guests.flatMap((guest) => backupStoragesIn(guest, cluster)))].filter(

@@ -47,6 +47,7 @@ async function readBackupLock(
     const isStale = after.lock === lock && (await api.runningTasks(node, 'vzdump', { signal })).length === 0;
     return { node, vmid, cut: isStale };
   } catch (error) {
+    // A lock that is not proven to be stale is never removed.
     rethrowUnlessRequestFailed(error, signal);
     return null;
   }

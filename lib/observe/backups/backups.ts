@@ -148,6 +148,7 @@ async function readClockOffsets({ api, view, signal }: BackupStorageInput): Prom
       try {
         return [(await api.inspect.nodeTime(name, { signal })) - view.at];
       } catch (error) {
+        // Without any offset, this host's clock judges the age of a backup.
         rethrowUnlessRequestFailed(error, signal);
         return [];
       }

@@ -107,6 +107,7 @@ async function readServers({ apis, signal }: Input, cluster: string): Promise<Ma
       ),
     );
   } catch (error) {
+    // Hosts only rank the storages, and each poll that needs them reads them again.
     rethrowUnlessRequestFailed(error, signal);
     return new Map();
   }
@@ -145,6 +146,7 @@ async function readGuestsOn(
       const { ips, macs } = (await api.survey.config(node, guest, { signal })).facts;
       return [{ node: key, addresses: ips, macs }];
     } catch (error) {
+      // As in `readServers`, only the rank of a storage depends on it.
       rethrowUnlessRequestFailed(error, signal);
       return [];
     }

@@ -78,6 +78,7 @@ async function withManualSteps(
     ]);
     if (device !== null || time - bootedAt <= runtime.clock.now() - seenAt(node)) return view;
   } catch (error) {
+    // Without these facts, nobody is advised to lower the votes.
     rethrowUnlessRequestFailed(error, signal);
     return view;
   }
@@ -120,6 +121,7 @@ export async function readHostOnClusterNode(
   if (!view.quorate || view.nodes.length !== 2 || view.nodes.every(({ online }) => online)) return {};
   const addresses = (await runtime.machine?.())?.addresses ?? [];
   if (!view.nodes.some(({ ip }) => ip != null && addresses.includes(ip))) return {};
+  // An unread QDevice counts as absent, which gives the stricter result.
   const device = await orUnknown(api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS }), signal);
   return device == null ? { runnerOnOne: true } : {};
 }

@@ -119,6 +119,7 @@ async function loggedDisks(context: OperationContext, { cluster, node, vmid }: P
     const created = log.filter((line) => /^Formatting |^new volume ID | created\.$/.test(line));
     return [...new Set(created.flatMap((line) => /vm-\d+-disk-\d+/.exec(line) ?? []))];
   } catch (error) {
+    // These names are only reported, and nothing is deleted by them.
     rethrowUnlessRequestFailed(error, signal);
     return [];
   }

@@ -340,6 +340,7 @@ async function orNull<T>(call: Promise<T>, { signal }: CallOptions): Promise<T |
   try {
     return await call;
   } catch (error) {
+    // The diagnosis reports the failed read as a gap (failed-reads.ts).
     rethrowUnlessRequestFailed(error, signal);
     return null;
   }

@@ -109,6 +109,7 @@ export async function originalAgentResponds({ apis, op, state, signal }: Operati
     await api.agent.ping(current.node, current.vmid, { signal });
     return true;
   } catch (error) {
+    // The copy's silence then proves no fault of its backup.
     rethrowUnlessRequestFailed(error, signal);
     return false;
   }

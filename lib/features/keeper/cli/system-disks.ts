@@ -37,6 +37,7 @@ async function adviceFor(
   const api = apis.get(cluster);
   const guests = Object.values(inventory.guests).filter((guest) => guest.cluster === cluster);
   const { spare, storages } = await readDiskArchives(api, guests, disk, signal);
+  // Unread jobs are only missing from the advice.
   const jobs = ((api && (await orUnknown(api.inspect.backupJobs({ signal }), signal))) ?? []).filter(
     (job) => job.enabled && (job.node ?? node) === node && storages.includes(job.storage ?? ''),
   );

@@ -25,6 +25,7 @@ export async function readNewestBackupTime(
   const { clusters } = await withStorageHosts(input, polled, [{ guest, current }]);
   const [api, view] = [apis.get(cluster), clusters[cluster]];
   if (api === undefined || view === undefined) return -Infinity;
+  // Unread jobs or archives cause one backup too many, which is better than none.
   const jobs = (await orUnknown(api.inspect.backupJobs({ signal }), signal)) ?? [];
   const working = jobs.filter(({ storage }) =>
     view.storages.some((each) => each.storage === storage && each.node === current.node),

@@ -133,6 +133,7 @@ async function readRole(
       owner: parseStandby(description)?.container,
     };
   } catch (error) {
+    // A guest without a known role is kept, and named.
     rethrowUnlessRequestFailed(error, signal);
     return { role: roleOf(guest), owner: undefined };
   }
