@@ -118,7 +118,10 @@ const INVENTORY: Record<string, Change> = {
     alert: [/add .*nodes/i],
     harmless: 'while failed over',
   },
-  'the fences are removed': { make: set('nodes'), alert: [/no fence device/i, /manual/i] },
+  'the fences are removed': {
+    make: set('nodes', { pve1: { fence: [] }, pve2: { fence: [] }, pve3: { fence: [] } }),
+    alert: [/no fence device/i, /manual/i],
+  },
   'all endpoints but one are removed': {
     make: set('api.endpoints', ['https://10.0.0.11:8006']),
     alert: [/only endpoint/i, /api\.endpoints/i],
