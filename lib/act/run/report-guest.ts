@@ -56,8 +56,7 @@ export function reportGuestChanges(
       container: name,
       down: after.down,
       reason: after.verdict.reason,
-      ...(after.streak?.unproven === true ? { isUnproven: true } : {}),
-      ...(after.streak?.denied === true ? { isDenied: true } : {}),
+      ...doubtOf(after),
       ...outageOf(before, after, now),
       ...(before?.down === true ? uncountedTime(before) : {}),
       ...(after.down && isAnnounced(operations.running(), name) ? { isAnnounced: true } : {}),
@@ -70,6 +69,12 @@ export function reportGuestChanges(
       threshold: guest.failureThreshold,
       reason: after.verdict.reason,
     });
+}
+
+/** Why the guest may be up although it fails its checks. */
+function doubtOf({ streak }: GuestState): { isUnproven?: true; isDenied?: true } {
+  if (streak?.unproven !== true) return {};
+  return streak.denied === true ? { isUnproven: true, isDenied: true } : { isUnproven: true };
 }
 
 function hasNewFailure(

@@ -59,6 +59,16 @@ test('a check that cannot be run does not excuse another that fails', () =>
 test('a name server on another node is no dependency of the failover', () =>
   playHome(withNameServer('pve3', `checks: [${BY_NAME}]`), ['cron', 'expect no finding dependency-on-node']));
 
+test('audit predicts that a check without its name server cannot prove the guest unreachable', () =>
+  playHome(
+    {
+      ...withNameServer('pve1', `checks: [${BY_NAME}]`),
+      failover: 'auto: true, proof: offline-accepted',
+      more: '',
+    },
+    ['cron 2', 'expect audit web by-hand', 'kill pve1', 'cron 8', 'expect nothing runs of web'],
+  ));
+
 const DENIED = ['cron 2', 'at 10.0.0.101:80 denied', 'cron 5'];
 
 for (const kind of KINDS)

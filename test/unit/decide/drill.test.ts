@@ -4,6 +4,7 @@ import { restoreTarget, UNKNOWN_PRIVILEGES } from '../../../lib/decide/target/gu
 import { dueForDrill, type DrillDueInput } from '../../../lib/features/drill/decide/due.ts';
 import { toIsolatedCheck } from '../../../lib/features/drill/decide/isolated-checks.ts';
 import { testCopyOf } from '../../../lib/features/drill/decide/test-copy.ts';
+import { check } from '../../../lib/inventory/schema/checks.ts';
 import { firstConnectedNet, withLinksDown } from '../../../lib/model/cluster/nets.ts';
 import { drillResultText } from '../../../lib/model/copies/drill-text.ts';
 import type { DrillHistory } from '../../../lib/model/copies/drill.ts';
@@ -151,6 +152,14 @@ test('only a check that targets the guest itself can fail the test', () => {
   // The name may lead to a reverse proxy.
   assert.deepEqual(tcp('wiki.example', ['10.0.0.101']), ['10.0.0.101', false]);
   assert.equal(toIsolatedCheck({ ...common, kind: 'ping', host: '10.0.0.101' }, ['10.0.0.101']), null);
+});
+
+test('a check with `site` reaches a test copy at its address, under the name of the site', () => {
+  const spec = check.parse({ http: { url: 'https://10.0.0.101/', site: 'cloud.example' } });
+  const ask = toIsolatedCheck(spec, ['10.0.0.101'])?.ask;
+  assert.ok(ask?.how === 'tls');
+  assert.deepEqual([ask.host, ask.name], ['10.0.0.101', 'cloud.example']);
+  assert.match(atob(ask.send), /^Host: cloud\.example\r$/m);
 });
 
 describe('the next scheduled test restore', () => {

@@ -7,6 +7,7 @@ import { createServer as createHttps } from 'node:https';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isDenied } from '../../../../lib/decide/health/unproven-checks.ts';
+import { check } from '../../../../lib/inventory/schema/checks.ts';
 import { identity, listen, probe, rawServer, tempFolder } from '../probe-helpers.ts';
 
 const GET = { kind: 'http', method: 'GET', status: [[200, 399]], insecure: false } as const;
@@ -76,3 +77,16 @@ for (const [what, scheme, response, outcome] of [
       result.reason,
     );
   });
+
+test('a key that is false leaves a check unchanged, and one that cannot work is refused', () => {
+  const [url, address] = ['http://10.0.0.7/', '10.0.0.5:5432'];
+  assert.deepEqual(check.parse({ http: { url, follow: false } }), check.parse({ http: url }));
+  assert.deepEqual(check.parse({ tcp: { address, reply: false } }), check.parse({ tcp: address }));
+  for (const keys of [
+    { follow: true, body: 'x' },
+    { site: 'a.invalid:443' },
+    { site: 'a\r\nb' },
+    { site: '10.0.0.8' },
+  ])
+    assert.equal(check.safeParse({ http: { url, ...keys } }).success, false, JSON.stringify(keys));
+});
