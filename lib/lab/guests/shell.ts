@@ -118,12 +118,16 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
     case 'forget-vm':
       return forgetVm(world, node, order);
     case 'leave-pool':
-      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
-      if (world.attached.pools.get(order.vmid) === DRILL_POOL) world.attached.pools.delete(order.vmid);
-      return ended(0);
+      return leavePool(world, node, order);
     case 'stop-orphan':
       return stopOrphan(world, node, order);
   }
+}
+
+function leavePool(world: World, node: string, order: Order<'leave-pool'>): QuickResult {
+  if (!world.nodes.quorate(node)) return refuse(`${node} has no quorum`);
+  if (world.attached.pools.get(order.vmid) === DRILL_POOL) world.attached.pools.delete(order.vmid);
+  return ended(0);
 }
 
 function stopOrphan(world: World, node: string, { vmid }: Order<'stop-orphan'>): QuickResult {

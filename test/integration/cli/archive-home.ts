@@ -75,7 +75,7 @@ export async function archiveHome(t: TestContext, world: object, { pool = 141 } 
       return result;
     },
     /** Each takes a day. The service polls only while there is work, which saves CPU time. */
-    async nights(count: number, minutes = 4): Promise<void> {
+    async nights(this: void, count: number, minutes = 4): Promise<void> {
       for (let night = 0; night < count; night += 1) {
         await steps('wait 24h');
         await polls(minutes);
@@ -102,7 +102,7 @@ export async function archiveHome(t: TestContext, world: object, { pool = 141 } 
       disk.content = { ...disk.content, usedMiB: Math.round(used * 1024) };
     },
     /** Other files leave that much free on the node's system disk. The result deletes them. */
-    squeeze(node: string, left: number): () => void {
+    squeeze(this: void, node: string, left: number): () => void {
       const bytes = (free(node) - left) * GIB;
       const file = { storage: 'local', node, since: Infinity, bytes: () => bytes };
       partialArchives.add(file);

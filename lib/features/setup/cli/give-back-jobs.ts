@@ -1,7 +1,6 @@
 /** Part of `uninstall`: enables the jobs that `init` has disabled, and names the guests that are left without backups. */
 
 import { jobCommand, jobsCovering } from '../../../decide/backups/job-coverage.ts';
-import { isNightly } from '../../../decide/backups/nightly.ts';
 import type { BackupJob, JobChange } from '../../../model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -37,7 +36,8 @@ export async function giveBackJobs(removal: Removal): Promise<void> {
   if (!hadNightly && !(await api.inspect.backupJobs({ signal })).some(isReplaced)) return;
   const stock = await readBackupStock(api, signal);
   for (const job of stock.jobs) if (!job.enabled) log(await giveBack(job, stock, removal));
-  const missed = guests.filter(isNightly).flatMap((guest) => {
+  const served = guests.filter(({ backup: { copy } }) => copy?.nightly === true && copy.keep > 0);
+  const missed = served.flatMap((guest) => {
     const { vmid } = state.containers[guest.name]?.current ?? guest;
     const copy = stock.guests.find((each) => each.vmid === vmid);
     // A second job on the same storage would prune the archives of one that the owner is about to enable.
