@@ -203,6 +203,8 @@ export async function withdrawCopy(
       await recordAttempt(context, { ...attempt, unstarted: true });
       return `${guestLabel(copy)} is left on ${copy.node}${detail.lock === null ? '' : ', locked,'} because its restore was interrupted`;
     }
+    if (detail?.status === null)
+      throw new PveError(`the state of ${guestLabel(copy)} is unknown`, { outcome: 'unknown' });
     const message = hasTakenOver(op)
       ? await stopSource(context, record, { from: copy, hard: true })
       : await removeUnstarted(context, record, copy);

@@ -144,34 +144,33 @@ function decisiveReads(reads: readonly Read[], calls: readonly string[]): Outcom
   return [...new Map(points.map((point) => [JSON.stringify(point), point])).values()];
 }
 
-/** The guests that are still down eight polls after the faults, and after the `advice` of a refusal. */
+/**
+ * The guests that are still down eight polls after the faults. If no guest has been changed, the owner then follows the
+ * advice of the last refusal.
+ */
 async function stillDown(
   stage: Stage,
   story: Story,
   wanted: readonly string[],
-  advice: readonly string[],
+  earlierCalls: number,
 ): Promise<string[]> {
   const down = (): string[] =>
     wanted.filter((name) => !stage.labs.running().some(({ hostname }) => hostname === name));
   const polls = (story.after ?? ['cron 2']).filter((step) => /^(cron|join)/.test(step));
-  for (const step of [...polls, ...polls, ...polls, ...advice, ...polls]) {
-    if (down().length === 0 && step !== 'join') break;
-    await playStep(stage, step);
+  const untilUp = async (steps: readonly string[]): Promise<void> => {
+    for (const step of steps) if (down().length > 0 || step === 'join') await playStep(stage, step);
+  };
+  await untilUp([...polls, ...polls, ...polls]);
+  const calls = stage.labs.calls.slice(earlierCalls);
+  if (dangerousWrites(calls).length > 0 || calls.some((call) => RESTORE.test(call))) return down();
+  // One command may uncover the next obstacle.
+  for (let tries = 0; tries < 3 && down().length > 0; tries += 1) {
+    const [, advised] =
+      [...stage.finish().matchAll(/`proxwarden ((?:failover|fence confirm) [^`]+)`/g)].at(-1) ?? [];
+    if (advised !== undefined) await untilUp([`run ${advised}`]);
   }
+  await untilUp(polls);
   return down();
-}
-
-/** The steps that follow the output of a command that has refused before any change. */
-function advisedSteps(stage: Stage, story: Story): string[] {
-  const command = story.steps.findLast((step) => step.startsWith('run '));
-  if (command === undefined) return [];
-  const output =
-    stage
-      .finish()
-      .split(`proxwarden ${command.slice('run '.length)}\n`)
-      .at(-1) ?? '';
-  const named = [...output.matchAll(/`proxwarden ([^`]+)`/g)].map(([, words]) => `run ${words}`);
-  return [...new Set(named), ...(/repeat the command|try again|command again/.test(output) ? [command] : [])];
 }
 
 /** `wanted`: the guests that run at the end of the undisturbed story. */
@@ -190,19 +189,16 @@ export async function outcomeOf(
     return labs.calls.length === made[0] ? 'early' : 'late';
   });
   const ends: Outcome['ends'] = [];
-  let advice: string[] = [];
   let down: string[] = [];
   let violation: string | null = null;
   try {
     for (const part of [story.before, story.steps, story.after ?? ['cron 2']]) {
       for (const step of part) await playStep(stage, step);
       made.push(labs.calls.length);
-      if (part === story.steps && stage.exit !== 0 && made[0] === made[1])
-        advice = advisedSteps(stage, story);
       if (part !== story.before)
         ends.push({ exit: stage.exit, running: labs.running().map(({ hostname }) => hostname) });
     }
-    down = await stillDown(stage, story, wanted, advice);
+    down = await stillDown(stage, story, wanted, made[0] ?? 0);
   } catch (error) {
     violation = String(error).replaceAll(/\s+/g, ' ').slice(0, 300);
   }

@@ -126,8 +126,8 @@ export const STORIES: readonly Story[] = [
     'request by phone',
     'phone-unplugged',
     'cron; kill pve1; cron 3; press /Review/; cron; join; press /cord/',
-    'cron; join',
-    'cron 2; join',
+    'cron; wait 1m',
+    'join; cron 2; join',
   ),
   story(
     'rehearsal',
