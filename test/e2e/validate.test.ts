@@ -65,7 +65,7 @@ test('--against compares with a git ref from any directory, and refuses an inval
   assert.match(
     said ?? '',
     new RegExp(
-      `^::error file=lab/inventory/home\\.yaml,line=${line},col=\\d+,title=proxwarden validate::containers`,
+      `^::error file=lab/inventory/home\\.yaml,line=${line},col=\\d+,title=proxwarden validate::guests`,
     ),
   );
 });

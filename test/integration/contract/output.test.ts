@@ -27,7 +27,6 @@ const WITHOUT_JSON = new Set(['demo', 'ci', 'script', 'workflows', 'completion']
 const SCENARIOS = [
   'ack-then-node-dies',
   'all-nodes-dead',
-  'audit-other-cluster',
   'backup-damaged',
   'backup-prune',
   'backup-unverified',
@@ -46,6 +45,7 @@ const SCENARIOS = [
   'maintenance-of-a-node',
   'needs',
   'network-card-replaced',
+  'node-cut-no-fence',
   'on-battery',
   'orphan-told',
   'other-cluster-and-back',
