@@ -208,6 +208,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/features/setup/cli/init/pair/standalone-nodes.ts': regular,
   'lib/features/setup/cli/init/obstacles/root-shell.ts': regular,
   'lib/cli/edit-inventory.ts': regular,
+  'lib/cli/arguments/npm-settings.ts': regular,
+  'lib/cli/state-links.ts': regular,
   'lib/features/setup/install/ssh-key.ts': regular,
   'lib/shell/console.ts': deadline('30 s', 'programs/root-key.test.ts'),
   'lib/features/setup/cli/init/backups/keepers-edits.ts': regular,
