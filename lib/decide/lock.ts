@@ -13,6 +13,7 @@ import { isEmptiedVm } from './copies/half-restored.ts';
 import { goBackAdvice } from './copies/unsettled.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, waitGate, pass } from './gate.ts';
+import { runningMigration } from './health/migration.ts';
 
 /**
  * A backup that takes longer than this while its guest is down may be hung, perhaps on an unresponsive storage, and
@@ -52,6 +53,8 @@ export function lockGate({
       `${where} is hibernated, so it cannot be backed up or stopped`,
       `run \`${guestCommand(current, 'resume')}\` on ${node}`,
     );
+  const migration = runningMigration(observation, current);
+  if (migration !== null) return fail('lock', migration.text, migration.next);
   const backup = view?.backupLocks?.find(
     (backupLock) => backupLock.node === node && backupLock.vmid === vmid,
   );

@@ -40,7 +40,7 @@ export type Copy = z.infer<typeof Copy>;
 export const Verdict = z.object({
   kind: z.enum(['healthy', 'unhealthy', 'stopped-by-hand', 'inconclusive']),
   reason: z.string(),
-  /** For `stopped-by-hand`: the node was shut down or rebooted, and failures count from this time on (epoch ms). */
+  /** For `stopped-by-hand`: after a node's shutdown or during a migration, failures count from this time on (epoch ms). */
   until: z.number().optional(),
 });
 export type Verdict = z.infer<typeof Verdict> & {

@@ -53,6 +53,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   standbys: 'evidence',
   fences: 'evidence',
   backupLocks: 'evidence',
+  migrations: 'evidence',
   onbootOff: 'evidence',
   hasWeightedVotes: 'evidence',
   problems: 'evidence',

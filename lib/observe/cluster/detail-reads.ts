@@ -14,6 +14,7 @@ import { readFences } from '../nodes/fences.ts';
 import { planDetailReads, type DetailPlan } from './detail-plan.ts';
 import { readHardware } from './hardware.ts';
 import { readTargetPaths, settingsToLookUp } from './host-paths.ts';
+import { readMigrations } from './migrations.ts';
 import { readOfflineMacs } from './offline-configs.ts';
 import { readReportedAddresses } from './reported-addresses.ts';
 import {
@@ -120,14 +121,14 @@ async function withPlannedReads(
   return withReadings(detailed, { fences }, ...readings);
 }
 
-/** The view with the details and the backup locks of the guests that the plan names. */
+/** The view with the details, backup locks and migrations of the guests that the plan names. */
 export async function withPlannedGuests(
   view: ClusterView,
   { details }: DetailPlan,
   deps: ViewDeps,
 ): Promise<ClusterView> {
   const detailed = await withGuestDetails(view, details.get(view.cluster) ?? [], deps);
-  return withReadings(detailed, await readBackupLocks(detailed, deps));
+  return withReadings(detailed, await readBackupLocks(detailed, deps), await readMigrations(detailed, deps));
 }
 
 export function unresponsiveNodesOf(view: ClusterView, troubled: DetailPlan['troubled']): string[] {
