@@ -152,7 +152,7 @@ async function stillDown(
   stage: Stage,
   story: Story,
   wanted: readonly string[],
-  earlierCalls: number,
+  { earlierCalls, output }: { earlierCalls: number; output: readonly string[] },
 ): Promise<string[]> {
   const down = (): string[] =>
     wanted.filter((name) => !stage.labs.running().some(({ hostname }) => hostname === name));
@@ -166,11 +166,25 @@ async function stillDown(
   // One command may uncover the next obstacle.
   for (let tries = 0; tries < 3 && down().length > 0; tries += 1) {
     const [, advised] =
-      [...stage.finish().matchAll(/`proxwarden ((?:failover|fence confirm) [^`]+)`/g)].at(-1) ?? [];
+      [...output.join('\n').matchAll(/`proxwarden ((?:failover|fence confirm) [^`]+)`/g)].at(-1) ?? [];
     if (advised !== undefined) await untilUp([`run ${advised}`]);
   }
   await untilUp(polls);
   return down();
+}
+
+/** Standard error as it is printed, whereas the log shortens the names of archives. */
+function recordErrors(stage: Stage): readonly string[] {
+  const lines: string[] = [];
+  const { program } = stage;
+  stage.program = (start) => {
+    const err = (line: string): void => {
+      lines.push(line);
+      start.io.err(line);
+    };
+    return program({ ...start, io: { ...start.io, err } });
+  };
+  return lines;
 }
 
 /** `wanted`: the guests that run at the end of the undisturbed story. */
@@ -189,6 +203,7 @@ export async function outcomeOf(
     return labs.calls.length === made[0] ? 'early' : 'late';
   });
   const ends: Outcome['ends'] = [];
+  const output = recordErrors(stage);
   let down: string[] = [];
   let violation: string | null = null;
   try {
@@ -198,7 +213,7 @@ export async function outcomeOf(
       if (part !== story.before)
         ends.push({ exit: stage.exit, running: labs.running().map(({ hostname }) => hostname) });
     }
-    down = await stillDown(stage, story, wanted, made[0] ?? 0);
+    down = await stillDown(stage, story, wanted, { earlierCalls: made[0] ?? 0, output });
   } catch (error) {
     violation = String(error).replaceAll(/\s+/g, ' ').slice(0, 300);
   }
