@@ -17,6 +17,7 @@ import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 import { hasBootEndedStop, wasStoppedForPowerCut } from './after-boot.ts';
 import { recordedManualStop, manualStopReason } from './manual-stop.ts';
+import { migrationVerdict } from './migration.ts';
 import { stallReason } from './stalled-vm.ts';
 
 /** The state of the ProxWarden host's network in this run, as far as it concerns one cluster. */
@@ -161,7 +162,8 @@ function failingVerdict(failure: Failure, current: Copy | null, known: VerdictSt
   const view = observation.clusters[current.cluster];
   const inconclusive = isUnreachableStandalone(view) ? whySilenceIsInconclusive(failed, run) : null;
   if (inconclusive !== null) return inconclusive;
-  const intended = intentionalStopVerdict(guest, observation, current, known);
+  const intended =
+    intentionalStopVerdict(guest, observation, current, known) ?? migrationVerdict(observation, current);
   if (intended !== null) return intended;
   if (!knownOffline(observation, current.cluster, current.node))
     return verdictOnOnlineNode(failure, current, `${duringBackup(observation, current)}${failed}`);

@@ -15,6 +15,7 @@ import type {
 } from '../../../model/cluster/storage.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
+import type { INTERNAL } from '../../../model/internal.ts';
 import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { HostRoute } from '../../../model/runtime.ts';
@@ -69,6 +70,8 @@ export interface ClusterFacts extends VoteFacts {
   readonly gaps?: readonly ReadGap[] | undefined;
   /** The vmids that a running task has locked. */
   readonly heldLocks?: readonly number[] | undefined;
+  /** The backups that jobs have made of idle standbys, each with a node that lists it. */
+  readonly standbyArchives?: readonly (BackupView & { readonly node: string })[] | undefined;
   /** Why there is no usable token; null: there is one. */
   readonly credentialProblem: { readonly text: string; readonly fix: string | null } | null;
   /** `proxwarden@pve!cli`, or the user who logs in with a password; null: not known. */
@@ -178,6 +181,8 @@ export interface DoctorFinding extends Subject {
   readonly commands: readonly string[];
   /** Errors that the commands may report, and how to resolve them. */
   readonly troubles?: readonly string[] | undefined;
+  /** `isPassing`: it should end without an operator, so the daily check does not alert. */
+  readonly [INTERNAL]?: { readonly isPassing: boolean };
 }
 
 /** All possible findings, each with its default severity (a check may override it) and its meaning. */
@@ -329,6 +334,7 @@ export const FINDINGS = {
   'standby-touched': ['warn', 'the standby was started manually, and must be deleted manually'],
   'standby-in-pool': ['warn', 'a standby has taken over, but is still in the test pool'],
   'standby-saved': ['note', 'a backup job for all guests includes the standbys'],
+  'standby-archives': ['note', 'backups of standbys take space'],
   'standby-worth': ['note', 'a standby would avoid a long restore'],
   'standby-small': ['note', 'a standby saves little time because a restore takes seconds'],
   'backup-small': ['warn', 'the backup that would be used is much smaller than the others'],

@@ -84,10 +84,15 @@ async function offerFixes(
       unfixed.push(`  ${FINDINGS[first.id][1]}${names.length === 0 ? '' : `: ${listed(names)}`}`);
       continue;
     }
-    log(`\n${findingBlock(group, invocation.io.columns)}`);
+    // A first backup is a step of the setup, not a fault.
+    log(
+      first.id === 'backup-missing'
+        ? `\nA first backup is needed for ${listed(group.map(({ name }) => name))}.`
+        : `\n${findingBlock(group, invocation.io.columns)}`,
+    );
     for (const command of commands) fixes.add(command);
   }
-  if (fixes.size > 0) log('ProxWarden runs these commands for you. A test restore follows.');
+  if (fixes.size > 0) log('ProxWarden does this for you. A test restore follows.');
   const isAgreed =
     fixes.size > 0 && (result.isPlanned === true || (await askOrDefault(context, 'Fix this now?', true)));
   if (isAgreed) for (const command of fixes) await run(command.split(' ').slice(1));
