@@ -9,9 +9,8 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { sum } from '../../util/lists.ts';
 import { shellWord } from '../../util/text.ts';
 import { formatShortfall, formatSize } from '../../util/units.ts';
-import { freeSpaceReserve } from '../target/disk-space.ts';
 import { MIN_SIZE_RATIO } from './damaged.ts';
-import { reserveOf, storageOfNode, type NodeStorage } from './keepers.ts';
+import { reserveOf, storageOfNode, type NodeStorage, freeSpaceReserve } from './keepers.ts';
 
 /** The storage that the installer creates on the system disk. */
 export const SYSTEM_STORAGE = 'local';

@@ -97,6 +97,12 @@ export function reserveOf(total: number): number {
   return Math.ceil(Math.max(total * RESERVE.share, RESERVE.minBytes));
 }
 
+/** The free space that must remain on a storage of guests, for file system overhead and for their writes. */
+export function freeSpaceReserve({ type, total }: Pick<StorageView, 'type' | 'total'>): number {
+  // Plain LVM shares nothing, so a full volume group harms no guest.
+  return type === 'lvm' ? 0 : Math.min(3 * 1024 ** 3, (total ?? 0) / 10);
+}
+
 /**
  * Whether two storages of a node take their space from the same disk. Proxmox VE does not report that. Directories on
  * one file system have the same size, and the datasets of a ZFS pool the same free space.

@@ -6,9 +6,10 @@ import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/cluste
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { freeSpaceReserve } from '../backups/keepers.ts';
 import { storageForDisk } from './mounts.ts';
 
-const GIB = 1024 ** 3;
+export { freeSpaceReserve };
 
 /** What is known about the data that will be restored. */
 export interface RestoreContent {
@@ -19,12 +20,6 @@ export interface RestoreContent {
   readonly rootUsed: number | null;
   /** Null: the backup is yet to be created. */
   readonly backup: Pick<BackupView, 'volid' | 'size' | 'unpackedBytes'> | null;
-}
-
-/** The free space that must remain after a restore, for file system overhead and for the storage's other guests. */
-export function freeSpaceReserve({ type, total }: Pick<StorageView, 'type' | 'total'>): number {
-  // Plain LVM shares nothing, so a full volume group harms no guest.
-  return type === 'lvm' ? 0 : Math.min(3 * GIB, (total ?? 0) / 10);
 }
 
 /** A running restore is stopped below this much free space. Its page cache is still written afterwards. */
