@@ -1,6 +1,7 @@
 /**
  * Plays drawn homes with the disks of real nodes through `init`, some nights, a new and a growing guest, an outage of three
- * days, the failback and the cleanup. `HOME_RUNS=40 npm test -- random/homes` plays that many new ones, and `HOME_SEED=7`
+ * days, the failback, the cleanup, two bad nights and the removal.
+ * `HOME_RUNS=40 npm test -- random/homes` plays that many new ones, and `HOME_SEED=7`
  * replays one, or several that are separated by commas. `MESSAGES=1` shows what the owner has read.
  */
 

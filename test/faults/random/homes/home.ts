@@ -5,6 +5,7 @@ import type { TestContext } from 'node:test';
 import type { Archive } from '../../../../lib/lab/storage/storage.ts';
 import { DAY_MS } from '../../../../lib/util/units.ts';
 import { nodeHome, PHONE, type Replies } from '../../../integration/cli/init-node-stage.ts';
+import { runJobCommands, uninstall } from '../../../integration/cli/owner-acts.ts';
 import { mib, poolOf, worldOf, type Guest, type Layout } from './layout.ts';
 
 const GIB = 2 ** 30;
@@ -28,13 +29,19 @@ export class Home {
   /** By `node/storage`: the least free space since the last reset, in GiB. */
   readonly lowest = new Map<string, number>();
   readonly #run: NodeHome['run'];
+  readonly #t: TestContext;
   #obeyed = 0;
+  /** How often the owner has followed the advice to make the job smaller. */
+  jobChanges = 0;
+  /** The GiB of other data in the pool that `fillPool` has filled. */
+  otherData = 0;
 
   static async build(t: TestContext, layout: Layout): Promise<Home> {
-    return new Home(layout, await nodeHome(t, worldOf(layout)));
+    return new Home(t, layout, await nodeHome(t, worldOf(layout)));
   }
 
-  private constructor(layout: Layout, { stage, steps, run }: NodeHome) {
+  private constructor(t: TestContext, layout: Layout, { stage, steps, run }: NodeHome) {
+    this.#t = t;
     [this.layout, this.stage, this.steps, this.#run] = [layout, stage, steps, run];
     const { onReceived } = stage.ntfy;
     stage.ntfy.onReceived = (message) => {
@@ -109,6 +116,12 @@ export class Home {
     const replies: Replies = [[/Disable the job/, this.layout.givesUpJob ? 'yes' : 'no'], ...PHONE];
     const { text } = await this.type('init', replies);
     const lastPlan = text.replace(/^.*replace those above/s, '');
+    const [smallerJob] = /A smaller backup job .*?`proxwarden init`/.exec(lastPlan) ?? [];
+    if (smallerJob !== undefined) {
+      assert.ok((this.jobChanges += 1) < 2 * MAX_INITS, `init keeps asking for a smaller job: ${text}`);
+      await runJobCommands(this.stage, smallerJob);
+      return this.init(round);
+    }
     const volumes = [...lastPlan.matchAll(/run this on (pve\d), .*?(lvcreate|lvextend) .*?-[VL] \+?(\d+)G/g)];
     assert.ok(volumes.length === 0 || round < MAX_INITS, `init keeps asking for volumes: ${text}`);
     for (const [, node = '', command, gib] of volumes) {
@@ -192,6 +205,25 @@ export class Home {
       system: { agent: true, address: `${host}/24` },
     };
     await this.steps(`start ${vmid} by hand`, 'wait 1m');
+  }
+
+  fillPool(node: string, share: number): void {
+    const storage = poolOf(this.layout);
+    const { system = 0, pool = 0 } = this.layout.nodes.find(({ name }) => name === node) ?? {};
+    const size = pool + (this.layout.isZfs ? system : 0);
+    this.otherData = Math.max(this.usage(node, storage).free - (1 - share) * size, 0);
+    this.stage.lab.storages.partialArchives.add({
+      storage,
+      node,
+      since: 0,
+      bytes: () => Math.round(this.otherData * GIB),
+    });
+  }
+
+  async uninstall(): Promise<string> {
+    const text = await uninstall(this.#t, this.stage);
+    this.#record('$ uninstall', text);
+    return text;
   }
 
   grow({ vmid, used }: Guest): void {

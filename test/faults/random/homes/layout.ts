@@ -50,6 +50,20 @@ export interface Layout {
   readonly grown: Guest;
   /** Never pve2, where the owner works. */
   readonly failing: string;
+  readonly extras?: Extras;
+}
+
+/** Most of these name a guest. */
+export interface Extras {
+  /** After the first night. */
+  readonly suspended: string | undefined;
+  readonly standby: string | undefined;
+  /** Other data then fills a node's pool to this share. */
+  readonly fullPool: { readonly node: string; readonly share: number } | undefined;
+  /** In the last nights. */
+  readonly outdatedCheck: string | undefined;
+  readonly hanging: string | undefined;
+  readonly changedMode: { readonly name: string; readonly mode: 'observe' | 'off' } | undefined;
 }
 
 export function drawLayout(seed: number): Layout {
@@ -93,6 +107,9 @@ export function drawLayout(seed: number): Layout {
     growing.disk * 0.9 - growing.used,
     spaceOn(growing.node).used / 2,
   );
+  const sometimes = <T>(value: T): T | undefined => (random() < 0.5 ? value : undefined);
+  const anyGuest = (): string => oneOf(first, ...guests.slice(1)).name;
+  const containers = guests.filter(({ kind }) => kind === 'ct');
   return {
     nodes,
     isZfs: oneOf(false, false, true),
@@ -103,6 +120,15 @@ export function drawLayout(seed: number): Layout {
     grown: { ...growing, used: growing.used + Math.max(more, 0) },
     guests,
     failing,
+    // New draws go last, so that a seed keeps its nodes and guests.
+    extras: {
+      suspended: sometimes(oneOf(containers[0], ...containers.slice(1))?.name),
+      standby: sometimes(anyGuest()),
+      fullPool: sometimes({ node: anyNode(), share: oneOf(0.8, 0.9, 0.95) }),
+      outdatedCheck: sometimes(anyGuest()),
+      hanging: sometimes(anyGuest()),
+      changedMode: sometimes({ name: anyGuest(), mode: oneOf<'observe' | 'off'>('observe', 'off') }),
+    },
   };
 }
 

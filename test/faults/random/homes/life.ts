@@ -1,19 +1,25 @@
 /** The life of a home, and its invariants by the lab's true state. A fault starts with the number of its invariant. */
 
 import * as z from 'zod';
+import { standbyVmids } from '../../../../lib/model/copies/standby.ts';
 import { DAY_MS } from '../../../../lib/util/units.ts';
+import { setInInventory } from '../../../integration/cli/owner-acts.ts';
+import { Backups } from './backups.ts';
 import { physicallyFitting, reserveOf } from './capacity.ts';
 import type { Home } from './home.ts';
 import { poolOf, type Guest } from './layout.ts';
 
 const Audit = z.object({
   nodes: z.array(z.object({ containers: z.array(z.object({ container: z.string(), outcome: z.string() })) })),
-  notVerified: z.array(z.object({ container: z.string(), key: z.string() })),
+  notVerified: z.array(z.object({ container: z.string(), key: z.string(), text: z.string() })),
 });
 const Jobs = z.object({ data: z.array(z.record(z.string(), z.unknown())) });
 
 /** The last summary of `init`, and what follows it. */
 const READY = /.*\b(\d+) of \d+ guests? (?:is|are) ready(.*)/;
+
+/** The GiB that a restore leaves free. */
+const POOL_RESERVE = 3;
 
 export interface Result {
   readonly faults: readonly string[];
@@ -38,12 +44,16 @@ export async function live(home: Home): Promise<Result> {
   await life.checkLeftovers(jobs);
   home.stage.check();
   const last = await life.predicted();
-  return {
-    faults: [...life.faults],
+  const nodes = layout.nodes.map((node) =>
+    node.name === layout.extras?.fullPool?.node ? { ...node, pool: node.pool - home.otherData } : node,
+  );
+  const counts = {
     guests: life.guests.length,
     protected: life.guests.filter(({ name }) => last.has(name) && home.hasSafeBackup(name)).length,
-    fitting: physicallyFitting(layout, life.guests),
+    fitting: physicallyFitting({ ...layout, nodes }, life.guests),
   };
+  await life.lastNights();
+  return { faults: [...life.faults], ...counts };
 }
 
 class Life {
@@ -52,13 +62,15 @@ class Life {
   readonly #home: Home;
   /** The guests that `init` has called ready, and whose conditions have not changed since. */
   #promised: readonly string[] = [];
-  /** The guests whose size `audit` could not verify. They do not count as protected, but may recover. */
-  #doubtful: readonly string[] = [];
+  /** The VMs whose size `audit` could not verify, each with its target. They do not count as protected. */
+  #doubtful = new Map<string, string>();
+  readonly #backups: Backups;
   /** By guest: since when it has had no backup of the last two days that would survive its node. */
   readonly #exposedSince = new Map<string, number>();
 
   constructor(home: Home) {
     this.#home = home;
+    this.#backups = new Backups(home, this.faults);
     this.guests = home.layout.guests;
   }
 
@@ -69,7 +81,7 @@ class Life {
   async #notePromise(text: string, guests: readonly Guest[]): Promise<void> {
     const [, count, others = ''] = READY.exec(text) ?? [];
     // The `init` after a new volume has no summary, and promises archives for all guests that it does not name.
-    if (count === undefined && text.includes("The nodes now keep each other's backups")) {
+    if (count === undefined && /now keep each other's backups|no space for any guest/.test(text)) {
       this.#promised = guests.flatMap(({ name }) => (text.includes(`no space for ${name}`) ? [] : name));
       return;
     }
@@ -86,8 +98,15 @@ class Life {
   async change(): Promise<void> {
     const home = this.#home;
     const { added, grown } = home.layout;
+    const { suspended, standby, fullPool } = home.layout.extras ?? {};
+    if (suspended !== undefined) setInInventory(home.stage, suspended, 'backup.mode', 'suspend');
+    if (standby !== undefined)
+      setInInventory(home.stage, standby, 'standby', {
+        node: home.running(standby)?.node === 'pve2' ? 'pve1' : 'pve2',
+      });
     home.grow(grown);
     await home.create(added);
+    if (fullPool !== undefined) home.fillPool(fullPool.node, fullPool.share);
     this.guests = [...this.guests.map((guest) => (guest.vmid === grown.vmid ? grown : guest)), added];
     this.#promised = [];
     await home.work();
@@ -99,7 +118,9 @@ class Life {
   async nights(count: number): Promise<void> {
     const home = this.#home;
     for (let night = 0; night < count; night += 1) {
+      const since = home.now;
       await home.night();
+      await this.#backups.noteNight(this.guests, since);
       for (const name of this.#promised)
         if (!home.hasSafeBackup(name))
           this.faults.add(`23: ${name} was called ready, but has no new backup elsewhere`);
@@ -109,15 +130,29 @@ class Life {
     }
   }
 
+  /** A check becomes outdated, a mode is changed, and a backup hangs once. Then the owner removes ProxWarden. */
+  async lastNights(): Promise<void> {
+    await this.#backups.beginTroubles(this.guests);
+    await this.nights(1);
+    this.#home.stage.lab.storages.backupFaults.clear();
+    await this.nights(1);
+    this.#backups.checkGaps();
+    await this.#backups.checkRemoval();
+  }
+
   /** The guests that `audit` expects to recover if their node fails. */
   async predicted(): Promise<Set<string>> {
     const { stage } = this.#home;
     stage.who = 'pve2';
     const { nodes, notVerified } = Audit.parse(await stage.json(['audit']));
-    this.#doubtful = notVerified.flatMap(({ container, key }) => (key === 'size' ? container : []));
+    this.#doubtful = new Map(
+      notVerified.flatMap(({ container, key, text }) =>
+        key === 'size' ? [[container, /pve\d/.exec(text)?.[0] ?? '']] : [],
+      ),
+    );
     const all = nodes
       .flatMap(({ containers }) => containers)
-      .filter(({ container }) => !this.#doubtful.includes(container));
+      .filter(({ container }) => !this.#doubtful.has(container));
     return new Set(all.flatMap(({ container, outcome }) => (outcome === 'stays-down' ? [] : container)));
   }
 
@@ -136,9 +171,15 @@ class Life {
       this.faults.add('17: no alert names the command that recovers the node');
     await home.type(`failover --node ${failing}`);
     await home.work();
-    for (const { name } of this.#ofFailing()) {
+    for (const { name, used } of this.#ofFailing()) {
       const isUp = home.running(name) !== undefined;
-      if (isUp !== recovering.has(name) && !this.#doubtful.includes(name))
+      // `audit` has promised such a VM on the condition that its data fits, and the lab knows whether it does.
+      const target = this.#doubtful.get(name);
+      const isPromised =
+        target === undefined
+          ? recovering.has(name)
+          : isUp || used <= home.usage(target, poolOf(home.layout)).free - POOL_RESERVE;
+      if (isUp !== isPromised)
         this.faults.add(`13: ${name} ${isUp ? 'recovers' : 'stays down'}, against the prediction of audit`);
       if (!isUp && !this.#toldSince(since).includes(name))
         this.faults.add(`17: ${name} is down, and no alert names it`);
@@ -191,7 +232,13 @@ class Life {
       if (copy?.node !== node) continue;
       if (copy.vmid !== vmid && !told.includes(`failback ${name} --original-vmid`))
         this.faults.add(`15: ${name} has the vmid ${copy.vmid}, and no message offers its own`);
-      const copies = home.stage.labs.containers().filter(({ hostname }) => hostname === name);
+      const copies = home.stage.labs
+        .containers()
+        .filter(
+          (each) =>
+            each.hostname === name &&
+            !(name === home.layout.extras?.standby && standbyVmids(vmid).includes(each.vmid)),
+        );
       if (copies.length > 1 && copy.vmid === vmid)
         this.faults.add(`15: ${name} has ${copies.length} copies after the cleanup`);
       // On a shared storage, they are the owner's history.
