@@ -69,8 +69,13 @@ async function migrate(world: World, worker: Worker, migration: Migration): Prom
   await guests.setLock(from, vmid, 'migrate', worker.task.pid);
   const disks = localDisks(world, migration);
   const live = kind === 'qemu' ? running : undefined;
-  const usedMiB = disks.reduce((sum, { content }) => sum + content.usedMiB, 0);
-  const copyMs = TIMES.transfer + (1000 * usedMiB) / throughput(world.spec.throughputMiB, 0);
+  // ZFS and the mirror of a running VM send only data. Other exports send the empty part of a volume too.
+  const sentMiB = disks
+    .map(({ storage, sizeMiB, content }) =>
+      live !== undefined || world.storages.find(storage)?.type === 'zfspool' ? content.usedMiB : sizeMiB,
+    )
+    .reduce((sum, size) => sum + size, 0);
+  const copyMs = TIMES.transfer + (1000 * sentMiB) / throughput(world.spec.throughputMiB, 0);
   try {
     for (const { volid } of disks) worker.log(`found local volume '${volid}' (in current VM config)`);
     if (live !== undefined) await startIncoming(world, worker, live, { to, copyMs });

@@ -2,7 +2,7 @@
 
 import type { Stage } from './stage.ts';
 
-const PATIENCE_SECONDS = 600;
+const PATIENCE_SECONDS = 7200;
 
 function request({ lab }: Stage, vmid: number, target: string): Promise<string> {
   const guest = lab.status().containers.find((candidate) => candidate.vmid === vmid);
