@@ -20,7 +20,7 @@ import { outdatedGate } from './copies/outdated-view.ts';
 import { problemAdvice } from './copies/problem-advice.ts';
 import { reusableCopies } from './copies/reusable.ts';
 import type { GuestCase } from './decision-input.ts';
-import { fail, waitGate, pass } from './gate.ts';
+import { fail, waitGate, pass, withRemedy } from './gate.ts';
 import { knownOffline } from './health/verdict.ts';
 import { flappingGate, limitGate, nodeNeedingFence } from './limits.ts';
 import { lockGate } from './lock.ts';
@@ -28,7 +28,7 @@ import { bootOrder } from './nodes/boot-order.ts';
 import { bootGate } from './nodes/booting.ts';
 import { endpointDisagreement } from './nodes/disagreement.ts';
 import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
-import { awaitingConfirmation } from './nodes/prove-off.ts';
+import { awaitingConfirmation, oldNodeAdvice } from './nodes/prove-off.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { whyNotContinueAlone } from './nodes/two-node.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
@@ -182,7 +182,10 @@ export function safetyGates(input: GuestCase): Gate[] {
     quorumGate(input),
     copies.problems.length === 0
       ? pass('lineage', 'the inventory and the notes of the copies agree')
-      : fail('lineage', problem.text, problem.fix),
+      : withRemedy(
+          fail('lineage', problem.text, problem.fix),
+          oldNodeAdvice(input, copies.oldNode) ?? problem.fix,
+        ),
   ];
   const left = abandonedCopies(input);
   const pending = copies.pending.find((copy) => !left.includes(copy));

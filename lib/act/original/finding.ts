@@ -1,5 +1,6 @@
 /** A problem with an older copy, and how to fix it. */
 
+import type { Advice } from '../../model/remedy.ts';
 import type { ActContext } from '../operation/context.ts';
 
 export interface ReconcileFinding {
@@ -7,6 +8,8 @@ export interface ReconcileFinding {
   readonly text: string;
   /** The part of `text` with which its alert begins, because it tells the operator what to do. */
   readonly next?: string | undefined;
+  /** The dangerous steps in `next`. */
+  readonly remedies?: Advice['remedies'] | undefined;
   /** Two copies are running, or are about to. This must be alerted even if it is being fixed. */
   readonly loud?: boolean;
   /** Fixes the problem and returns whether that succeeded; null: an operator must fix it. */

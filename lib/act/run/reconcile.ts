@@ -19,6 +19,7 @@ import {
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { otherInstance } from '../../decide/instances.ts';
+import { oldNodeAdvice } from '../../decide/nodes/prove-off.ts';
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
@@ -91,6 +92,7 @@ function guestFindings(input: GuestInput, op: string | undefined): ReconcileFind
   const voided = findVoidFailover(subject, copies);
   if (voided !== null)
     return [...olderCopyFindings(input, voided.original), voidFailoverFinding(guest, voided)];
+  const settle = oldNodeAdvice({ inventory: context.inventory, observation }, copies.oldNode);
   return [
     ...olderCopyFindings(input),
     ...identityFindings(subject, copies),
@@ -100,6 +102,9 @@ function guestFindings(input: GuestInput, op: string | undefined): ReconcileFind
       container: guest.name,
       text,
       next: copies.unsettled?.next ?? copies.next,
+      ...(settle === null || copies.unsettled !== undefined
+        ? {}
+        : { text: `${text}; ${settle.text}`, next: settle.text, remedies: settle.remedies }),
       blocksFailover: true,
       act: null,
     })),

@@ -9,12 +9,12 @@ import { isVolid } from '../../model/cluster/volid.ts';
 import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copies/abandoned-copy.ts';
 import type { Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
 import { examineOwnVmid, type ObservedSubject } from './find-original.ts';
 import { identifyGuest, isRecordOf, type Subject } from './identity.ts';
-import { migratedCopies, locateKnownCopy } from './migrated.ts';
+import { migratedCopies, locateKnownCopy, silentOldNodes } from './migrated.ts';
 import { copyKey, copyName, copyOfKey } from './names.ts';
 import {
   driftProblems,
@@ -57,6 +57,8 @@ export interface Copies {
   readonly rival?: Rival;
   /** Those of `superseded` that have other identifiers now. They need proof, but are left alone. */
   readonly altered?: readonly Copy[];
+  /** A copy was migrated from this node, and may still run there. */
+  readonly oldNode?: Target;
 }
 
 /** All copies: the current one first, pending ones last. */
@@ -110,6 +112,7 @@ export function copiesOf(
   const problems = [...moves, ...claims.doubts, ...drift, ownVmid.doubt].filter(
     (problem) => problem !== null,
   );
+  const [oldNode] = moves.some((move) => move !== null) ? silentOldNodes(guest, observation) : [];
   const steps: string[] = [];
   const unread: string[] = [];
   for (const view of viewsOf(guest, observation, cached)) {
@@ -128,6 +131,7 @@ export function copiesOf(
     ...classifyCopies(guest, others, problems),
     kept,
     unread,
+    ...(oldNode === undefined ? {} : { oldNode }),
     ...(steps.length === 0 ? {} : { next: steps[0] }),
   });
   if (!isMissing || copies.unsettled !== undefined) return copies;

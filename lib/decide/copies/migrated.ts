@@ -4,15 +4,17 @@
  *
  * A vmid's config is unique in a cluster, so this is the same copy. But it may still run on its old node: a config can
  * be moved away from a node that is merely partitioned (docs/dev/proxmox.md). So nothing is started until the old node
- * itself responds and its netstat does not show the vmid.
+ * itself responds and its netstat does not show the vmid, or it is fenced or confirmed off.
  */
 
 import { guestLabel, isSameKind, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { findOffReading } from '../../model/inventory/fence.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 
 interface Migration {
   readonly from: string;
@@ -63,11 +65,31 @@ export function locateKnownCopy(
   return { known: { ...known, node: ref.node }, problem: hasLine ? null : whyMayRunOnOldNode(view, move) };
 }
 
+/** The old nodes of the guest's migrated copies that cannot show whether the copy has left them. */
+export function silentOldNodes(guest: ProtectedGuest, observation: Observation): Target[] {
+  return migratedCopies(guest, observation).flatMap(({ cluster, from: node }) =>
+    apiResponds(observation.clusters[cluster], node) ? [] : { cluster, node },
+  );
+}
+
+/** Any sign of life overrides a fence and a confirmation. */
+function isOff(view: ClusterView, node: string): boolean {
+  const { online, pingAnswers } = view.nodes.find(({ name }) => name === node) ?? {};
+  if (online === true || pingAnswers === true || apiResponds(view, node)) return false;
+  if (view.endpoints.some((endpoint) => endpoint.ok && endpoint.node === node)) return false;
+  const reads = view.fences.filter((read) => read.node === node);
+  return (
+    reads.some(({ driver, power }) => driver === 'manual' && power === 'off') ||
+    findOffReading(reads) !== null
+  );
+}
+
 function whyMayRunOnOldNode(view: ClusterView, move: Migration): string | null {
   const { from, vmid } = move;
+  if (isOff(view, from)) return null;
   const old = view.nodes.find(({ name }) => name === from);
   if (old?.apiAnswers !== true || old.netstat === null)
-    return `${migrationText(move)}, and may still run on ${from}, which does not respond; if ${from} is permanently off, set node=${move.to} in the lineage line of its notes`;
+    return `${migrationText(move)}, and may still run on ${from}, which does not respond`;
   return old.netstat.includes(vmid)
     ? `${migrationText(move)}, but ${from} still shows its network interface`
     : null;

@@ -3,8 +3,12 @@
 import type { Copies } from './find-copies.ts';
 
 /** The problems of `copies`, and the operator's next step. */
-export function problemAdvice({ problems, unread, unsettled }: Copies): { text: string; fix: string } {
+export function problemAdvice({ problems, unread, unsettled, oldNode }: Copies): {
+  text: string;
+  fix: string;
+} {
   if (unsettled !== undefined) return { text: unsettled.text, fix: unsettled.next };
+  if (oldNode !== undefined) return { text: problems.join('; '), fix: `bring ${oldNode.node} back online` };
   return {
     text: problems.join('; '),
     fix:

@@ -38,6 +38,14 @@ export function powerOffAdvice(seen: Observed, target: Target): Advice | null {
   return switchOff(seen, target) ?? advice`${ensureOff(seen, target)}, then ${confirmOff(seen, [target])}`;
 }
 
+/** For the node that a copy was migrated from; null: there is no such doubt, or that node may not be declared off. */
+export function oldNodeAdvice(seen: Observed, old: Target | undefined): Advice | null {
+  if (old === undefined) return null;
+  return ifFailed(
+    advice`bring ${old.node} back online. To continue without it, ${powerOffAdvice(seen, old)}`,
+  );
+}
+
 /** How to prove that a node is off while its plug is on; null: it is not on. */
 export function poweredNodeAdvice(known: Known, target: Target): Advice | null {
   if (!isPlugOn(known, target)) return null;

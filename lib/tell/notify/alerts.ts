@@ -130,11 +130,11 @@ function guestAlerts(
         remedies: deferred.remedies,
         parts: [id],
       });
-  for (const { container, text, next, later, isHarmless, part, blocksFailover } of findings)
+  for (const { container, text, next, remedies = [], later, isHarmless, part, blocksFailover } of findings)
     if (later !== true)
       addTo(reasons, container, {
         text,
-        ...(next === undefined ? {} : { next }),
+        ...(next === undefined ? {} : nextStep({ text: next, remedies })),
         ...(blocksFailover === true ? aboutUnprotected(container) : {}),
         isHarmless,
         parts: part === undefined ? [] : [part],
