@@ -192,8 +192,11 @@ function describeIsolation(
   const kept = guests.filter((name) => !unkept.includes(name));
   const moves = kept.some((name) => state.containers[name]?.stoppedByHand == null);
   const gain = moves ? '' : ', which restores quorum and moves no guest';
-  const steps = advice`${unplug({ observation }, peer)}, then ${failOver({ inventory, observation }, peer, { runOn: node })}${gain}`;
-  const failed = failedNode(state, peer, moves || isWorthIt ? steps : null);
+  const command = advice`${failOver({ inventory, observation }, peer, { runOn: node })}${gain}`;
+  const failed =
+    moves || isWorthIt
+      ? failedNode(state, peer, advice`${unplug({ observation }, peer)}, then ${command}`)
+      : failedNode(state, peer, command, 'To continue without it while it is powered off');
   const hasButton = guests.length + waiting.length > 0 && !needsAttestation(state, bootedAt);
   const cost =
     kept.length === 0 && unkept.length > 0

@@ -60,6 +60,7 @@ export function failedNode(
   state: Situation['state'],
   target: Target,
   steps: Advice | null,
+  condition = 'If it has failed',
 ): { readonly about: KnownAbout; readonly next: AdvicePart } {
   const name = nodeKey(target);
   const [kind, first] = isShutDown(state, name)
@@ -67,7 +68,7 @@ export function failedNode(
     : (['node-down', `check the power and network cable of ${target.node}`] as const);
   return {
     about: { kind, name },
-    next: advice`${first}${ifFailed(advice`. If it has failed, ${steps}`) ?? ''}`,
+    next: advice`${first}${ifFailed(advice`. ${condition}, ${steps}`) ?? ''}`,
   };
 }
 

@@ -1,5 +1,6 @@
 /** Sends the alerts at the end of a run, and the notices that an interrupted run failed to send. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
@@ -20,12 +21,14 @@ import { DAY_MS } from '../../util/units.ts';
 import { alertsOf } from './alerts.ts';
 import { mergeAcrossHosts, inventoryAlerts, stoppedSyncAlerts } from './broken-inventory.ts';
 import { stoppedServiceAlerts } from './node-alerts.ts';
+import { withNodeReturns } from './node-returns.ts';
 import type { Alert } from './notices.ts';
 import type { Notifier } from './notifier.ts';
 import { noticesOfOperation } from './operation-notices.ts';
 import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
 import { replacedNodeAlerts } from './replaced-node.ts';
 import type { Present } from './resolved.ts';
+import { withUnverifiedFindings } from './unverified.ts';
 
 /** Operations that ended longer ago than this are no longer reported. */
 const RECENT_MS = DAY_MS;
@@ -86,7 +89,7 @@ export async function sendAlerts(
       return { ledger: stored.needs, notices: [] };
     const { needs, known, others } = mergeAcrossHosts(stored, found.map(withoutSecrets), { host, now });
     const { ledger, notices } = reconcileAlerts(known, needs, present);
-    return { ledger: { ...others, ...ledger }, notices, readAt };
+    return { ...withNodeReturns(stored, { ledger: { ...others, ...ledger }, notices }, present), readAt };
   });
 }
 
@@ -104,7 +107,7 @@ export function sendOnlyAlert(deps: Deps, alert: Alert): Promise<string[]> {
     const ended = earlier?.parts === undefined ? ({ dormant: true } as const) : {};
     const known = earlier === undefined ? {} : { [alert.key]: { ...earlier, ...ended } };
     const { ledger, notices } = reconcileAlerts(known, [withoutSecrets(alert)], present);
-    return { ledger: { ...needs, ...ledger }, notices };
+    return { ledger: { ...withUnverifiedFindings(needs), ...ledger }, notices };
   });
 }
 
@@ -112,16 +115,23 @@ export function sendOnlyAlert(deps: Deps, alert: Alert): Promise<string[]> {
 async function sendChanges(
   { state, notifier }: Pick<Deps, 'state' | 'notifier'>,
   seen: State,
-  compare: (stored: State) => ReturnType<typeof reconcileAlerts> & { readonly readAt?: number },
+  compare: (
+    stored: State,
+  ) => ReturnType<typeof reconcileAlerts> & { readonly readAt?: number; readonly told?: State['told'] },
 ): Promise<string[]> {
   const expected = compare(seen);
-  if (comparisonKey(expected.ledger) === comparisonKey(seen.needs)) return [];
+  if (
+    comparisonKey(expected.ledger) === comparisonKey(seen.needs) &&
+    isDeepStrictEqual(expected.told ?? seen.told, seen.told)
+  )
+    return [];
   const errors = await unlessUnwritable(async () => {
     await state.update((s) => {
-      const { ledger, notices, readAt } = compare(s);
+      const { ledger, notices, readAt, told = s.told } = compare(s);
       notifier.add(notices);
       recordEndedAlarms(s, ledger, readAt);
       s.needs = ledger;
+      s.told = told;
       if (readAt !== undefined) s.needsReadAt = readAt;
     });
   });

@@ -30,6 +30,20 @@ export function withUnverified(alerts: readonly Alert[], poll: Poll): Alert[] {
   return [...alerts, ...unknown];
 }
 
+/** An isolated node cannot repeat the daily check, perhaps for days. */
+export function withUnverifiedFindings(needs: State['needs']): State['needs'] {
+  const entries = Object.entries(needs).map(([key, need]): [string, Need] => {
+    if (conditionOf(key)?.kind !== 'ahead') return [key, need];
+    const { next: _next, remedies: _remedies, ...known } = need;
+    const { text, about } = unverifiedAlert(
+      { ...need, key: 'ahead' },
+      'this node cannot run the daily check now',
+    );
+    return [key, { ...known, text, about: need.about && { ...need.about, ...about }, isUnknown: true }];
+  });
+  return Object.fromEntries(entries);
+}
+
 /** The alert without its claims and advice. It is only ever sent as a reminder. */
 export function unverifiedAlert(
   {
