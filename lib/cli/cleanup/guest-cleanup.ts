@@ -10,9 +10,11 @@ import {
   type CleanupTerms,
 } from '../../act/original/cleanup.ts';
 import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
+import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { isUnlisted } from '../../decide/backups/storages.ts';
 import { removableEntries, whyCopiesAreUnknown, type CleanupEntry } from '../../decide/leftovers/cleanup.ts';
 import { lossNames } from '../../decide/leftovers/unique-data.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { nodesWithStorage } from '../../observe/backups/backups.ts';
@@ -95,7 +97,11 @@ export async function prepareCleanup(
   const gates = plan.gates.filter(({ ok, gate }) => ok || gate !== 'age' || !isClean);
   // The refusal names the first failed precondition.
   const shown = io.verbose === true ? gates : gates.filter((gate) => !gate.ok && (isClean || gate !== stuck));
-  const text = cleanupText(plan, rows, { columns: io.columns, shown }, archives);
+  // Only the service prunes the storages on which nodes keep each other's backups, and it spares a released archive.
+  const own = view === undefined || guest.backup.copy === undefined ? [] : nodeStoragesOf(guest, view);
+  const isOnKeeper = (volid: string): boolean => own.some(({ storage }) => storage === storageOf(volid));
+  const released = archives.map(({ volid }) => ({ volid, mayBePruned: !isOnKeeper(volid) }));
+  const text = cleanupText(plan, rows, { columns: io.columns, shown }, released);
   if (text !== '') print(text);
   const advice = acceptAdvice(guest, plan.entries, args);
   if (hasWork && advice !== undefined) print(`  ${advice}`);
@@ -134,7 +140,7 @@ export async function prepareCleanup(
       const left = seen.copies.superseded
         .map(({ vmid }) => vmid)
         .filter((vmid) => !gone.some((row) => row.vmid === vmid));
-      backups = await cleanUpTemporaryBackups(session, guest, left, args);
+      backups = await cleanUpTemporaryBackups(session, guest, { existing: left, isOnKeeper }, args);
     },
     result: () => ({
       container: guest.name,

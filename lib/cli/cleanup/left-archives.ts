@@ -1,5 +1,5 @@
 /**
- * With `backup.copy`, nothing prunes the archives of a vmid that is gone or unprotected, or the released
+ * With `backup.copy`, nothing prunes the archives of a guest that is gone or unprotected, or the released
  * archive of an original. `cleanup` names them.
  */
 
@@ -38,7 +38,9 @@ export async function leftArchiveLines({ inventory, apis, state, signal }: Sessi
       const isGone = !guests.some((guest) => guest.vmid === vmid);
       // A job prunes only the guests that it backs up, so the archives of a deleted copy stay on the system disk.
       if (!own.includes(storage)) return isGone && owner !== undefined && owner.vmid !== vmid;
-      return isCopiedOrOwn(notes) && (isGone || owner === undefined);
+      // While a copy of the guest exists, the service replaces the archives of its earlier copies.
+      const isPruned = owner !== undefined && guests.some((guest) => mayHaveVmid(owner, cluster, guest.vmid));
+      return isCopiedOrOwn(notes) && !isPruned;
     };
     for (const { node, storage } of storages) {
       if (!own.includes(storage) && !copied.some(({ backup }) => backup.copy?.from === storage)) continue;

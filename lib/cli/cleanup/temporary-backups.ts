@@ -31,7 +31,10 @@ export interface TemporaryBackup {
 export async function cleanUpTemporaryBackups(
   session: Session,
   guest: ProtectedGuest,
-  existing: readonly number[],
+  {
+    existing,
+    isOnKeeper,
+  }: { readonly existing: readonly number[]; readonly isOnKeeper: (volid: string) => boolean },
   args: Args,
 ): Promise<TemporaryBackup[]> {
   const { name } = guest;
@@ -47,7 +50,8 @@ export async function cleanUpTemporaryBackups(
   const entries = planPrune(session, guest, found, { keep: KEEP_NONE, all: false }).filter(
     ({ remove, backup: { vmid } }) => remove && !inUse.has(vmid) && (args.vmid?.includes(vmid) ?? true),
   );
-  if (entries.length === 0) return [];
+  // The service deletes those on a keeper as newer ones arrive, so they need no command.
+  if (entries.every(({ backup }) => !args.backups && isOnKeeper(backup.volid))) return [];
   const vmids = listed([...new Set(entries.map(({ backup }) => String(backup.vmid)))]);
   const what = `${counted(entries.length, 'backup')} that ProxWarden made of the temporary vmid ${vmids}`;
   let removed = false;

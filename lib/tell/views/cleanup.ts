@@ -53,7 +53,7 @@ export function cleanupText(
   plan: CleanupPlan,
   rows: readonly CleanupRow[],
   { columns, shown }: { readonly columns: number; readonly shown: CleanupPlan['gates'] },
-  archives: readonly { readonly volid: string }[] = [],
+  archives: readonly { readonly volid: string; readonly mayBePruned: boolean }[] = [],
 ): string {
   const gates = shown.map(
     ({ gate, ok, evidence, flip }) =>
@@ -99,8 +99,8 @@ export function cleanupText(
           `  deleting a copy also removes its firewall rules and permissions (${toDelete.map((r) => `/vms/${r.vmid}`).join(', ')}); its backups remain, and its vmid stays in backup and replication jobs`,
         ]),
     ...archives.map(
-      ({ volid }) =>
-        `  release  ${volid}, the kept archive of the original; the storage's retention may then delete it, so first recover what you need`,
+      ({ volid, mayBePruned }) =>
+        `  release  ${volid}, the kept archive of the original; ${mayBePruned ? 'any retention of its storage or a backup job then applies, so first recover what you need' : 'it then stays until you delete it'}`,
     ),
   ].join('\n');
 }

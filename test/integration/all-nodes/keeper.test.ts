@@ -255,6 +255,7 @@ test('cleanup names the archive of the original that it releases', async (t) => 
   const kept = play.stage.lab.storages.archives.filter(({ notes }) => notes.includes('kept archive'));
   assert.equal(kept.length, 1);
   assert.ok(play.stage.log.recent().includes('pvesm free proxwarden-pve1:'), play.stage.log.recent());
+  assert.doesNotMatch(play.stage.log.recent(), /retention|--backups|pvesm free proxwarden-\S+1000101/);
 });
 
 test('a failover gives no all-clear for a backup that is not copied, but its arrival does', async (t) => {

@@ -176,8 +176,8 @@ After=network-online.target time-sync.target pve-cluster.service
 Type=oneshot
 User=${config.user}
 ExecStart=${command}
-# 3: something is unhealthy, which ProxWarden reports itself. 75: another run holds the lock.
-SuccessExitStatus=3 75
+# 3, 4 and 5: something is unhealthy, blocked or inconclusive, which ProxWarden reports itself. 75: another run holds the lock.
+SuccessExitStatus=3 4 5 75
 EnvironmentFile=-${ENVIRONMENT_FILE}
 ${config.allowedHooks === '' ? '' : `Environment=${systemdQuote(`PROXWARDEN_ALLOWED_HOOKS=${config.allowedHooks}`)}\n`}# Operations run in background processes that outlive the run, so that the next run can monitor the other guests.
 # They are not killed with the service. At shutdown they get SIGTERM, and the next run resumes them from their journals.

@@ -35,7 +35,7 @@ export function firstChanges(draft: Draft, privileges: readonly PrivilegePlan[])
     `write the inventory and its secrets to ${SHARED_CONFIG}`,
     `install the program and its service on ${names(draft.nodes)}, with the boot hold, which delays guests at boot until the node has current configs`,
     `show ${STATUS_IN_PROXMOX}`,
-    'back up the guests that lack a recent backup, and test one restore with its network disconnected',
+    'offer nightly backups where they are missing, back up the guests that lack a recent backup, and test one restore with its network disconnected',
   ].map((text) => ({ text }));
 }
 

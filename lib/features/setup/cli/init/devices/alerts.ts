@@ -119,6 +119,7 @@ async function addTarget(
   };
   if (!result.isNew) return addInNewFile(kind, target, result, context);
   editInventory([{ file: result.file, path: ['notify', 'to'], append: target, comment: COMMENT }]);
+  context.log(`wrote the notification target ${kind} to ${result.file}`);
   if (withButtons === null || result.isPlanned === true) return;
   const inventory = loadInventory(context.dir, { env: context.invocation.runtime.env });
   const cluster = inventory.clusters[result.draft.cluster];
