@@ -20,6 +20,8 @@ const About = z.object({
   /** For a node that is down: its further guests, which have no alert yet. */
   others: z.array(z.string()).optional(),
   downMs: z.number().optional(),
+  /** The estimated downtime of the advised failback. */
+  failbackMs: z.number().optional(),
   downSince: z.number().optional(),
   /** The figure is an upper limit, since the start of the outage or the newest backup was not seen. */
   isUpTo: z.boolean().optional(),

@@ -28,6 +28,7 @@ import { pollUntil } from '../../util/poll.ts';
 import { armedNodes, disarmWatchdog } from '../fence/disarm-watchdog.ts';
 import type { ActContext } from '../operation/context.ts';
 import { assertSameGuest } from '../operation/current-copy.ts';
+import { estimatorFromJournals } from '../operation/journals.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
@@ -232,6 +233,9 @@ async function keepStopped(
     describeOldCopy: async () => ({
       ...oldCopy,
       wasAway,
+      ...(wasAway && oldCopy.isAtHome
+        ? { failbackMs: estimatorFromJournals(context).downtime(guest, current, old.node) }
+        : {}),
       ...(wasAway && (await isReplaced()) ? { isReplaced: true } : {}),
     }),
   })(context);

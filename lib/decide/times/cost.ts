@@ -27,6 +27,14 @@ export function failoverCost({ kind, status, data }: Operation): FailoverCost {
   };
 }
 
+/** From the stop of a working guest until its copy passed its checks. Null: this is no completed planned move. */
+export function plannedDowntimeMs({ status, steps, data }: Operation): number | null {
+  const stop = steps.find(({ name }) => name === 'stop source');
+  if (status !== 'done' || stop === undefined || data.detectedAt !== null || data.verifiedAt === null)
+    return null;
+  return Math.max((data.answeredAt ?? data.verifiedAt) - (stop.task?.requestedAt ?? stop.startedAt), 0);
+}
+
 /** The time before a guest's outage in which it was not seen up, because of a maintenance or a gap in the polls. */
 export function uncountedTime({
   upUntil,

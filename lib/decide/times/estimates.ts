@@ -2,7 +2,8 @@
 
 import { isTask, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { plannedSource } from '../../model/copies/copy-source.ts';
-import type { FailoverAction } from '../../model/decision.ts';
+import type { Copy, FailoverAction } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { type Operation, type StepRecord, dataOf } from '../../model/operation.ts';
 import { verifiedOnlyRunning } from '../../model/step-note.ts';
 import { once } from '../../util/once.ts';
@@ -69,6 +70,8 @@ export interface DurationEstimator {
   wayBack(action: FailoverAction, bytes: number | null, onlyRuns?: boolean): RecoveryEstimate | null;
   /** The same for a decided failover. Without a measurement, it assumes `RATES`. */
   move(action: FailoverAction, onlyRuns: boolean): MoveEstimate;
+  /** The downtime of a move that is not decided yet; null: no journal has the size of a backup of the guest. */
+  downtime(guest: ProtectedGuest, from: Copy, to: string): number | null;
 }
 
 interface Sample {
@@ -127,7 +130,7 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
   }
 
   function startOf(
-    { container, from: { type } }: FailoverAction,
+    { container, from: { type } }: { readonly container: string; readonly from: Pick<Copy, 'type'> },
     onlyRuns: boolean,
   ): Pick<RecoveryEstimate, 'answerMs' | 'answers'> {
     const answerMs = onlyRuns ? null : lastDuration(answers(), container, type);
@@ -168,6 +171,17 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
     wayBack(action, bytes, onlyRuns = false) {
       const { isMeasured, archiveMs: _archiveMs, ...way } = estimate(action, bytes, onlyRuns);
       return isMeasured ? way : null;
+    },
+    downtime({ name: container, backup: { copy } }, { node, type }, to) {
+      const bytes = bytesOf({ container, verb: 'restore', bytes: null });
+      if (bytes === null) return null;
+      const work = { container, type, storage: '', bytes };
+      return (
+        (task({ ...work, verb: 'dump', node }) ?? 0) +
+        (copy === undefined ? 0 : (bytes / copy.bytesPerSecond) * 1000) +
+        (task({ ...work, verb: 'restore', node: to }) ?? 0) +
+        startOf({ container, from: { type } }, false).answerMs
+      );
     },
     move: (action, onlyRuns) => estimate(action, action.takes?.bytes ?? null, onlyRuns),
   };

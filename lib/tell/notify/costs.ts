@@ -1,5 +1,6 @@
 /** Words what a failover costs. What several guests share is stated once. `each`: the facts of one guest each. Pure. */
 
+import { formatRoughDuration } from '../../decide/times/estimates.ts';
 import type { About } from '../../model/about.ts';
 import { groupBy } from '../../util/lists.ts';
 import { listed, plainText } from '../../util/text.ts';
@@ -62,6 +63,17 @@ export function downtimeLines(each: readonly About[], now: number): string[] {
       ? `Downtime: ${text}.`
       : `${guestsOf(group)} ${group.length > 1 ? 'were' : 'was'} down for ${text}.`,
   );
+}
+
+/** Names only the guest that takes longest. `failback` shows the time of each before it asks. */
+export function failbackCost(each: readonly About[]): string {
+  const [longest] = each.toSorted((a, b) => (b.failbackMs ?? -1) - (a.failbackMs ?? -1));
+  if (longest?.failbackMs === undefined) return '';
+  const rank =
+    each.length > 1 && each.every(({ failbackMs }) => failbackMs !== undefined)
+      ? ', which takes longest,'
+      : '';
+  return `A failback stops ${guestsOf([longest])}${rank} for about ${formatRoughDuration(longest.failbackMs)}.`;
 }
 
 export function failbackLines(each: readonly About[], now: number): string[] {

@@ -139,7 +139,11 @@ function reconciledNotice(
   return {
     ...(oldCopy.isReplaced === true
       ? notice('info', { ...about, guests: wasAway ? [] : undefined }, STILL_LISTED)
-      : notice('info', { ...about, copy: label }, wasAway ? '' : `it is ${label} on ${node}`)),
+      : notice(
+          'info',
+          { ...about, copy: label, failbackMs: oldCopy.failbackMs ?? undefined },
+          wasAway ? '' : `it is ${label} on ${node}`,
+        )),
     ...advice,
     joins: 'return',
     // Several hosts may find the old copy in the same second.

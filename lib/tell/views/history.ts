@@ -1,7 +1,7 @@
 /** Lists past operations with their steps and times, from the journals. Pure. */
 
 import { copyName } from '../../decide/copies/names.ts';
-import { failoverCost, outageText, type FailoverCost } from '../../decide/times/cost.ts';
+import { failoverCost, outageText, plannedDowntimeMs, type FailoverCost } from '../../decide/times/cost.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { revisionText, type Revision } from '../../model/inventory/checkout.ts';
@@ -22,7 +22,11 @@ export interface HistoryRow extends FailoverCost {
   /** The cluster of the copy with which the operation began; null: it moves nothing. */
   readonly cluster: string | null;
   readonly status: Operation['status'];
-  readonly [INTERNAL]?: { readonly statusLabel: string; readonly downSince?: number | undefined };
+  readonly [INTERNAL]?: {
+    readonly statusLabel: string;
+    readonly downSince?: number | undefined;
+    readonly plannedDownMs?: number | null;
+  };
   /** Epoch ms. */
   readonly startedAt: number;
   /** null: the operation is in progress, or was interrupted. */
@@ -70,7 +74,11 @@ function rowOf(op: Operation): HistoryRow {
     ...kind,
     cluster: action?.from.cluster ?? null,
     status: op.status,
-    [INTERNAL]: { statusLabel: statusLabel(op), downSince: data.downSince },
+    [INTERNAL]: {
+      statusLabel: statusLabel(op),
+      downSince: data.downSince,
+      plannedDownMs: plannedDowntimeMs(op),
+    },
     startedAt: op.createdAt,
     endedAt: op.endedAt,
     ...(op.requestedBy === undefined ? {} : { requestedBy: op.requestedBy }),
@@ -116,11 +124,13 @@ function narrowTable(rows: readonly HistoryRow[], width: number): string {
   return `${text}\n${wrapLines('For details, add --operation ID.', width)}`;
 }
 
-function costCells({ outageMs, uncountedMs, lostMs }: HistoryRow): string[] {
-  return [
-    outageMs === null ? '-' : outageText(outageMs, uncountedMs),
-    lostMs === null ? '-' : formatDuration(lostMs),
-  ];
+function downtimeText(row: HistoryRow): string | null {
+  const ms = row.outageMs ?? row[INTERNAL]?.plannedDownMs ?? null;
+  return ms === null ? null : outageText(ms, row.uncountedMs);
+}
+
+function costCells(row: HistoryRow): string[] {
+  return [downtimeText(row) ?? '-', row.lostMs === null ? '-' : formatDuration(row.lostMs)];
 }
 
 /** A table with one row per operation. */
@@ -149,6 +159,7 @@ function requesterText({ actor, reason }: Requester): string {
 
 /** Everything about one operation, step by step. */
 export function historyDetail(row: HistoryRow): string[] {
+  const downtime = downtimeText(row);
   const took = row.endedAt === null ? 'not finished' : `took ${formatDuration(row.endedAt - row.startedAt)}`;
   return [
     `${row.operation}  ${row.label} ${row.container}: ${statusCell(row)}, ${took}`,
@@ -156,9 +167,7 @@ export function historyDetail(row: HistoryRow): string[] {
     `  reason     ${row.reason}`,
     ...(row.revision === undefined ? [] : [`  inventory  ${revisionText(row.revision)}`]),
     ...(row.moveText === null ? [] : [`  move       ${row.moveText}`]),
-    ...(row.outageMs === null
-      ? []
-      : [`  downtime   ${outageText(row.outageMs, row.uncountedMs)} (until the guest passed its checks)`]),
+    ...(downtime === null ? [] : [`  downtime   ${downtime} (until the guest passed its checks)`]),
     ...(row.lostMs === null
       ? []
       : [`  data loss  ${formatDuration(row.lostMs)} (from the backup to the failure)`]),
