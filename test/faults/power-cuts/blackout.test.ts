@@ -126,11 +126,14 @@ async function playStory(home: Home, story: Story): Promise<void> {
   );
   if (story.isBroken)
     assert.ok(texts.slice(-3).some(isAboutBroken), 'the guest that stays down is not named');
-  else
+  else {
     assert.deepEqual(
       Object.entries(stage.machines.state(home.hosts[0] ?? '').containers).filter(([, { down }]) => down),
       [],
     );
+    // The warnings have ended too.
+    await home.step('expect page ok');
+  }
   assert.deepEqual([...home.faults], []);
 }
 

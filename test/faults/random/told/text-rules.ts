@@ -221,9 +221,10 @@ function rangesOf(
     return during.some((truth) => has(truth, 'quorum-lost'))
       ? null
       : [[told.at - last.from - HOUR_MS, Infinity]];
-  // A late message reports an earlier outage, and one with a short break counts as one.
+  // A late message reports an earlier outage, and one with a short break counts as one. A downtime is
+  // rounded up to whole minutes, on top of the time between the polls.
   if (kind === 'downtime')
-    return ended.flatMap(({ from }) => ended.map(({ to }) => [to - from, to - from] as const));
+    return ended.flatMap(({ from }) => ended.map(({ to }) => [to - from, to - from + MINUTE_MS] as const));
   if (kind === 'predicted wait') {
     const answer = trace.deeds.find(({ toldAt, step }) => toldAt === told.at && step.kind === 'fail-over');
     const truths = between(trace, told.at, last.to);
