@@ -110,7 +110,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
         ...(remains ? { follows: 'needs-person' } : {}),
       };
     },
-    sight: () => monitoringResumed(need, present),
+    sight: () => withWaitingGuests(monitoringResumed(need, present), need, present),
   };
   const ending = endings[kind];
   return ending === undefined ? {} : ending();
@@ -118,6 +118,16 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
 
 function nodeIsBack(place: string): Ending {
   return { about: { kind: 'node-back', name: place, state: undefined }, joins: 'return' };
+}
+
+/** An alarm about guests that could not start without quorum ends with their names. */
+function withWaitingGuests(ending: Ending, { about }: Need, { up, hasNodeReturned }: Present): Ending {
+  const guests = about?.kind === 'awaits-node' ? (about.guests ?? []).filter((name) => up.has(name)) : [];
+  if (guests.length === 0 || ending.text !== undefined) return ending;
+  // After a failover, the notice about the old copies already has the node's return as its title.
+  return ending.about?.kind === 'node-back' && hasNodeReturned
+    ? { ...ending, about: { kind: 'up', guests }, text: `the cluster has quorum again, with ${about?.name}` }
+    : { ...ending, text: `${listed(guests)} ${guests.length === 1 ? 'is' : 'are'} up again` };
 }
 
 function monitoringResumed(need: Need, present: Present): Ending {
