@@ -13,7 +13,7 @@ import { pollUntil } from '../../util/poll.ts';
 import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
 import { type CommonArgs, directoryFlags } from '../directories.ts';
-import { openEffectiveInventory } from '../open-inventory.ts';
+import { openValidInventory } from '../open-inventory.ts';
 import { withSession, type Session } from '../session.ts';
 
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
@@ -93,7 +93,7 @@ export async function runWorker(args: CommonArgs, invocation: Invocation): Promi
       guests: handover.queued.flatMap((name) => guests[name] ?? []),
       polled: handover.polled.flatMap((name) => guests[name] ?? []),
       hasInventoryChanged: async () =>
-        (await openEffectiveInventory(args, invocation)).inventory.digest !== digest,
+        (await openValidInventory(args, invocation)).inventory.digest !== digest,
     });
     await checkJobCoverage(session);
     return isDone ? EXIT.ok : EXIT.failed;
