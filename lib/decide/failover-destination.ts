@@ -9,6 +9,7 @@ import type { Candidate, CandidateData } from './candidates.ts';
 import { homeOf } from './copies/home.ts';
 import { nextEpoch, nextVmid, vmidInOtherCluster, vmidsOutside } from './copies/next-copy.ts';
 import type { GuestCase } from './decision-input.ts';
+import { withStandbyAdvice } from './standby/in-the-way.ts';
 import { nodesOccupiedByGroup } from './target/anti-affinity.ts';
 import { formerDisks } from './target/disk-layout.ts';
 import { homeTarget } from './target/home-target.ts';
@@ -52,7 +53,7 @@ export function chooseDestination(input: GuestCase, move: Move, candidate: Candi
   const { epoch, vmidIn } = nextEpochAndVmid(input, move);
   const search = targetSearch(input, move, vmidIn);
   const { narrowed, gates } = candidate.place(search);
-  const placement = choosePlacement(narrowed);
+  const placement = withStandbyAdvice(input, narrowed, choosePlacement(narrowed));
   const [target] = placement.targets;
   const alternatives = (narrowed === search ? placement : choosePlacement(search)).targets.filter(
     (other) => other.cluster !== target?.cluster || other.node !== target.node,

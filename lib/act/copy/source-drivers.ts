@@ -7,6 +7,7 @@ import type { StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { protectBackup } from '../backup/protect.ts';
 import type { OperationContext } from '../operation/steps.ts';
+import { stopAbandonedRefreshes } from './abandoned-refresh.ts';
 import { promoteStandby, protectStandbyBackup, switchToNewerBackup } from './promote-standby.ts';
 import { restoreCopy } from './restore/restore.ts';
 import { adoptReusableCopy, removeConflictingCopy } from './reusable.ts';
@@ -29,6 +30,7 @@ const DRIVERS: Readonly<Record<CopySource['kind'], SourceDriver>> = {
   backup: {
     hold: protectBackup,
     makeRoom: async (context, copy, action) => {
+      await stopAbandonedRefreshes(context, copy);
       await switchToNewerBackup(context, action);
       await removeConflictingCopy(context, copy, action);
     },

@@ -11,8 +11,10 @@ import { homeOf } from '../../decide/copies/home.ts';
 import { trackedGuests } from '../../decide/copies/removed-guests.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
+import { isListedRunning } from '../../decide/standby/in-the-way.ts';
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestsAt, guestsInVmidFamily, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { GuestView, Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
@@ -79,6 +81,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       ...standbysAfterInterruptedBackup(each, observation),
       ...(each.isDue && input.backups !== false ? standbyCandidates(each.guest, observation) : []),
     ]),
+    ...standbysOnTargets(due, input, observation),
     ...copiesOfRemovedGuests(input, observation),
     ...routineReads(polled, input, observation),
   ];
@@ -163,6 +166,26 @@ function standbysAfterInterruptedBackup(
       (lock === 'backup' || (type === 'qemu' && status === 'running')) &&
       allCopies(copies).every((copy) => copy.cluster !== cluster || copy.vmid !== vmid),
   );
+}
+
+/** The standbys of running guests may take the space that a failed node's guests need. */
+function standbysOnTargets(
+  due: readonly PolledGuest[],
+  { inventory, state, backups }: ObserveInput,
+  observation: Observation,
+): DetailRead[] {
+  const stranded = due.filter(
+    ({ copies: { current } }) =>
+      current !== null && !apiResponds(observation.clusters[current.cluster], current.node),
+  );
+  if (backups === false || stranded.length === 0) return [];
+  const targets = new Set(stranded.flatMap(({ guest }) => guest.nodes.map(nodeKey)));
+  return Object.values(inventory.guests)
+    .filter(
+      ({ name, standby }) => standby !== undefined && isListedRunning(observation, state.containers[name]),
+    )
+    .flatMap((guest) => standbyCandidates(guest, observation))
+    .filter(([cluster, { node, status }]) => status !== 'running' && targets.has(nodeKey({ cluster, node })));
 }
 
 function copiesOfRemovedGuests({ inventory, state }: ObserveInput, observation: Observation): DetailRead[] {

@@ -95,6 +95,8 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
       'archives-tight',
       'archives-of-old-job',
       'backup-job-unguarded',
+      // See stories/standby-upkeep.test.ts.
+      'standby-archives',
       // See all-nodes/job-storages.test.ts.
       'backup-job-keeps-all',
       ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),

@@ -31,6 +31,7 @@ import { withFreshPairChecks } from './pair-checks.ts';
 import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
 import { readReplication } from './replication.ts';
 import { checkRootShells } from './shells.ts';
+import { readStandbyArchives } from './standby-archives.ts';
 import { readStorageAccess } from './storage-access.ts';
 
 /** A cluster's API, or the reason why there is no token for it. */
@@ -104,11 +105,12 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
       const running = await readRunningGuests(api, tested, options);
       const heldLocks = await readHeldLocks(api, tested, options);
-      const nodes = clusters.flat().find(([each]) => each === name)?.[1].nodes ?? [];
+      const { nodes, jobs } = clusters.flat().find(([each]) => each === name)?.[1] ?? EMPTY_FACTS;
       const archives = await readUsualArchiveFacts(input, tested, { api, nodes, runtime, signal });
-      return [
-        [name, { view: tested, ...running, heldLocks, archives, gaps: readGaps(api, tested) }] as const,
-      ];
+      const gaps = readGaps(api, tested);
+      // No failover depends on these reads, so their failure is no gap.
+      const standbyArchives = await readStandbyArchives(input, api, tested, jobs ?? []);
+      return [[name, { view: tested, ...running, heldLocks, archives, standbyArchives, gaps }] as const];
     }),
   ).then((all) => new Map(all.flat()));
   const observation = withViews(polled, ...[...examined.values()].map(({ view }) => view));
@@ -139,6 +141,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
         {
           ...facts,
           gaps: examined.get(name)?.gaps,
+          standbyArchives: examined.get(name)?.standbyArchives,
           heldLocks: examined.get(name)?.heldLocks,
           archives: examined.get(name)?.archives,
           unread: [

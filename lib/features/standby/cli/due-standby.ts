@@ -21,7 +21,13 @@ import {
   whyNodeCannotRestore,
 } from '../../drill/decide/background-work.ts';
 import { SCHEDULED_VARIABLE } from '../act/write-limit.ts';
-import { dueForRefresh, hasUnwantedStandbys, withoutModifiedStandbys } from '../decide/due.ts';
+import {
+  dueForRefresh,
+  failureOf,
+  hasUnwantedStandbys,
+  REFRESH_STARTED,
+  withoutModifiedStandbys,
+} from '../decide/due.ts';
 
 /** A backup task triggers a poll for new backups. This finds those that arrive otherwise, such as by a sync job. */
 const POLL_INTERVAL_MS = 10 * MINUTE_MS;
@@ -88,7 +94,9 @@ export async function startDueStandbyRefresh(session: Session, result: RunResult
   }));
   if (due.length === 0 && !needsCleanup) return null;
   function startedEntry(name: string) {
-    const problem = 'its refresh has started but not finished';
+    // The daily check may coincide with each new attempt, and must still see that the last one has failed.
+    const last = standbyRecord.containers[name];
+    const problem = failureOf(last, result.state.containers[name]?.current?.since) ?? REFRESH_STARTED;
     return [name, { at: now, newest: newest.get(name)?.volid ?? null, problem }] as const;
   }
   try {

@@ -1,11 +1,15 @@
 /** Decides how a standby is restored, or why a guest gets none. Pure. */
 
-import { guestIssues } from '../../../decide/target/guest-issues.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { keysDroppedByToken } from '../../../decide/target/host-settings.ts';
 import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
+import type { PlacementInput } from '../../../decide/target/placement-input.ts';
+import { choosePlacement } from '../../../decide/target/placement.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { standbyVmid } from '../../../model/copies/standby.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { hazardsOf } from '../../drill/decide/hazards.ts';
+import { capacityProblem } from '../../drill/decide/test-copy.ts';
 
 export interface StandbyCopy {
   /** The guest's entry. A standby is always restored through the API, whatever a failover uses. */
@@ -44,4 +48,34 @@ export function standbyCopyOf(
           )),
     ],
   };
+}
+
+/** A node on which a guest's first standby could be created and refreshed; undefined: there is none. */
+export function nodeForStandby(
+  source: Pick<PlacementInput, 'guest' | 'current' | 'observation' | 'backup'> & {
+    readonly config: ArchivedConfig;
+  },
+): Target | undefined {
+  const {
+    config,
+    current,
+    observation: { clusters },
+  } = source;
+  const { guest, bars } = standbyCopyOf(
+    source.guest,
+    config,
+    clusters[current.cluster] ?? UNKNOWN_PRIVILEGES,
+  );
+  if (bars.length > 0) return undefined;
+  const vmidIn = (cluster: string): number | null =>
+    standbyVmid(guest, clusters[cluster]?.guests.map(({ vmid }) => vmid) ?? []);
+  const input: PlacementInput = {
+    ...source,
+    guest,
+    memory: config.memory,
+    vmidIn,
+    reserved: new Map(),
+    apart: [],
+  };
+  return choosePlacement(input).targets.find((target) => capacityProblem(input, target, 2) === null);
 }

@@ -8,6 +8,14 @@ import type { GuestState } from '../../../model/state/state.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
 import { DAY_MS } from '../../../util/units.ts';
 
+/** Stored in standbys.json as the problem until a refresh ends, and read back. Do not reword it. */
+export const REFRESH_STARTED = 'its refresh has started but not finished';
+
+/** Why the last refresh since the guest's move has failed; null: it has not, or it is repeated at the next opportunity. */
+export function failureOf(last: StandbyRecord['containers'][string] | undefined, movedAt = 0): string | null {
+  return last?.newest == null || last.at < movedAt || last.problem === REFRESH_STARTED ? null : last.problem;
+}
+
 /** Guests with a newer backup than at the last refresh. Failed refreshes are retried a day later. */
 export function dueForRefresh(
   guests: readonly Pick<ProtectedGuest, 'name' | 'standby'>[],

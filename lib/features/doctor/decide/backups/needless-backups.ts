@@ -1,5 +1,6 @@
 /** Finds copies that a job over all guests backs up needlessly: idle standbys and test copies. Pure. */
 
+import { allCopies } from '../../../../decide/copies/find-copies.ts';
 import { sentinelsIn } from '../../../../model/cluster/sentinel.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import { drillVmid } from '../../../../model/copies/drill.ts';
@@ -25,11 +26,15 @@ export function exclusionsForJob(
   const inService = containers.flatMap(({ guest, at }) =>
     at !== null && standbyVmids(guest.vmid).includes(at.vmid) ? [at.vmid] : [],
   );
-  const standbys = containers
-    // If the current copy is unknown, any of the standby vmids may be the current copy.
-    .filter(({ guest, at }) => guest.standby !== undefined && at !== null)
-    .flatMap(({ guest }) => preferredStandbyVmids(guest).slice(0, 2))
-    .filter((vmid) => !inService.includes(vmid));
+  // If the current copy is unknown, any of the standby vmids may be the current copy.
+  const owners = containers.filter(({ guest, at }) => guest.standby !== undefined && at !== null);
+  const standbys = owners.flatMap(({ guest, copies }) =>
+    preferredStandbyVmids(guest)
+      .filter((vmid) => allCopies(copies).every((copy) => copy.vmid !== vmid))
+      .slice(0, 2),
+  );
+  // A standby that has taken over keeps its vmid until the cleanup, so a third one is used meanwhile.
+  const foreseen = owners.flatMap(({ guest }) => preferredStandbyVmids(guest).slice(0, 3));
   const tests = containers.flatMap(({ guest, isProtected }) =>
     isProtected ? (drillVmid(guest.vmid, []) ?? []) : [],
   );
@@ -37,7 +42,7 @@ export function exclusionsForJob(
   return {
     all: [
       ...new Set([
-        ...excluded.filter((vmid) => !inService.includes(vmid)),
+        ...[...excluded, ...foreseen].filter((vmid) => !inService.includes(vmid)),
         ...standbys,
         ...tests,
         ...sentinels,
