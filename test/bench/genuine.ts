@@ -24,6 +24,7 @@ const FREQUENT_JOB = {
   prune: { 'keep-last': 12, 'keep-hourly': 24 },
   options: { 'pbs-change-detection-mode': 'metadata' },
 };
+const NIGHTLY_JOB = { id: 'nightly', schedule: '02:00', vmids: [101], prune: { 'keep-last': 7 } };
 
 export interface Setup {
   readonly sizeMiB: number;
@@ -31,6 +32,8 @@ export interface Setup {
   readonly standby?: string;
   /** A job backs the guest up to a backup server every five minutes. Default: one backup, four hours old. */
   readonly isFrequent?: boolean;
+  /** A job backs the guest up at 02:00 UTC. */
+  readonly isNightly?: boolean;
   /** As `init` sets it up: no plugs, and an operator confirms each failover. */
   readonly isManual?: boolean;
   /** The number of containers on pve1. Default: 1. */
@@ -79,6 +82,7 @@ export function genuineStage(setup: Setup): Stage {
     })),
     backups: guests.map(({ vmid }) => ({ vmid, age: isFrequent ? '5m' : '4h' })),
     ...(isFrequent ? { jobs: [FREQUENT_JOB], scheduler: 'quiet' } : {}),
+    ...(setup.isNightly === true ? { jobs: [NIGHTLY_JOB], scheduler: 'quiet' } : {}),
     throughputMiB: THROUGHPUT_MIB,
     drills: true,
   });

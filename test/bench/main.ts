@@ -8,6 +8,7 @@ import { copying } from './copying.ts';
 import { failover } from './failover.ts';
 import { frequent } from './frequent.ts';
 import { isMet, ms, type Bench, type Measure } from './measure.ts';
+import { nightlyStandby } from './nightly-standby.ts';
 import { outages } from './outage.ts';
 import { daily, standbys } from './resources.ts';
 import { safety } from './safety.ts';
@@ -16,7 +17,7 @@ import { sized } from './sized.ts';
 /** In the order of the page. Each part has its own table. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   Safety: { safety },
-  'One guest': { outage: outages, failover },
+  'One guest': { outage: outages, 'nightly-standbys': nightlyStandby, failover },
   'A whole node, 1 GiB per container': { batch, large },
   'Six containers with 120 GB': { sized },
   'Five-minute job, 1 GiB of data': { frequent },

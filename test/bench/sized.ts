@@ -46,7 +46,7 @@ export const sized: Bench = async ({ quick }) => {
       const actualMs = (upAt.get(container) ?? NaN) - first.createdAt;
       return {
         what: 'error of the least accurate announced time',
-        ours: ms(upInMs),
+        ours: `${ms(Math.abs(upInMs - actualMs))} (announced: ${ms(upInMs)})`,
         against: `actual: ${ms(actualMs)}`,
         value: (100 * Math.abs(upInMs - actualMs)) / actualMs,
         goal: 25,
