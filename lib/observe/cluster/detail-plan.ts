@@ -8,6 +8,7 @@ import {
 } from '../../decide/copies/clusters-and-vmids.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import { homeOf } from '../../decide/copies/home.ts';
+import { silentOldNodes } from '../../decide/copies/migrated.ts';
 import { trackedGuests } from '../../decide/copies/removed-guests.ts';
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
@@ -95,7 +96,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       [...guest.nodes, copies.current, homeOf(guest, copies, observation)].filter((node) => node !== null),
     ),
     details,
-    troubled: troubledNodes(polled, input),
+    troubled: troubledNodes(polled, input, observation),
     failing: currentNodes(polled.filter(({ verdict }) => verdict.kind !== 'healthy')),
     moving: currentNodes(due),
   };
@@ -222,12 +223,14 @@ function routineReads(
 function troubledNodes(
   polled: readonly PolledGuest[],
   { suspects = [] }: ObserveInput,
+  observation: Observation,
 ): DetailPlan['troubled'] {
   const nodes = new Map<string, Set<string>>();
   for (const suspect of suspects) addNode(nodes, suspect);
   for (const { guest, copies, record, isTroubled } of polled) {
     const all = allCopies(copies);
     if (isTroubled || all.length > 1) for (const copy of all) addNode(nodes, copy);
+    for (const old of silentOldNodes(guest, observation)) addNode(nodes, old);
     // Clusters that may contain a later copy need reads as fresh as those of the guest's own cluster.
     if (isTroubled)
       for (const name of clustersOf(guest, record)) nodes.set(name, nodes.get(name) ?? new Set());

@@ -5,7 +5,7 @@ import type { ConditionKind } from '../../model/conditions.ts';
 import { getOwn } from '../../util/lists.ts';
 import { counted, listed } from '../../util/text.ts';
 import { formatMoment } from '../../util/units.ts';
-import { arrivalLines, downtimeLines, failbackLines, failoverCost } from './costs.ts';
+import { arrivalLines, downtimeLines, failbackCost, failbackLines, failoverCost } from './costs.ts';
 import { RISKS } from './risks.ts';
 
 /** A lock screen shows this much of a title. */
@@ -262,7 +262,10 @@ const EVENTS = {
         ) || guests;
       return guests === ''
         ? ''
-        : `Do not start the old ${copies} on ${name}. ProxWarden keeps ${n('it', 'them')} stopped.`;
+        : [
+            failbackCost(each),
+            `Do not start the old ${copies} on ${name}. ProxWarden keeps ${n('it', 'them')} stopped.`,
+          ];
     },
   },
   'failover-started': { title: (facts) => `${are(facts)} being failed over`, todo: NOTHING, effect: cause },
