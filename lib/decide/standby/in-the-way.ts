@@ -15,6 +15,7 @@ import type { Standby } from '../../model/copies/standby.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { GuestCase } from '../decision-input.ts';
+import { failoverCommand } from '../refusal.ts';
 import { requiredDiskBytes, restoredVolumes } from '../target/disk-space.ts';
 import type { PlacementInput } from '../target/placement-input.ts';
 import { choosePlacement, type Placement } from '../target/placement.ts';
@@ -33,7 +34,7 @@ export function withStandbyAdvice(input: GuestCase, search: PlacementInput, plac
       names.length === 1
         ? 'an unused standby, which is an older copy of its guest’s data'
         : 'unused standbys, which are older copies of their guests’ data';
-    const fix = `once no failover is running, run \`proxwarden standby drop ${names.join(' ')}\` to delete ${what}`;
+    const fix = `once no failover is running, run \`proxwarden standby drop ${names.join(' ')}\` to delete ${what}; if ${input.guest.name} is still down, run \`${failoverCommand(input.guest, input.request)}\``;
     return {
       ...placement,
       rejected: [{ ...rejection, fix }, ...placement.rejected.filter((other) => other !== rejection)],
@@ -52,7 +53,9 @@ function standbysInTheWay(input: GuestCase, search: PlacementInput, target: Targ
     let { used } = storage;
     if (storage.node !== target.node || disks[storage.storage] === undefined || used === null) return storage;
     for (const { standby, protection, config, lock, node } of view.details) {
-      if (standby === undefined || lock !== null || (node !== target.node && !storage.shared)) continue;
+      if (standby === undefined || (node !== target.node && !storage.shared)) continue;
+      // A backup's lock ends with its task, or a run removes it.
+      if (lock !== null && lock !== 'backup') continue;
       const bytes = standbyBytes(input, standby, config, storage);
       if (
         bytes === 0 ||

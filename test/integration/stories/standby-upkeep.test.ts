@@ -67,13 +67,23 @@ for (const [whose, node, dbMiB] of [
       ...OUTAGE,
       FAILOVER,
       'expect said /proxwarden standby drop web/',
-      'expect nothing runs of db',
+      'expect exit 4',
       'run standby drop web',
       FAILOVER,
       'expect running db on pve2',
       'expect answers web',
     ]);
   });
+
+test('a refusal also names a standby that a backup has locked', async () => {
+  await play({ containers: [guest(101, 'web', 'pve3', 200), guest(102, 'db', 'pve1', 750)] }, [
+    'cron 2',
+    ...OUTAGE,
+    'api PUT /nodes/pve2/lxc/999100101/config lock=backup',
+    FAILOVER,
+    'expect said /`proxwarden standby drop web`.* run `proxwarden failover db`/',
+  ]);
+});
 
 for (const [which, node, dbMiB] of [
   ['that the failover uses', 'pve1', 720],
