@@ -146,7 +146,7 @@ function decisiveReads(reads: readonly Read[], calls: readonly string[]): Outcom
 
 /**
  * The guests that are still down eight polls after the faults. If no guest has been changed, the owner then follows the
- * advice of the last refusal.
+ * advice of the last refusal. So does one whose request has ended at its limit, after reads have failed for 30 minutes.
  */
 async function stillDown(
   stage: Stage,
@@ -162,7 +162,9 @@ async function stillDown(
   };
   await untilUp([...polls, ...polls, ...polls]);
   const calls = stage.labs.calls.slice(earlierCalls);
-  if (dangerousWrites(calls).length > 0 || calls.some((call) => RESTORE.test(call))) return down();
+  const hasChanges = dangerousWrites(calls).length > 0 || calls.some((call) => RESTORE.test(call));
+  const hasReachedLimit = output.some((line) => line.includes('has not responded in time for 30 min'));
+  if (hasChanges && !hasReachedLimit) return down();
   // One command may uncover the next obstacle.
   for (let tries = 0; tries < 3 && down().length > 0; tries += 1) {
     const [, advised] =
