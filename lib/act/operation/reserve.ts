@@ -12,6 +12,7 @@ import {
   poolFloorOf,
 } from '../../decide/backups/archive-space.ts';
 import { GROWTH_FACTOR, type NodeStorage } from '../../decide/backups/keepers.ts';
+import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
@@ -78,7 +79,14 @@ export async function refuseBackup(
   const { all, spare, guests } = await archivesAt(context, place.cluster, place);
   const dataBytes = guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0;
   const temporary = space.hasTemporaryFiles === true ? dataBytes : 0;
-  const [last, tried] = [lastArchiveBytes(all, place.vmid) ?? 0, Math.max(free - floor - temporary, 0)];
+  // A new copy has no archive yet, but is about as large as the one before it.
+  const [earlier] = all
+    .filter(({ vmid }) => mayHaveVmid(context.guest, place.cluster, vmid))
+    .toSorted((a, b) => b.at - a.at);
+  const [last, tried] = [
+    lastArchiveBytes(all, place.vmid) ?? earlier?.size ?? 0,
+    Math.max(free - floor - temporary, 0),
+  ];
   // If the last archive would have fitted, the guest has grown.
   const bytes = Math.ceil(last > tried ? last : Math.max(dataBytes * ARCHIVE_SHARE, tried * GROWTH_FACTOR));
   // The temporary files come first, so a stop tells little about the archive. It is no larger than they are.

@@ -34,6 +34,8 @@ export type UnsavedRecord = z.infer<typeof UnsavedRecord>;
 /** The last comparison of a cluster's guests with their archives and the backup jobs. */
 export const BackupGaps = z.object({
   at: z.number(),
+  /** The digest of the inventory. */
+  inventory: z.string().optional(),
   /** By vmid: since when a guest with nightly backups has lacked one, and its newest archive then. */
   late: z.record(z.string(), z.object({ since: z.number(), newestAt: z.number() })),
   /** The guests that nothing backs up any more. `container` is null for one that the inventory does not list. */

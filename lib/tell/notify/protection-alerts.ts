@@ -82,12 +82,20 @@ export function transferAlerts(result: RunResult, inventory: Inventory): Alert[]
 }
 
 /** Alerts for guests whose nightly backup is missing, or whose newest one does not reach another node. */
-function failureAlerts({ state }: RunResult, { guests }: Inventory): Alert[] {
+function failureAlerts({ state }: RunResult, { guests, digest }: Inventory): Alert[] {
   return Object.values(guests).flatMap((guest) => {
     const { name } = guest;
-    const problem = transferProblemOf(state, guest);
+    const { unsaved } = state.containers[name] ?? {};
+    const gaps = state.backupGaps?.[guest.cluster];
+    // An edit that ends the nightly backups solves nothing, so their alert lasts until the next comparison replaces it.
+    const awaitsComparison =
+      Object.hasOwn(state.needs, `unsaved ${name}`) &&
+      gaps !== undefined &&
+      gaps.inventory !== digest &&
+      !gaps.abandoned.some(({ container }) => container === name);
+    const isMissing = unsaved !== undefined && (isNightly(guest) || awaitsComparison);
+    const problem = isMissing ? { ...unsaved, isAlerted: true } : transferProblemOf(state, guest);
     if (problem?.isAlerted !== true) return [];
-    const isMissing = isNightly(guest) && state.containers[name]?.unsaved !== undefined;
     return {
       key: isMissing ? `unsaved ${name}` : `uncopied ${name}`,
       parts: isMissing ? ['night'] : undefined,

@@ -103,6 +103,10 @@ test('the alert for a failed night quotes the log, and advises no job', async (t
   await home.pollEvery(31, 5);
   assert.match(home.inbox.join(), /cloud gets no backups.*Permission denied/);
   assert.doesNotMatch(home.inbox.join(), /job/);
+  setInInventory(home.stage, 'cloud', 'backup.copy.keep', 0);
+  await home.pollEvery(31, 2);
+  assert.doesNotMatch(home.inbox.join(), /Resolved/);
+  assert.match(home.inbox.join(), /To give it a job/);
 });
 
 test('a failing check skips one night, and the last healthy archive stays', async (t) => {

@@ -36,7 +36,7 @@ export async function findBackupGaps(session: Session, run: FinishedRun): Promis
     const known = isComplete ? [] : (before?.abandoned ?? []);
     const abandoned = [...known, ...found.filter(({ label }) => !known.some((each) => each.label === label))];
     await state.update((s) => {
-      s.backupGaps = { ...s.backupGaps, [cluster]: { at, late, abandoned } };
+      s.backupGaps = { ...s.backupGaps, [cluster]: { at, inventory: inventory.digest, late, abandoned } };
     });
   }
 }

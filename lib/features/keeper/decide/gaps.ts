@@ -40,9 +40,10 @@ export function abandonedGuests(
     )
       return [];
     const job = replaced.find(({ guests }) => guests.includes(vmid));
-    const hadOurs = stock.archives.some(
-      (each) => each.vmid === vmid && parseBackupNotes(each.notes) !== null,
-    );
+    const hadOurs = stock.archives.some((each) => {
+      const notes = parseBackupNotes(each.notes);
+      return notes !== null && (each.vmid === vmid || notes.container === guest?.name);
+    });
     if (job === undefined && !hadOurs) return [];
     return {
       container: guest?.name ?? null,

@@ -198,6 +198,10 @@ class Life {
     // A refusal names the archives that can go, and each failback makes space for the next.
     for (let attempt = 0; attempt < 3 && away().length > 0; attempt += 1) {
       const { text } = await home.type(`failback --node ${failing}`);
+      // The owner moves the other data away if a refusal asks for space on its node.
+      const { node: full } = home.layout.extras?.fullPool ?? {};
+      if (full !== undefined && new RegExp(`free \\S+ \\S+ on [^;]*${full}`, 'i').test(text))
+        home.otherData = 0;
       // If the pool has no space for a test copy beside the original, the owner does without the test.
       for (const [, line = ''] of text.matchAll(/`proxwarden (failback \S+ --accept-loss\s+unverified)`/g))
         await home.type(line.replaceAll(/\s+/g, ' '));
