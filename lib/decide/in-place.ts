@@ -1,4 +1,12 @@
-/** Decides when a guest is started or restarted on its current node. Pure. */
+/**
+ * Decides when a guest is started or restarted on its current node. Pure.
+ *
+ * That is cheaper than a move, so a failed guest on an online node first gets one attempt (`decideInPlace`). The
+ * failover comes second. If that is blocked and the guest is stopped, it is started anyway, at growing intervals
+ * (`fallbackStartReason`). Where ProxWarden may not act, the same steps become advice (`withInPlaceAdvice`,
+ * `withManualStart`). Apart from this order, the `startAfter…` functions make up for a start at boot that an autostart
+ * block or a backup's lock has prevented. Every start needs the proof that no other copy runs (proof/start.ts).
+ */
 
 import { mayBeBackupLock, refusingLockOf } from '../model/cluster/backup-lock.ts';
 import { guestCommand, guestLabel, isTask } from '../model/cluster/guest-kind.ts';

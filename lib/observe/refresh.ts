@@ -1,4 +1,12 @@
-/** Repeats the reads of an observation that have become too old for a proof. Read-only. */
+/**
+ * Repeats the reads of an observation that have become too old for a proof. Read-only.
+ *
+ * A proof accepts only recent reads, but slow checks, plugs or archives can make a poll outlast that limit. So a
+ * cluster that has a guest in trouble is read again if its view has aged. Membership and fences come first, because
+ * they decide which guests matter. The details of those guests follow, together with the checks of services whose node
+ * has gone offline. The new evidence replaces the old, while facts (facts.ts) and signs of life are kept. A poll
+ * refreshes once. An action also repeats unanswered checks, and tries further rounds while its reads are too old.
+ */
 
 import { assess } from '../decide/decide.ts';
 import { readTimeOf, showsSignOfLife } from '../decide/nodes/unreachable-since.ts';

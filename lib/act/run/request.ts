@@ -221,10 +221,10 @@ async function decideOn(
 /** Decides on the same request for several guests, by priority. Throws InputError for a guest with `mode: off`. */
 export async function decideRequests(
   context: ActContext,
-  failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
+  requests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
   assumedOff?: Target,
 ): Promise<Decision[]> {
-  const guests = failbackRequests.map(([guest]) => guest);
+  const guests = requests.map(([guest]) => guest);
   const seen = await observeGuests(context, guests);
   // Without quorum this only predicts. The moves from the failed node are rolled back before its guests are failed over.
   const isPrediction =
@@ -236,7 +236,7 @@ export async function decideRequests(
         ? container
         : [],
     );
-  return decideAll(context, assumingOff(context, seen, assumedOff), failbackRequests, { ending });
+  return decideAll(context, assumingOff(context, seen, assumedOff), requests, { ending });
 }
 
 async function observeGuests(context: ActContext, guests: readonly ProtectedGuest[]): Promise<Snapshot> {
@@ -256,12 +256,12 @@ interface DecideOptions {
 async function decideAll(
   context: ActContext,
   { observation, state }: Snapshot,
-  failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
+  requests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
   { consentOf, isLimited = true, ending = [] }: DecideOptions = {},
 ): Promise<Decision[]> {
   const { inventory, runtime } = context;
   const now = runtime.clock.now();
-  const guests = failbackRequests.map(([guest]) => guest);
+  const guests = requests.map(([guest]) => guest);
   const isOwn = (guest: ProtectedGuest): boolean =>
     otherInstance({
       inventory,
@@ -272,12 +272,12 @@ async function decideAll(
   // If some guests are this instance's, the decisions on the others name their node.
   if (guests[0] !== undefined && !guests.some(isOwn)) refuseOtherInstance(context, guests[0], observation);
   const prepared = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
-  for (const [guest, request] of failbackRequests)
+  for (const [guest, request] of requests)
     prepared.set(guest.name, await withOwnVmid(context, guest, request, observation, consentOf));
   const { busy: running, pendingCopies } = busyGuests(context);
   const busy = withoutLostBackups(context, running, observation);
   // The move waits for that backup.
-  for (const [{ name }, { mode }] of failbackRequests)
+  for (const [{ name }, { mode }] of requests)
     if (mode === 'planned' && ownBackupOf(context, name) !== undefined) busy.delete(name);
   for (const name of ending) busy.delete(name);
   return decideBatch(

@@ -7,6 +7,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy, Gate } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import { isLoopback, isSameSubnet } from '../../util/address.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail } from '../gate.ts';
@@ -46,13 +47,27 @@ export function whyMoveIsFutile(guest: Checked, current: Copy, context: Context)
   return changedAddress(guest, probes, reported);
 }
 
+function servicePort(check: ProbeSpec): number | null {
+  switch (check.kind) {
+    case 'http':
+      return Number(new URL(check.url).port || (check.url.startsWith('https') ? 443 : 80));
+    case 'tcp':
+    case 'dns':
+      return check.port;
+    case 'ping':
+    case 'ups':
+    case 'agent':
+    case 'runs':
+    case 'exec':
+      return null;
+  }
+}
+
 /** Whether another application works at the failed check's address. Ping and SSH also work in a broken guest. */
 function hasWorkingService(guest: Checked, probes: readonly ProbeResult[], failed: ProbeResult): boolean {
   const portOf = ({ probe }: ProbeResult): number | null => {
     const check = guest.checks.find(({ label }) => label === probe);
-    if (check?.kind === 'http')
-      return Number(new URL(check.url).port || (check.url.startsWith('https') ? 443 : 80));
-    return check?.kind === 'tcp' || check?.kind === 'dns' ? check.port : null;
+    return check === undefined ? null : servicePort(check);
   };
   return probes.some(
     (probe) =>

@@ -1,4 +1,4 @@
-/** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
+/** Lists what currently requires operator action: the cause and the next step. Pure. */
 
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { nodeKey, nodeOfHost, parseNodeKey } from '../../model/cluster/node-key.ts';

@@ -1,4 +1,4 @@
-/** Inspects everything that a failover needs, for `doctor` and `report`. Read-only. */
+/** Inspects everything that a failover needs. Read-only. */
 
 import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster, withMovedEndpoints } from '../../../cli/connect.ts';
