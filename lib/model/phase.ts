@@ -2,6 +2,18 @@
  * The phases of an operation and the transitions between them. A journal stores no phase: the phase follows from its
  * status, its step names and five fields of its data, so the journals of every release have one. Only this file writes
  * the status and those fields. A transition changes the operation in memory, and the caller saves the journal.
+ *
+ * `preparing`: The guest has not been stopped, fenced or restored. A pause or maintenance still cancels an automatic
+ * operation.
+ * `stopping`: The node is fenced or the source is stopped. The operation now continues despite a pause.
+ * `restoring`: A backup is restored, or a standby is taken.
+ * `restored`: The copy exists and is stopped. The original still wins if it returns.
+ * `starting`: The start was requested. The copy wins over the original, and a rollback does not delete it.
+ * `verified`: The guest has passed its checks. The remaining steps, such as the copy's first backup, start nothing.
+ * `attempt-failed`: This target has failed. Its copy is removed, or stopped and kept if it was started.
+ * `rolling-back`: The changes are reverted, and a stopped source is started again.
+ * `working`: The only running phase of other operations: backup, prune, cleanup, reconcile, drill, standby, rehearsal.
+ * `ended`: The result is `done`, `cancelled`, `failed` or `error`.
  */
 
 import type { RollbackCause, Operation, StepRecord } from './operation.ts';

@@ -1,4 +1,14 @@
-/** Detects split-brain from what the nodes themselves report. It uses neither ProxWarden nor the Proxmox API. */
+/**
+ * Detects split-brain from what the nodes themselves report. It uses neither ProxWarden nor the Proxmox API.
+ *
+ * A container counts while any of its interfaces is up and on a bridge.
+ *
+ * A VM counts once it has sent a frame on any interface, because its tap is also up with `link_down=1`, and during the
+ * backup of a stopped VM.
+ *
+ * The guests of a disconnected node count as running until it loses power. Each node also keeps its own record, which
+ * proves overlaps of two seconds or more.
+ */
 
 import type { Clock } from '../../lib/util/clock.ts';
 import type { Kind } from './combination.ts';

@@ -1,4 +1,14 @@
-/** Runs the attempts of a failover, one target at a time, and handles copies that fail their checks. */
+/**
+ * Runs the attempts of a failover, one target at a time, and handles copies that fail their checks.
+ *
+ * The target fails during a move. The source is started again. If an older copy is on the failed target, that node must
+ * be fenced and the copy's autostart blocked first.
+ *
+ * The target reboots. A copy whose start was requested is started again, after the same checks as the first time, even
+ * if it had already passed its health checks. An interrupted restore moves on to the next target. If there is none, the
+ * restore is repeated, which for a container needs a root shell. A power cut can erase the copy's config and leave its
+ * volumes, and a notification then names them.
+ */
 
 import { vmidInOtherCluster, vmidsOutside } from '../../decide/copies/next-copy.ts';
 import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.ts';

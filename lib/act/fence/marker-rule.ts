@@ -1,4 +1,10 @@
-/** A node's duties under the marker rule (model/cluster/boot-hold.ts). No pause or maintenance suspends them. */
+/**
+ * A node's duties under the marker rule (model/cluster/boot-hold.ts). No pause or maintenance suspends them.
+ *
+ * A node that has quorum alone creates the marker `/etc/pve/proxwarden/ran-alone-NODE`. Its boot hold waits while that
+ * marker exists and the other node is online. The other node removes the marker at its boot, or at its next poll. If it
+ * does not, a node that is already running removes its own marker after a wait.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { HOLD_SECONDS } from '../../model/cluster/boot-hold.ts';

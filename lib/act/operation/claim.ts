@@ -1,6 +1,12 @@
 /**
  * Claims a guest in a mutual pair (decide/instances.ts). A move changes the node of the current copy before it has
  * ended, and without a claim the instance there would take over too early.
+ *
+ * Each instance keeps one `proxwarden-instance:` line in the notes of its guests. It shows the other instance whether
+ * this one runs, and has the same inventory.
+ *
+ * During a move, an instance claims the guest in that line, and stays responsible wherever the guest is. The claim ends
+ * early only if that instance's node fails or loses its state.
  */
 
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';

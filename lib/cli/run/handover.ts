@@ -1,4 +1,11 @@
-/** Both sides of `--detach`: a run passes its operations and its queued guests to one background process. */
+/**
+ * Both sides of `--detach`: a run passes its operations and its queued guests to one background process.
+ *
+ * That process starts each further failover when a restore slot is free (`act/run/queue.ts`).
+ * A guest that a later poll finds due joins the queue by its priority. Unlike the queue, an
+ * operator's request to recover a node is stored, since no run would repeat that decision (`act/run/recoveries.ts`).
+ * Only its own failovers see the extended confirmation (`act/operation/extend-confirmation.ts`).
+ */
 
 import * as z from 'zod';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';

@@ -1,4 +1,11 @@
-/** Repeats runs within a minute, more often than cron can: `--for 55s --every 10s`. */
+/**
+ * Repeats runs within a minute, more often than cron can: `--for 55s --every 10s`.
+ *
+ * The service's runs may overlap, but only one at a time decides and acts (`series.ts`). Beside
+ * slow housekeeping, the next run starts and skips the task in progress. Beside a slow observation, an interim poll
+ * counts failures and reads no backups. Under cron, runs do not overlap within a process, and interim polls fill the
+ * gaps.
+ */
 
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Clock } from '../../util/clock.ts';

@@ -1,6 +1,10 @@
 /**
  * Decides which of two copies serves, by what has run. A restore reproduces every mark of a copy, and an operator can
  * edit them, but no backup contains a node's task log. Pure.
+ *
+ * If both run with one address, ProxWarden stops one of the two. Normally that is the old copy. It stops the current copy instead if
+ * the node's task log proves that the old one had run alone for long enough, or that a boot started the current copy
+ * beside it.
  */
 
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';

@@ -3,6 +3,17 @@
  * docs/fencing.md, “Conditions for the watchdog proof”, has the list.
  *
  * The HA manager's own verdict and the move of a sentinel are no evidence: both also occur for unarmed nodes.
+ *
+ * Measured on 9.2.11, with the real watchdog-mux and an emulated device.
+ * - Only a `started` resource keeps the watchdog armed. With a stopped one, an LRM that is restarted without quorum
+ * closes it. The manager still declares the node fenced, while its guests run.
+ * - Only the node's own report sets `running: 1` in `service_status`, and each change of state clears it (source). It
+ * lasts 60 s after the node goes offline.
+ * - A disarmed manager remembers a removed entry's node. If that vmid is added on another node, its entry ends in
+ * `error`.
+ * - An LRM in maintenance has closed its watchdog, and reports `maintenance` even while HA is disarmed.
+ * - A node that has booted can be online for 40 s with its old `active` status, unarmed.
+ * - The timestamp of a failed manager stands still for 120 s, and then jumps.
  */
 
 import type { FenceStatus } from '../../model/cluster/fence-status.ts';

@@ -1,4 +1,11 @@
-/** Marks the views that lack a current copy that the state has recorded. Read-only. */
+/**
+ * Marks the views that lack a current copy that the state has recorded. Read-only.
+ *
+ * The lineage in the guests' notes decides which copy is current. If the cluster shows only older copies than the one
+ * that ProxWarden has recorded, its configs may be outdated. ProxWarden then changes nothing in that cluster, unless
+ * one of the online nodes was also online during the failover. It also leaves a guest alone whose copy has disks but no
+ * config. An older copy that runs beside the recorded one is still stopped.
+ */
 
 import { findOutdatedEntries } from '../../decide/copies/outdated-view.ts';
 import { diskContent, isTask } from '../../model/cluster/guest-kind.ts';

@@ -1,4 +1,4 @@
-/** The replies that only `doctor` reads, about the cluster's configuration. Loose, like those in replies/schemas.ts. */
+/** The replies about the cluster's configuration. Loose, like those in replies/schemas.ts. */
 
 import * as z from 'zod';
 import { lenient, listOf, omitted } from './reply.ts';

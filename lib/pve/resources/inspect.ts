@@ -1,4 +1,4 @@
-/** The reads that only `doctor` needs, about the cluster's configuration. Reads only. */
+/** The reads about the cluster's configuration. Reads only. */
 
 import type { Snapshot } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';

@@ -1,6 +1,7 @@
 /** The manual's flags, timers and findings are those of the code. `UPDATE_DOCS=1 npm test -- docs/generated` rewrites them. */
 
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import yargs from 'yargs';
 import { COMMON_FLAGS } from '../../../lib/cli/arguments/help.ts';
@@ -8,8 +9,8 @@ import type { CommandEntry } from '../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { FINDINGS } from '../../../lib/features/doctor/decide/facts.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { assertGenerated, markdownTable } from './generated.ts';
-import { timers } from './timers.ts';
+import { assertFigures, assertGenerated, markdownTable } from './generated.ts';
+import { figures } from './timers.ts';
 
 const COMMANDS_PAGE = 'docs/reference/commands.md';
 
@@ -71,6 +72,10 @@ test('the command reference lists every finding of doctor', () => {
   assertGenerated(COMMANDS_PAGE, 'findings', markdownTable(['ID', 'level', 'meaning'], rows));
 });
 
-test('the table of timers and limits has the values of the code', () => {
-  assertGenerated('docs/reference/how-it-works.md', 'timers', timers());
+test('the figures in sentences have the values of the code', () => {
+  const values = figures();
+  const used = readdirSync('docs', { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.md'))
+    .flatMap((file) => assertFigures(`docs/${file}`, values));
+  assert.ok(used.includes('FENCED_AFTER_MS'));
 });

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { formatDuration } from '../../../lib/util/units.ts';
 
 export function markdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
   return [header, header.map(() => '---'), ...rows]
@@ -15,6 +16,26 @@ export function assertGenerated(file: string, name: string, wanted: string): voi
   const page = readFileSync(file, 'utf8');
   assert.match(page, part, `${file} has no generated part "${name}"`);
   const updated = page.replace(part, () => `\n${wanted}\n\n`);
+  compareOrRewrite(file, page, updated);
+}
+
+/** The same for each figure that a comment names. A number is in milliseconds. Returns the names that the page uses. */
+export function assertFigures(file: string, figures: Readonly<Record<string, number | string>>): string[] {
+  const page = readFileSync(file, 'utf8');
+  const used: string[] = [];
+  const updated = page.replaceAll(
+    /(?:\d+ (?:h|min) )?[\d.]+(?: [a-z]+)?<!--([A-Z_]+)-->/g,
+    (_all, name: string) => {
+      const value = figures[name] ?? assert.fail(`${file} names the unknown figure ${name}`);
+      used.push(name);
+      return `${typeof value === 'number' ? formatDuration(value) : value}<!--${name}-->`;
+    },
+  );
+  if (updated !== page) compareOrRewrite(file, page, updated);
+  return used;
+}
+
+function compareOrRewrite(file: string, page: string, updated: string): void {
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(file, updated);
   else assert.equal(page, updated, 'run it with UPDATE_DOCS=1');
 }
