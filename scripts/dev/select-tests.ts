@@ -6,7 +6,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { allScenarios } from '../../test/scenarios/harness/names.ts';
+import { allScenarios, scenarioPath } from '../../test/scenarios/harness/names.ts';
 import { refuseIfMain } from '../run-if-main.ts';
 
 /** Each directory of test/ that contains test files is a tier. */
@@ -34,7 +34,7 @@ export interface Selection {
 
 export function selectTests(words: readonly string[], { soak, scenarioWords }: Options = {}): Selection {
   const [allFiles, names] = [testFiles(), allScenarios()];
-  const paths = [...allFiles, ...names.map(pathOf)];
+  const paths = [...allFiles, ...names.map((name) => scenarioPath(name))];
   const unmatched = [
     ...words.filter((word) => !paths.some((path) => path.includes(word))),
     ...(scenarioWords ?? [])
@@ -56,7 +56,7 @@ export function selectTests(words: readonly string[], { soak, scenarioWords }: O
 
   const isSelected = (file: string): boolean =>
     containsAny(file, words) || (soak === true && readFileSync(file, 'utf8').includes('SOAK'));
-  const named = isSelected(PLAYER) ? [] : names.filter((name) => containsAny(pathOf(name), words));
+  const named = isSelected(PLAYER) ? [] : names.filter((name) => containsAny(scenarioPath(name), words));
   return {
     files: allFiles.filter((file) => isSelected(file) || (file === PLAYER && named.length > 0)),
     scenarios: requested ?? (named.length > 0 ? named : undefined),
@@ -78,10 +78,6 @@ function mainPaths(): string[] {
 
 function tierOf(file: string): string {
   return file.split('/')[1] ?? '';
-}
-
-function pathOf(scenario: string): string {
-  return `test/scenarios/${scenario}/`;
 }
 
 function containsAny(text: string, words: readonly string[]): boolean {

@@ -5,16 +5,12 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { parse } from 'yaml';
 import * as z from 'zod';
-import { readInventory } from '../scenarios/harness/inventory.ts';
+import { loadScenario } from '../scenarios/harness/scenario.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
-import { WorldFile } from '../scenarios/harness/world.ts';
 
 interface Story {
   readonly name: string;
@@ -83,10 +79,9 @@ const Told = z.array(z.string());
 
 /** Plays a story in which that call is lost (0: none), and returns the calls of its step. */
 async function tell(story: Story, { call, how }: Task): Promise<z.infer<typeof Told>> {
-  const folder = join('test', 'scenarios', story.folder);
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  const inventory = readInventory(folder).replace('defaults:', 'defaults:\n  failureThreshold: 1');
-  const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory });
+  const scenario = loadScenario(story.folder);
+  const inventory = scenario.inventory.replace('defaults:', 'defaults:\n  failureThreshold: 1');
+  const stage = new Stage(scenario.world, { inventory });
   const step = async (text: string): Promise<void> => {
     await carryOut(stage, text);
     await stage.run(stage.settled());

@@ -1,17 +1,13 @@
 /** Plays each story on a separate stage and checks its end state, for tests that kill or stop a process. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { parse } from 'yaml';
 import * as z from 'zod';
 import { openOperations } from '../../lib/state/operations.ts';
-import { readInventory } from '../scenarios/harness/inventory.ts';
 import { plain, type Program } from '../scenarios/harness/programs.ts';
 import { assertRecovers } from '../scenarios/harness/recovery.ts';
+import { loadScenario } from '../scenarios/harness/scenario.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
-import { WorldFile } from '../scenarios/harness/world.ts';
 import { End, endOf } from './end.ts';
 import type { Story } from './story.ts';
 
@@ -99,14 +95,13 @@ export async function onStage<T>(
   story: Story,
   tell: (stage: Stage, step: (text: string) => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  const folder = join('test', 'scenarios', story.folder);
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  const inventory = readInventory(folder);
+  const scenario = loadScenario(story.folder);
+  const inventory = scenario.inventory;
   // A fast disk changes only how often a task's progress is read.
-  const world = { ...WorldFile.parse(parse(read('world.yaml'))), throughputMiB: 1000 };
+  const world = { ...scenario.world, throughputMiB: 1000 };
   const stage = new Stage(world, {
     inventory: story.inventory?.(inventory) ?? inventory,
-    scenario: folder,
+    scenario,
     realOwners: true,
   });
   stage.program = plain;

@@ -9,16 +9,14 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { readInventory } from '../scenarios/harness/inventory.ts';
 import { selectedScenarios } from '../scenarios/harness/names.ts';
 import { here } from '../scenarios/harness/programs.ts';
 import { Recordings } from '../scenarios/harness/recording.ts';
+import { loadScenario } from '../scenarios/harness/scenario.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
-import { WorldFile } from '../scenarios/harness/world.ts';
 
-const ROOT = join('test', 'scenarios');
 /** The codes of InputError and BlockedError: the command refuses, whatever the world is like. */
 const REFUSED = [2, 4];
 /** These commands report their findings with their exit code, too. */
@@ -70,7 +68,7 @@ function advicesIn(said: string): string[] {
 
 /** The advice in a scenario's log, each with the length of the story before it. */
 function shownIn(scenario: string, log: string): (Advice & { readonly at: number })[] {
-  const steps = readFileSync(join(ROOT, scenario, 'steps.yaml'), 'utf8');
+  const steps = loadScenario(scenario).file('steps.yaml');
   // If other commands are still running, the moment of the advice is ambiguous.
   if (/^- '?(cron on .*|run .* &'?|cron .*--detach)$/m.test(steps)) return [];
   return log.split('\n').flatMap((line, at) => advicesIn(line).map((text) => ({ scenario, text, at })));
@@ -93,12 +91,11 @@ function tell(): void {
 }
 
 /** Plays the story up to the advice, and runs its commands. Resolves to the refusals with their reasons; empty: there are none. */
-async function typed({ scenario, text }: Advice): Promise<string> {
-  const folder = join(ROOT, scenario);
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  const stage = new Stage(WorldFile.parse(parse(read('world.yaml')) ?? {}), {
-    inventory: readInventory(folder),
-    scenario: folder,
+async function typed({ scenario: name, text }: Advice): Promise<string> {
+  const scenario = loadScenario(name);
+  const stage = new Stage(scenario.world, {
+    inventory: scenario.inventory,
+    scenario,
   });
   let real: string | undefined;
   const arrived = new Error('arrived');
@@ -120,7 +117,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
     return code;
   };
   try {
-    for (const step of z.array(z.string()).parse(parse(read('steps.yaml')))) {
+    for (const step of scenario.steps) {
       await carryOut(stage, step).catch((error: unknown) => {
         if (error !== arrived) throw error;
       });

@@ -3,12 +3,11 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parse } from 'yaml';
 import * as z from 'zod';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import type { PhoneTarget } from '../../lib/features/phone/model/channel.ts';
@@ -17,12 +16,11 @@ import { testReplyPath } from '../../lib/features/phone/tell/round-trip.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
 import { CHROMIUM, openBrowser, type Browser } from '../integration/tell/report/browser.ts';
-import { readInventory } from '../scenarios/harness/inventory.ts';
 import { NTFY_TOPIC } from '../scenarios/harness/ntfy.ts';
 import { here } from '../scenarios/harness/programs.ts';
+import { loadScenario } from '../scenarios/harness/scenario.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
-import { WorldFile } from '../scenarios/harness/world.ts';
 import { scratchFolder } from '../scratch.ts';
 
 /** Without NTFY_ variables, which would configure the server. */
@@ -153,9 +151,9 @@ async function playOutages(
   url: string,
   press: (label: string) => Promise<void>,
 ): Promise<void> {
-  const folder = join('test', 'scenarios', 'phone-plug');
-  const world = WorldFile.parse(parse(readFileSync(join(folder, 'world.yaml'), 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(folder) });
+  const scenario = loadScenario('phone-plug');
+  const world = scenario.world;
+  const stage = new Stage(world, { inventory: scenario.inventory });
   t.after(() => stage.close());
   stage.program = (call) => {
     const handle = async (origin: string, request: LabRequest): Promise<LabResponse> =>

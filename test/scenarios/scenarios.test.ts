@@ -5,19 +5,17 @@
  */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { appendFileSync } from 'node:fs';
 import { after, describe, test } from 'node:test';
 import { count } from '../integration/contract/count.ts';
-import { allScenarios, selectedScenarios } from './harness/names.ts';
+import { allScenarios, selectedScenarios, scenarioPath } from './harness/names.ts';
 import { play, Played } from './harness/play.ts';
 import { Recordings } from './harness/recording.ts';
+import { loadScenario } from './harness/scenario.ts';
 import { inWorker, serve, Workers } from './harness/workers.ts';
 import { compare, lineOf, LIST } from './harness/written.ts';
 
-const ROOT = join('test', 'scenarios');
-
-if (inWorker) serve(async (name) => JSON.stringify(await play(join(ROOT, name))));
+if (inWorker) serve(async (name) => JSON.stringify(await play(name)));
 else tell();
 
 function tell(): void {
@@ -31,9 +29,7 @@ function tell(): void {
   test('every scenario has a description, and every numbered case has a scenario', (t) => {
     const told = new Set<number>();
     for (const name of names) {
-      const [title = '', empty, intent = ''] = readFileSync(join(ROOT, name, 'README.md'), 'utf8').split(
-        '\n',
-      );
+      const [title = '', empty, intent = ''] = loadScenario(name).description.split('\n');
       const match = /^# (\S+)(?: \((\d+(?:, \d+)*)\))?$/.exec(title);
       assert.equal(match?.[1], name, `the title of ${name}`);
       assert.deepEqual([empty, intent === ''], ['', false], `${name} has no description`);
@@ -44,7 +40,7 @@ function tell(): void {
     assert.deepEqual(missing, []);
     if (selectedScenarios().length < names.length) return;
     count(t, `${names.length} scenarios, which have all 50 of the list`);
-    const steps = names.map((name) => readFileSync(join(ROOT, name, 'steps.yaml'), 'utf8'));
+    const steps = names.map((name) => loadScenario(name).file('steps.yaml'));
     const several = steps.filter((text) => /^- (as \w+|cron on .*|'?run .* &'?)$/m.test(text));
     const onNodes = steps.filter((text) => text.includes('- cron on '));
     count(t, `${several.length} of them with several runners, ${onNodes.length} of those on the nodes`);
@@ -57,6 +53,7 @@ function tell(): void {
     for (const name of selectedScenarios())
       test(name, async () => {
         const { log, written } = await playOne(name);
+        if (process.env['SHOW'] !== undefined) console.log(`# ${name}\n${log}`);
         const { fresh, gone } = compare(name, written);
         if (records) {
           logs.set(name, log);
@@ -85,7 +82,7 @@ function tell(): void {
       `${name} differs from its recorded log (- recorded, + now)`,
       ...lines.toSorted((a, b) => a.at - b.at).map(({ line }) => line),
       ...new Set(fresh),
-      `if the change is intended, run: RECORD=1 npm test -- scenarios/${name}/`,
+      `if the change is intended, run: RECORD=1 npm test -- ${scenarioPath(name)}`,
     ].join('\n');
   }
 }

@@ -19,7 +19,8 @@ test('a word finds the scenarios of that name', () => {
   assert.ok(files.includes(PLAYER));
   assert.ok(scenarios.includes('node-dies') && scenarios.includes('vm-node-dies'));
   assert.ok(scenarios.every((name) => name.includes('node-dies')));
-  assert.deepEqual(selectTests(['scenarios/node-dies/']).scenarios, ['node-dies']);
+  assert.deepEqual(selectTests(['/node-dies.txtar']).scenarios, ['node-dies']);
+  assert.ok(selectTests(['fencing']).scenarios?.includes('wrong-plug'));
 });
 
 test('a word searches every tier', () => {

@@ -2,13 +2,11 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
-const SCENARIO = join('test', 'scenarios', 'node-dies');
+const SCENARIO = loadScenario('node-dies');
 
 export interface StateSamples {
   readonly inventory: string;
@@ -23,9 +21,8 @@ export interface StateSamples {
 
 /** Opens a scenario's world before its first step. One failure is enough there. */
 export function openWorld(scenario = SCENARIO): { stage: Stage; inventory: string } {
-  const read = (name: string): string => readFileSync(join(scenario, name), 'utf8');
-  const inventory = readInventory(scenario).replace('defaults:', 'defaults:\n  failureThreshold: 1');
-  return { stage: new Stage(WorldFile.parse(parse(read('world.yaml'))), { inventory }), inventory };
+  const inventory = scenario.inventory.replace('defaults:', 'defaults:\n  failureThreshold: 1');
+  return { stage: new Stage(scenario.world, { inventory }), inventory };
 }
 
 /** State directories from before a failover, in the middle of it (its runner was killed), and after it. */

@@ -1,19 +1,16 @@
 /** Tests the end of the owner's stories with one that random runs rarely draw. */
 
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { settle } from './aftermath.ts';
 import { playStory } from './play.ts';
 
-const FOLDER = 'test/scenarios/vmid-reused';
+const SCENARIO = loadScenario('vmid-reused');
 
 test('an alert is settled without adopting the new guest on the vmid of a deleted current copy', async () => {
   const world = {
-    world: WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8'))),
-    inventory: readInventory(FOLDER),
+    world: SCENARIO.world,
+    inventory: SCENARIO.inventory,
     nodes: ['pve1', 'pve2', 'pve3'],
     containers: [{ name: 'web', vmid: 101, node: 'pve1', host: '10.0.0.101' }],
     prepared: [],

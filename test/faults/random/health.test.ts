@@ -4,23 +4,19 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { TROUBLES } from './health-stories.ts';
 
 const runs = Number(process.env['HEALTH_RUNS'] ?? '0');
 
 async function play(scenario: string, steps: readonly string[]): Promise<void> {
-  const folder = join('test', 'scenarios', scenario);
-  const world = WorldFile.parse(parse(readFileSync(join(folder, 'world.yaml'), 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(folder) });
+  const loaded = loadScenario(scenario);
+  const world = loaded.world;
+  const stage = new Stage(world, { inventory: loaded.inventory });
   try {
     for (const step of steps) {
       await carryOut(stage, step);

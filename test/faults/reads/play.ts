@@ -1,24 +1,16 @@
 /** Plays steps in the world of a scenario, and checks the invariants after each. */
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
 /** A sentence of test/scenarios/README.md, or a function. */
 export type Step = string | ((stage: Stage) => void | Promise<void>);
 
-export function scenarioFile(scenario: string, name: string): unknown {
-  return parse(readFileSync(join('test', 'scenarios', scenario, name), 'utf8'));
-}
-
 export function stageOf(scenario: string): Stage {
-  const folder = join('test', 'scenarios', scenario);
-  const world = WorldFile.parse(scenarioFile(scenario, 'world.yaml') ?? {});
-  return new Stage(world, { inventory: readInventory(folder), scenario: folder });
+  const loaded = loadScenario(scenario);
+  const world = loaded.world;
+  return new Stage(world, { inventory: loaded.inventory, scenario: loaded });
 }
 
 export async function playStep(stage: Stage, step: Step): Promise<void> {

@@ -1,15 +1,10 @@
 /** The alerts that the manual promises for plugs and the five-minute job: scenarios, played with a mail target. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
-import * as z from 'zod';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
 const NOTIFY = `
 notify:
@@ -45,13 +40,12 @@ const NOTIFIED: Readonly<Record<string, readonly [string, RegExp, (readonly stri
 
 for (const [event, [name, promised, steps]] of Object.entries(NOTIFIED))
   test(`a notification reports ${event}`, async (t) => {
-    const scenario = join('test', 'scenarios', name);
-    const read = (file: string): unknown => parse(readFileSync(join(scenario, file), 'utf8'));
-    const inventory = readInventory(scenario) + NOTIFY;
-    const stage = new Stage(WorldFile.parse(read('world.yaml') ?? {}), { inventory, scenario });
+    const scenario = loadScenario(name);
+    const inventory = scenario.inventory + NOTIFY;
+    const stage = new Stage(scenario.world, { inventory, scenario });
     t.after(() => stage.close());
     const mails = (): string => stage.mails.map(({ subject, text }) => `${subject}\n${text}`).join('\n');
-    for (const step of steps ?? z.array(z.string()).parse(read('steps.yaml'))) {
+    for (const step of steps ?? scenario.steps) {
       await carryOut(stage, step);
       await stage.run(stage.settled());
       if (promised.test(mails())) break;

@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { withBlocks } from '../../scenarios/harness/inventory.ts';
 import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
 import { here, plain } from '../../scenarios/harness/programs.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
@@ -62,7 +62,9 @@ function ownerWith(replies: readonly Reply[], say: (text: string) => void): Prom
 export function openStage(directory = FOLDER): OpenStage {
   const world = WorldFile.parse(parse(readFileSync(join(directory, 'world.yaml'), 'utf8')));
   const isNew = !existsSync(join(directory, 'inventory.yaml'));
-  const stage = new Stage(world, { inventory: isNew ? '' : readInventory(directory) });
+  const stage = new Stage(world, {
+    inventory: isNew ? '' : withBlocks(readFileSync(join(directory, 'inventory.yaml'), 'utf8')),
+  });
   const inventory = join(stage.folder, 'inventory', 'home.yaml');
   if (isNew) {
     rmSync(inventory);

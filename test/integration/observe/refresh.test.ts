@@ -1,10 +1,8 @@
 /** Tests that a refresh replaces the evidence of an observation, and nothing else. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import { connectClusters } from '../../../lib/cli/connect.ts';
 import { decide } from '../../../lib/decide/decide.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
@@ -14,11 +12,10 @@ import type { Situation } from '../../../lib/model/situation.ts';
 import { withGuestProbes } from '../../../lib/observe/checks/guest-probes.ts';
 import { withFacts } from '../../../lib/observe/facts.ts';
 import { observe } from '../../../lib/observe/observe.ts';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
 import type { Start } from '../../scenarios/harness/programs.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { world } from '../../unit/decide/world.ts';
 
 const DELAY_MS = 8_000;
@@ -37,9 +34,9 @@ const CASES: readonly (readonly [scenario: string, steps: readonly string[], fie
 
 for (const [scenario, steps, field] of CASES)
   test(`a refresh of an unchanged cluster keeps ${field}, and changes no decision`, async (t) => {
-    const folder = join('test', 'scenarios', scenario);
-    const spec = WorldFile.parse(parse(readFileSync(join(folder, 'world.yaml'), 'utf8')));
-    const stage = new Stage(spec, { inventory: readInventory(folder) });
+    const loaded = loadScenario(scenario);
+    const spec = loaded.world;
+    const stage = new Stage(spec, { inventory: loaded.inventory });
     t.after(() => stage.close());
     for (const step of steps) await carryOut(stage, step);
     const seen: Situation[] = [];

@@ -33,6 +33,7 @@ import { formatStandby, parseStandby, STANDBY_TAG, standbyVmids } from '../../..
 import { Plan } from '../../../lib/model/decision.ts';
 import { EventRecord, Operation } from '../../../lib/model/operation.ts';
 import { StoredState } from '../../../lib/model/state/state.ts';
+import { scenarioPath } from '../../scenarios/harness/names.ts';
 import { readList } from '../../scenarios/harness/written.ts';
 
 const KEYS = join('test', 'integration', 'state', 'read-back', 'keys.txt');
@@ -83,7 +84,7 @@ test('no key of a journal, the state, an event or a plan is renamed, dropped or 
 test('texts that no scenario shows are in the files that the list names', () => {
   for (const [pattern, by] of readList()) {
     const isFile = by.endsWith('.ts');
-    assert.ok(existsSync(isFile ? by : join('test', 'scenarios', by)), `${pattern}: there is no ${by}`);
+    assert.ok(existsSync(isFile ? by : scenarioPath(by)), `${pattern}: there is no ${by}`);
     const text = isFile ? readFileSync(by, 'utf8') : '';
     const words = isFile ? pattern.slice(pattern.indexOf(': ') + 2).split('*') : [];
     assert.ok(

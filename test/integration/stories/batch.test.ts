@@ -4,18 +4,13 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import * as z from 'zod';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
-const FOLDER = join('test', 'scenarios', 'fleet');
-const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
+const SCENARIO = loadScenario('fleet');
 const PER_NODE = 2;
 const PER_STORAGE = 3;
 const AHEAD = 2 * PER_NODE;
@@ -78,10 +73,10 @@ function atOnce(tasks: readonly Task[]): number {
 // The scenarios `batch`, `batch-over-runs` and `fleet` cover the same in less time.
 
 test('restores 25 of 40 guests by priority and within the limits, and reports the rest', async (t) => {
-  const world = WorldFile.parse(parse(read('world.yaml')));
+  const world = SCENARIO.world;
   const slow = { ...world, containers: world.containers.map((c) => ({ ...c, diskMiB: 3000 })) };
   const limits = `failoversPerHour: 100, restoresPerNode: ${PER_NODE}, restoresPerStorage: ${PER_STORAGE}`;
-  const inventory = readInventory(FOLDER).replace('failoversPerHour: 100', limits);
+  const inventory = SCENARIO.inventory.replace('failoversPerHour: 100', limits);
   assert.ok(inventory.includes(limits));
   const stage = new Stage(slow, { inventory });
   try {

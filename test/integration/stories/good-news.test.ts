@@ -1,25 +1,20 @@
 /** Tests the messages after a recovery, and that an outage has the same length in every output. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { parse } from 'yaml';
 import { failoverCost } from '../../../lib/decide/times/cost.ts';
 import { readDays } from '../../../lib/state/availability.ts';
 import { readEvents } from '../../../lib/state/events.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
 /** Plays the steps in a world with mail, plugs, and a guest whose restore takes five minutes. */
 async function play(t: TestContext, steps: readonly string[]): Promise<Stage> {
-  const read = (name: string): string =>
-    readFileSync(join('test/scenarios/answers-before-its-backup', name), 'utf8');
-  const stage = new Stage(WorldFile.parse(parse(read('world.yaml'))), {
-    inventory: readInventory('test/scenarios/answers-before-its-backup'),
+  const scenario = loadScenario('answers-before-its-backup');
+  const stage = new Stage(scenario.world, {
+    inventory: scenario.inventory,
   });
   t.after(() => stage.close());
   for (const step of steps) await carryOut(stage, step);

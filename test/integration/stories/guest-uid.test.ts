@@ -1,9 +1,9 @@
 /** Overwrites on Proxmox VE 9.3, which compares the uids of the backup and the guest, and on mixed versions. */
 
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { allScenarios, logPath } from '../../scenarios/harness/names.ts';
 import { play } from '../../scenarios/harness/play.ts';
 import type { Stage } from '../../scenarios/harness/stage.ts';
 import type { WorldFile } from '../../scenarios/harness/world.ts';
@@ -120,15 +120,9 @@ test('a VM whose overwrite is interrupted stays locked, and fails back after the
     ...BACK,
   ]));
 
-const ROOT = join('test', 'scenarios');
-
 function overwritingScenarios(): string[] {
-  return readdirSync(ROOT, { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('expected.log'))
-    .filter((path) =>
-      /tar-killed|backup-restored-replacing/.test(path + readFileSync(join(ROOT, path), 'utf8')),
-    )
-    .map((path) => dirname(path))
+  return allScenarios()
+    .filter((name) => /tar-killed|backup-restored-replacing/.test(name + readFileSync(logPath(name), 'utf8')))
     .filter((name) => name !== UNLOCKED_REMAINS);
 }
 
@@ -155,6 +149,6 @@ for (const name of isSoak
   : ['failback-original-vmid', 'restore-tar-killed', 'vm-failback-breaks-off'])
   for (const [where, isNew] of isSoak ? UPGRADES : UPGRADES.slice(0, 1))
     test(`${name} meets its expectations with 9.3 on ${where}`, async () => {
-      const { log } = await play(join(ROOT, name), (world) => upgraded(world, isNew));
+      const { log } = await play(name, (world) => upgraded(world, isNew));
       assert.doesNotMatch(log, /another uid|allow-identity-mismatch:|\bmeta\b/);
     });

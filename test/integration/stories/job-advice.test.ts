@@ -1,19 +1,16 @@
 /** The command for a backup job replaces its whole list, so an outdated one would remove a guest from the job. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
-const FOLDER = 'test/scenarios/alert-job-misses-copy';
+const SCENARIO = loadScenario('alert-job-misses-copy');
 
 test('the report after a backup job was edited', async (t) => {
-  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const world = SCENARIO.world;
+  const stage = new Stage(world, { inventory: SCENARIO.inventory });
   t.after(() => stage.close());
   const outputOf = async (...steps: readonly string[]): Promise<string> => {
     for (const step of steps) {

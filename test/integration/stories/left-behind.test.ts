@@ -4,17 +4,15 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
-const FOLDER = 'test/scenarios/drill-cut-off';
+const SCENARIO = loadScenario('drill-cut-off');
 
 test('an interrupted test restore is cancelled if its node has left the cluster', async () => {
-  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const world = SCENARIO.world;
+  const stage = new Stage(world, { inventory: SCENARIO.inventory });
   const does = async (...steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
       await carryOut(stage, step);

@@ -1,12 +1,8 @@
 /** A copy that is proven never to have run supersedes nothing. Without that proof it stays the current one. */
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep, playSteps } from './one-guest.ts';
 
 /** Each copy gets a bridge that its node lacks just before its start, so that the start's task fails. */
@@ -157,9 +153,9 @@ for (const [folder, before, failover, after] of [
   ['standby-tested', ['cron 2', 'run drill web', 'wait 5m'], ['cron 3'], ['cron 3']],
 ] as const)
   test(`an original starts in the setup of ${folder}`, () => {
-    const path = join('test', 'scenarios', folder);
-    const world = WorldFile.parse(parse(readFileSync(join(path, 'world.yaml'), 'utf8')));
-    return playSteps(new Stage(world, { inventory: readInventory(path) }), [
+    const scenario = loadScenario(folder);
+    const world = scenario.world;
+    return playSteps(new Stage(world, { inventory: scenario.inventory }), [
       ...before,
       breakStarts,
       'kill pve1',

@@ -3,17 +3,15 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
-const FOLDER = 'test/scenarios/good-backup-by-hand';
+const SCENARIO = loadScenario('good-backup-by-hand');
 
 test('a backup from before an outage does not stay protected when an older version has written the state', async () => {
-  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const world = SCENARIO.world;
+  const stage = new Stage(world, { inventory: SCENARIO.inventory });
   const does = async (...steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
       await carryOut(stage, step);

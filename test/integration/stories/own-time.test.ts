@@ -4,23 +4,19 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { playHome } from './one-guest.ts';
 
 const GOAL_MS = 5_000;
 
 async function play(scenario: string, steps: readonly string[], work: (stage: Stage) => Promise<void>) {
-  const read = (name: string): string => readFileSync(join('test/scenarios', scenario, name), 'utf8');
-  const stage = new Stage(WorldFile.parse(parse(read('world.yaml')) ?? {}), {
-    inventory: readInventory(join('test/scenarios', scenario)),
+  const loaded = loadScenario(scenario);
+  const stage = new Stage(loaded.world, {
+    inventory: loaded.inventory,
   });
   try {
     for (const step of steps) await carryOut(stage, step);

@@ -1,10 +1,12 @@
 /** Tests how the stories' logs are recorded: each sentence once, in the phrasebook, under a key that stays when its words change. */
 
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
+import { allScenarios } from '../../scenarios/harness/names.ts';
 import { Recordings } from '../../scenarios/harness/recording.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { readerOf } from '../../scenarios/harness/sentences.ts';
 import { scratchFolder } from '../../scratch.ts';
 
@@ -15,9 +17,11 @@ describe('the phrasebook', () => {
   beforeEach(() => {
     folder = scratchFolder('phrases');
     for (const story of ['one', 'two']) {
-      mkdirSync(join(folder, story));
-      writeFileSync(join(folder, story, 'world.yaml'), 'containers: [{ name: web }, { name: db }]\n');
-      writeFileSync(join(folder, story, 'expected.log'), '+1m00s    err   [quite-well web]\n');
+      writeFileSync(
+        join(folder, `${story}.txtar`),
+        '-- world.yaml --\ncontainers: [{ name: web }, { name: db }]\n',
+      );
+      writeFileSync(join(folder, `${story}.log`), '+1m00s    err   [quite-well web]\n');
     }
     writeFileSync(join(folder, 'phrases.txt'), BOOK);
   });
@@ -48,7 +52,7 @@ describe('the phrasebook', () => {
       ['  pass  target   pve2, then pve3', [], []],
     ];
     for (const [line, sentences, values] of cases) {
-      const parts = readerOf(join(folder, 'one'))(line).flatMap((part) =>
+      const parts = readerOf(loadScenario('one', folder))(line).flatMap((part) =>
         typeof part === 'string' ? [] : part,
       );
       assert.deepEqual(
@@ -62,7 +66,7 @@ describe('the phrasebook', () => {
     const log = says('web feels quite well');
     await record({ one: log }, log);
     assert.equal(read('phrases.txt'), BOOK.replace('is quite', 'feels quite'));
-    assert.equal(read('one/expected.log'), '+1m00s    err   [quite-well web]\n');
+    assert.equal(read('one.log'), '+1m00s    err   [quite-well web]\n');
     assert.equal(new Recordings(folder).log('two'), log);
   });
 
@@ -72,7 +76,7 @@ describe('the phrasebook', () => {
       read('phrases.txt'),
       `container-never-felt           {container} has never felt any better\n${BOOK}`,
     );
-    assert.equal(read('one/expected.log'), '+1m00s    err   [container-never-felt web]\n');
+    assert.equal(read('one.log'), '+1m00s    err   [container-never-felt web]\n');
   });
 
   test('drops sentences that no scenario uses', async () => {
@@ -85,7 +89,7 @@ describe('the phrasebook', () => {
   // `[exclude-path]` is a value of the inventory.
   test('resolves every key and placeholder in the recorded logs', () => {
     const recordings = new Recordings();
-    const stories = readdirSync(join('test', 'scenarios'));
+    const stories = allScenarios();
     const open = stories.flatMap((story) =>
       [...recordings.log(story).matchAll(/\[(?!exclude-path\])[a-z]+-[a-z-]+(?: [^\]]*)?\]|\{[a-z]+\}/g)].map(
         ([text]) => `${story}: ${text}`,
@@ -98,7 +102,7 @@ describe('the phrasebook', () => {
     const log =
       '+0m00s    $     proxwarden check-and-failover\n+0m00s    out   web is quite well\n+0m00s    exit  0\n';
     await record({ one: log });
-    assert.equal(read('one/expected.log'), '+0m00s    quiet [quite-well web]\n');
+    assert.equal(read('one.log'), '+0m00s    quiet [quite-well web]\n');
     assert.equal(new Recordings(folder).log('one'), log);
   });
 });

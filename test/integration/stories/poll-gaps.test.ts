@@ -1,14 +1,11 @@
 /** The service keeps polling whatever else it waits for, and acts on a confirmation at once. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import { lastPollAt } from '../../../lib/state/last-poll.ts';
 import { SERVICE_FLAGS } from '../../bench/measure.ts';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { AUTOMATIC, playHome, playSteps } from './one-guest.ts';
 
 const SERVICE = `run check-and-failover ${SERVICE_FLAGS} &`;
@@ -52,9 +49,9 @@ test('under cron, the polls continue during the daily check with a slow NAS', ()
   ]));
 
 function phoneStage(): Stage {
-  const folder = 'test/scenarios/phone-unplugged';
-  const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
-  return new Stage(world, { inventory: readInventory(folder) });
+  const scenario = loadScenario('phone-unplugged');
+  const world = scenario.world;
+  return new Stage(world, { inventory: scenario.inventory });
 }
 
 for (const [second, then] of [

@@ -4,19 +4,17 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { guards } from '../../faults/end.ts';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import type { WorldFile } from '../../scenarios/harness/world.ts';
 import { count } from '../contract/count.ts';
 
-const FOLDER = 'test/scenarios/rehearse';
+const SCENARIO = loadScenario('rehearse');
 /** Stories of a rehearsal, and the guests that run before and after it. */
 const STORIES = {
   rehearse: ['101@pve1', '102@pve2', '200@pve1'],
@@ -45,10 +43,10 @@ async function play({
   throughputMiB,
   afterwards,
 }: Death): Promise<number> {
-  const folder = `test/scenarios/${story}`;
-  const given = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
+  const scenario = loadScenario(story);
+  const given = scenario.world;
   const world = throughputMiB === undefined ? given : { ...given, throughputMiB };
-  const stage = new Stage(world, { inventory: readInventory(folder) });
+  const stage = new Stage(world, { inventory: scenario.inventory });
   const does = async (...steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
       await carryOut(stage, step);
@@ -123,8 +121,8 @@ test('a root shell or an operator removes the lock after a rehearsal is killed d
 });
 
 test('a rehearsal does not power off a node during a restore on it', async () => {
-  const world = { ...WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8'))), throughputMiB: 1 };
-  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const world = { ...SCENARIO.world, throughputMiB: 1 };
+  const stage = new Stage(world, { inventory: SCENARIO.inventory });
   try {
     for (const step of [
       'cron',
@@ -152,9 +150,9 @@ async function refused(
   edit = (inventory: string): string => inventory,
   prepare?: (stage: Stage) => unknown,
 ): Promise<string> {
-  const folder = 'test/scenarios/vm-rehearse-own-machine';
-  const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
-  const inventory = edit(readInventory(folder));
+  const scenario = loadScenario('vm-rehearse-own-machine');
+  const world = scenario.world;
+  const inventory = edit(scenario.inventory);
   const stage = new Stage({ ...world, ...more }, { inventory });
   try {
     prepare?.(stage);
@@ -196,8 +194,8 @@ test('a rehearsal is refused if the inventory protects no guest', async () => {
 });
 
 test('Ctrl-C restarts a stopped guest at once, even one that was moved before', async () => {
-  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const world = SCENARIO.world;
+  const stage = new Stage(world, { inventory: SCENARIO.inventory });
   try {
     for (const step of ['cron', 'run failover web --planned --yes', 'cron', 'answer pve2'])
       await carryOut(stage, step);

@@ -4,16 +4,13 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import * as z from 'zod';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
-const FOLDER = 'test/scenarios/drill-cut-off';
+const SCENARIO = loadScenario('drill-cut-off');
 
 interface Purpose {
   /** The copy to delete, and its node. */
@@ -141,9 +138,9 @@ const TROUBLES: Readonly<Record<string, readonly [Trouble, ...(keyof typeof PURP
 };
 
 function stageFor({ entry }: Partial<Purpose>, isProtected = false): Stage {
-  const world = WorldFile.parse(parse(readFileSync(`${FOLDER}/world.yaml`, 'utf8')));
+  const world = SCENARIO.world;
   if (isProtected) for (const { config } of world.containers) config['protection'] = '1';
-  const inventory = readInventory(FOLDER);
+  const inventory = SCENARIO.inventory;
   const stage = new Stage(world, {
     inventory: entry === undefined ? inventory : inventory.replace('    vmid: 101\n', `$&    ${entry}\n`),
   });

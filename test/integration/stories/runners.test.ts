@@ -5,19 +5,17 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
 import { WorldFile } from '../../scenarios/harness/world.ts';
 import { count } from '../contract/count.ts';
 
-const FOLDER = join('test', 'scenarios', 'runner-node-dies');
+const SCENARIO = loadScenario('runner-node-dies');
 const ACTING = 'pve2';
 
 const FATES: Readonly<Record<string, (stage: Stage) => void>> = {
@@ -43,9 +41,8 @@ const Made = z.object({ writes: z.number(), calls: z.number() });
 
 /** Plays the story; returns how many writes and calls the acting runner has made. */
 async function tell({ fate, ...doom }: Task): Promise<z.infer<typeof Made>> {
-  const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
-  const world = WorldFile.parse(parse(read('world.yaml').replace(/diskMiB: \d+/, 'diskMiB: 100')));
-  const stage = new Stage(world, { inventory: readInventory(FOLDER) });
+  const world = WorldFile.parse(parse(SCENARIO.file('world.yaml').replace(/diskMiB: \d+/, 'diskMiB: 100')));
+  const stage = new Stage(world, { inventory: SCENARIO.inventory });
   const step = async (text: string): Promise<void> => {
     await carryOut(stage, text);
     await stage.run(stage.settled());

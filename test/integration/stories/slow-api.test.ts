@@ -5,18 +5,14 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { parse } from 'yaml';
 import * as z from 'zod';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
 import { assertRecovers } from '../../scenarios/harness/recovery.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
 import { carryOut } from '../../scenarios/harness/steps.ts';
 import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 
 interface Story {
   /** The scenario whose world and inventory are used. */
@@ -104,9 +100,9 @@ const Task = z.object({ name: z.string(), seed: z.number() });
 
 /** Returns the exit codes of the slow steps. */
 async function play({ folder, before = [], slow }: Story, seed: number): Promise<string> {
-  const directory = join('test', 'scenarios', folder);
-  const world = WorldFile.parse(parse(readFileSync(join(directory, 'world.yaml'), 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(directory) });
+  const scenario = loadScenario(folder);
+  const world = scenario.world;
+  const stage = new Stage(world, { inventory: scenario.inventory });
   const step = async (text: string): Promise<void> => {
     await carryOut(stage, text);
     await stage.run(stage.settled());

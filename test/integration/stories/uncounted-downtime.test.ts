@@ -1,11 +1,8 @@
 /** An outage that began in a maintenance, or between two runs, is not stated as shorter than it was. */
 
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse } from 'yaml';
-import { readInventory } from '../../scenarios/harness/inventory.ts';
+import { loadScenario } from '../../scenarios/harness/scenario.ts';
 import { Stage } from '../../scenarios/harness/stage.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { AUTOMATIC, playHome, playSteps } from './one-guest.ts';
 
 const UP_TO = /up to 3\d min/.source;
@@ -44,9 +41,9 @@ for (const [after, steps, stated] of [
     ]));
 
 test('the question on the phone states when the node was last seen', () => {
-  const folder = 'test/scenarios/phone-unplugged';
-  const world = WorldFile.parse(parse(readFileSync(`${folder}/world.yaml`, 'utf8')));
-  const stage = new Stage(world, { inventory: readInventory(folder) });
+  const scenario = loadScenario('phone-unplugged');
+  const world = scenario.world;
+  const stage = new Stage(world, { inventory: scenario.inventory });
   return playSteps(stage, [
     'cron',
     'kill pve1',

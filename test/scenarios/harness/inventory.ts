@@ -3,9 +3,6 @@
  * is particular to its scenario. Blocks are replaced as text, because messages contain line numbers.
  */
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-
 const indented = (lines: readonly string[]): string[] => lines.map((line) => line && `  ${line}`);
 
 function api(nodes: number): string[] {
@@ -40,10 +37,6 @@ export const BLOCKS: Readonly<Record<string, (key: string) => string[]>> = {
   web: () => WEB,
   db: () => DB,
 };
-
-export function readInventory(folder: string, name = 'inventory.yaml'): string {
-  return withBlocks(readFileSync(join(folder, name), 'utf8'));
-}
 
 export function withBlocks(text: string): string {
   return text.replaceAll(/^( *)([\w-]+): \$([\w-]+)$/gm, (_, indent: string, key: string, block: string) => {

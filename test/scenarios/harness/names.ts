@@ -1,14 +1,37 @@
-/** The names of the scenarios. */
+/** The names and paths of the scenarios. */
 
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
 
-const ROOT = join('test', 'scenarios');
+export const SCENARIOS = join('test', 'scenarios');
 
-export function allScenarios(): string[] {
-  return readdirSync(ROOT)
-    .filter((name) => existsSync(join(ROOT, name, 'steps.yaml')))
-    .toSorted();
+const indexes = new Map<string, Map<string, string>>();
+
+function indexOf(root: string): Map<string, string> {
+  const index = indexes.get(root) ?? new Map<string, string>();
+  if (!indexes.has(root))
+    for (const path of readdirSync(root, { recursive: true, encoding: 'utf8' })) {
+      if (!path.endsWith('.txtar')) continue;
+      const name = basename(path, '.txtar');
+      assert.ok(!index.has(name), `two topics have a scenario ${name}`);
+      index.set(name, join(root, path));
+    }
+  assert.ok(index.size > 0, `${root} has no scenarios`);
+  indexes.set(root, index);
+  return index;
+}
+
+export function allScenarios(root = SCENARIOS): string[] {
+  return [...indexOf(root).keys()].toSorted();
+}
+
+export function scenarioPath(name: string, root = SCENARIOS): string {
+  return indexOf(root).get(name) ?? assert.fail(`there is no scenario ${name}`);
+}
+
+export function logPath(name: string, root = SCENARIOS): string {
+  return scenarioPath(name, root).replace(/txtar$/, 'log');
 }
 
 /** Those that this run plays, as scripts/dev/select-tests.ts has selected them. */

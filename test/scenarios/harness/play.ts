@@ -1,18 +1,13 @@
 /** Plays a scenario from the first step to the last. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { parse } from 'yaml';
 import * as z from 'zod';
 import { adviceViolations } from './advice-rule.ts';
-import { readInventory } from './inventory.ts';
+import { loadScenario } from './scenario.ts';
 import { Stage } from './stage.ts';
 import { carryOut } from './steps.ts';
-import { WorldFile } from './world.ts';
+import type { WorldFile } from './world.ts';
 import { writtenBy } from './written.ts';
-
-const Steps = z.array(z.string());
 
 export const Played = z.object({
   log: z.string(),
@@ -21,14 +16,13 @@ export const Played = z.object({
 });
 export type Played = z.infer<typeof Played>;
 
-export async function play(folder: string, change = (world: WorldFile): WorldFile => world): Promise<Played> {
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  const world = change(WorldFile.parse(parse(read('world.yaml')) ?? {}));
-  const steps = Steps.parse(parse(read('steps.yaml')));
-  const stage = new Stage(world, { inventory: readInventory(folder), scenario: folder });
+export async function play(name: string, change = (world: WorldFile): WorldFile => world): Promise<Played> {
+  const scenario = loadScenario(name);
+  const world = change(scenario.world);
+  const stage = new Stage(world, { inventory: scenario.inventory, scenario });
   let now = '';
   try {
-    for (const step of steps) {
+    for (const step of scenario.steps) {
       now = step;
       await carryOut(stage, step);
       await stage.run(stage.settled());

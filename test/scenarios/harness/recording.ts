@@ -1,8 +1,10 @@
 /** The stories' recorded logs and their phrasebook, as files. */
 
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { allScenarios, logPath, SCENARIOS } from './names.ts';
 import { keysIn, Phrasebook, sentencesIn } from './phrasebook.ts';
+import { loadScenario } from './scenario.ts';
 import { readerOf } from './sentences.ts';
 
 export class Recordings {
@@ -10,7 +12,7 @@ export class Recordings {
   readonly #book: Phrasebook;
 
   /** `folder`: the directory of all scenarios. */
-  constructor(folder = join('test', 'scenarios')) {
+  constructor(folder = SCENARIOS) {
     this.#folder = folder;
     this.#book = new Phrasebook(readFileSync(this.#bookPath, 'utf8'));
   }
@@ -20,7 +22,7 @@ export class Recordings {
   }
 
   #pathOf(story: string): string {
-    return join(this.#folder, story, 'expected.log');
+    return logPath(story, this.#folder);
   }
 
   /** The recorded log with keys; empty if the story was never recorded. */
@@ -34,7 +36,7 @@ export class Recordings {
   }
 
   #sentences(story: string, log: string): Map<string, string> {
-    return sentencesIn(log, readerOf(join(this.#folder, story)));
+    return sentencesIn(log, readerOf(loadScenario(story, this.#folder)));
   }
 
   /** The sentences in `log` that the phrasebook doesn't have, each with the recorded sentence at the same place. */
@@ -49,7 +51,7 @@ export class Recordings {
    * no scenario uses that any more. `play` plays another story that has it.
    */
   async record(logs: ReadonlyMap<string, string>, play: (story: string) => Promise<string>): Promise<void> {
-    const stories = readdirSync(this.#folder);
+    const stories = allScenarios(this.#folder);
     const said = new Set([...logs].flatMap(([story, log]) => [...this.#sentences(story, log).values()]));
     const asked = new Set<string>();
     const isGone = async (text: string): Promise<boolean> => {
@@ -67,7 +69,10 @@ export class Recordings {
       if (this.#book.keyOf(text) === undefined)
         this.#book.add(text, instead !== undefined && (await isGone(instead)) ? instead : undefined);
     for (const [story, log] of logs)
-      writeFileSync(this.#pathOf(story), this.#book.shorten(log, readerOf(join(this.#folder, story))));
+      writeFileSync(
+        this.#pathOf(story),
+        this.#book.shorten(log, readerOf(loadScenario(story, this.#folder))),
+      );
     this.#book.keep(new Set(stories.flatMap((story) => keysIn(this.#shortLog(story)))));
     const [intro = ''] = /^(#.*\n)*/.exec(readFileSync(this.#bookPath, 'utf8')) ?? [];
     writeFileSync(this.#bookPath, `${intro}${this.#book.toString()}`);

@@ -3,11 +3,10 @@
  * the story has that name. `db: restore: nas:backup/… restored on pve2` contains the sentence `{backup} restored on {node}`.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import * as z from 'zod';
 import { stepLabel } from '../../../lib/model/step-names.ts';
+import type { Scenario } from './scenario.ts';
 import { readList } from './written.ts';
 
 export interface Sentence {
@@ -26,10 +25,11 @@ const World = z.looseObject({
 });
 const Inventory = z.looseObject({ containers: z.record(z.string(), z.unknown()) });
 
-/** The names of containers and other clusters in a scenario's directory. */
-export function namesOf(folder: string): { containers: string[]; clusters: string[] } {
-  const files = readdirSync(folder).filter((name) => name.endsWith('.yaml') && name !== 'steps.yaml');
-  const documents = files.flatMap((name) => parseAllDocuments(readFileSync(join(folder, name), 'utf8')));
+/** The names of containers and other clusters in a scenario. */
+export function namesOf({ files }: Scenario): { containers: string[]; clusters: string[] } {
+  const documents = [...files].flatMap(([name, text]) =>
+    name.endsWith('.yaml') && name !== 'steps.yaml' ? parseAllDocuments(text) : [],
+  );
   const contents = documents.map((document): unknown => document.toJS());
   const worlds = contents.flatMap((content) => World.safeParse(content).data ?? []);
   const inventories = contents.flatMap((content) => Inventory.safeParse(content).data ?? []);
@@ -106,8 +106,8 @@ const END =
   /(:(?= |$)|;(?= )|[.?!](?= |$)| — |→|\[[#-]+\]| {2,}|"|\|| \((?!(?:\{\w+\}(?:, )?)+\))|(?<!\((?:\{\w+\}(?:, )?)+)\))/;
 
 /** Returns the reader for the scenario in this directory. */
-export function readerOf(folder: string): Reader {
-  const places = Object.entries(looks(namesOf(folder)));
+export function readerOf(scenario: Scenario): Reader {
+  const places = Object.entries(looks(namesOf(scenario)));
   const values = new RegExp(places.map(([, look]) => `(${look})`).join('|'), 'g');
   return (line) => {
     const found: string[] = [];

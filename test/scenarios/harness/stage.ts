@@ -1,8 +1,8 @@
 /** The stage of a scenario: a lab with one or two runners, on virtual time. */
 
 import { setMaxListeners } from 'node:events';
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { macOf } from '../../../lib/lab/build.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { State } from '../../../lib/model/state/state.ts';
@@ -21,6 +21,7 @@ import { topologyOf } from './routes.ts';
 import { Rules } from './rules.ts';
 import { ON_CLUSTER, RunnerMachines } from './runner-machines.ts';
 import type { Runner } from './runner.ts';
+import type { Scenario } from './scenario.ts';
 import { PLUGS, type StagedLab } from './staged-lab.ts';
 import type { WorldFile } from './world.ts';
 
@@ -68,7 +69,7 @@ export class Stage implements Surroundings {
   readonly #background: Promise<void>[] = [];
   readonly #detached: Runner[] = [];
   readonly #sprung: Promise<void>[] = [];
-  readonly #scenario: string | null;
+  readonly #scenario: Scenario | null;
   /** Aborts the last command that was started. */
   #terminal = new AbortController();
 
@@ -80,7 +81,7 @@ export class Stage implements Surroundings {
     world: WorldFile,
     options: {
       inventory: string;
-      scenario?: string | null;
+      scenario?: Scenario | null;
       realOwners?: boolean;
       hex?: (bytes: number) => string;
     },
@@ -94,8 +95,11 @@ export class Stage implements Surroundings {
     this.runnerIn = host === undefined ? undefined : { name: host.name, mac: macOf(host.vmid).toUpperCase() };
     this.folder = scratchFolder('scenario');
     this.#scenario = options.scenario ?? null;
-    if (this.#scenario !== null && existsSync(join(this.#scenario, 'hooks')))
-      cpSync(join(this.#scenario, 'hooks'), join(this.folder, 'inventory', 'hooks'), { recursive: true });
+    for (const [path, text] of this.#scenario?.files ?? []) {
+      if (!path.startsWith('hooks/')) continue;
+      mkdirSync(join(this.folder, 'inventory', 'hooks'), { recursive: true });
+      writeFileSync(join(this.folder, 'inventory', path), text, { mode: 0o755 });
+    }
     this.inventory(options.inventory);
     const nodes = new Map<string, string>();
     this.network = {
@@ -111,7 +115,7 @@ export class Stage implements Surroundings {
     for (const lab of this.labs.all) for (const [ip, name] of lab.addresses) nodes.set(ip, name);
     this.lab = this.labs.main;
     // Only one scenario shows all gates of a failover, so that the others stay readable.
-    this.log = new Log(this.folder, { gates: basename(this.#scenario ?? '') === 'node-dies' });
+    this.log = new Log(this.folder, { gates: this.#scenario?.name === 'node-dies' });
     this.rules = new Rules({ labs: this.labs, network: this.network, clock: this.clock }, (runner) =>
       this.stateOf(runner.name),
     );
@@ -323,9 +327,8 @@ export class Stage implements Surroundings {
     return found.toSorted((a, b) => b.at - a.at)[n - 1]?.volid ?? 'none';
   }
 
-  /** The scenario's directory. */
-  get scenario(): string {
-    if (this.#scenario === null) throw new Error('this stage has no scenario directory');
+  get scenario(): Scenario {
+    if (this.#scenario === null) throw new Error('this stage has no scenario');
     return this.#scenario;
   }
 

@@ -27,7 +27,7 @@ import {
 } from './cluster-steps.ts';
 import { expectArchives, expectPartialFile, setCopyLink } from './copy-steps.ts';
 import { expectation } from './expect.ts';
-import { readInventory } from './inventory.ts';
+import { withBlocks } from './inventory.ts';
 import { LINK_SENTENCES } from './link-steps.ts';
 import { migrate, migrationOf } from './migration.ts';
 import { ownerActs } from './owner.ts';
@@ -313,7 +313,7 @@ function skew(stage: Stage, sign = '', by = ''): void {
 }
 
 function inventory(stage: Stage, file: string, who = ''): void {
-  stage.inventory(readInventory(stage.scenario, file), who === '' ? undefined : who);
+  stage.inventory(withBlocks(stage.scenario.file(file)), who === '' ? undefined : who);
 }
 
 function doom(stage: Stage, count = '', what = ''): void {

@@ -2,16 +2,13 @@
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse } from 'yaml';
-import * as z from 'zod';
 import { labDispatcher } from '../../../../lib/lab/dispatcher.ts';
 import type { LabRequest } from '../../../../lib/lab/types.ts';
 import type { Runtime } from '../../../../lib/model/runtime.ts';
-import { readInventory } from '../../../scenarios/harness/inventory.ts';
 import { here, type Start } from '../../../scenarios/harness/programs.ts';
+import { loadScenario } from '../../../scenarios/harness/scenario.ts';
 import { Stage } from '../../../scenarios/harness/stage.ts';
 import { carryOut } from '../../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../../scenarios/harness/world.ts';
 
 /** Commands that move nothing. They run at a scenario's first failure, and at its end. */
 const SURVEY = [
@@ -58,10 +55,9 @@ export function* keyPaths(value: unknown, at: string, names: readonly string[] =
 
 /** `steps` replace those of the scenario. In them, `FOLDER` is the stage's folder and `OPERATION` its first operation. */
 export async function keysOfScenario(name: string, steps?: readonly string[]): Promise<string[]> {
-  const scenario = join('test', 'scenarios', name);
-  const read = (file: string): string => readFileSync(join(scenario, file), 'utf8');
-  const world = WorldFile.parse(parse(read('world.yaml')) ?? {});
-  const inventory = readInventory(scenario);
+  const scenario = loadScenario(name);
+  const world = scenario.world;
+  const inventory = scenario.inventory;
   const stage = new Stage(world, {
     inventory: /^notify:/m.test(inventory) ? inventory : NOTIFY + inventory,
     scenario,
@@ -102,7 +98,7 @@ export async function keysOfScenario(name: string, steps?: readonly string[]): P
 
   try {
     let hasFailed = false;
-    for (const step of steps ?? z.array(z.string()).parse(parse(read('steps.yaml')))) {
+    for (const step of steps ?? scenario.steps) {
       // Expectations are about sentences, and about a story without the survey.
       if (step.startsWith('expect ')) continue;
       const operation = (): string =>

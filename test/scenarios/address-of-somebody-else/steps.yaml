@@ -1,8 +1,0 @@
-- 'at 10.0.0.101:80 ok'
-- cron
-- 'at 10.0.0.101:80 refused'
-- cron 8
-- expect running web on pve1
-- expect exit 4
-- expect 1 calls of /status.shutdown/
-- expect said /the check reaches another machine/

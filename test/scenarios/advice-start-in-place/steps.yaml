@@ -1,9 +1,0 @@
-- cron
-- crash 101
-- cron 4
-- expect mail /^[^`]*`pct start 101` on pve1/
-- start 101 by hand
-- cron 2
-- break db
-- cron 6
-- expect mail /^[^`]*`pct reboot 102` on pve1/

@@ -1,7 +1,0 @@
-- default output
-- cron
-- wait 12h
-- cron
-- wait 12h
-- cron
-- expect mail /`proxwarden backup web db dns`/

@@ -1,9 +1,0 @@
-- default output
-- cron
-- kill pve1
-- cron 3
-- wait 15s
-- run check-and-failover
-- expect subjects pve1 is down
-- cron
-- expect no mail

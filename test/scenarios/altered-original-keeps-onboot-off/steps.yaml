@@ -1,9 +1,0 @@
-- cron
-- the owner replaces the network card of copy 1 of web
-- kill pve1
-- cron 4
-- expect running web on pve2
-- plug pve1 on
-- wait 2m
-- cron 2
-- expect onboot 101 off

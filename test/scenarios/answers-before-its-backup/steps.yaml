@@ -1,8 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 2
-- 'after /POST .nodes.pve2.vzdump/: run status'
-- cron
-- expect exit 0
-- expect running web on pve2

@@ -1,9 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 4
-- expect exit 4
-- expect no calls
-- run failover web
-- expect exit 0
-- expect running web on pve2

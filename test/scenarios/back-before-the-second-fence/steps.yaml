@@ -1,9 +1,0 @@
-- cron
-- wait 15s
-- cut pve1
-- 'in 208s: mend pve1'
-- cron 3
-- expect power pve1 on
-- expect running web on pve1
-- cron
-- expect exit 0

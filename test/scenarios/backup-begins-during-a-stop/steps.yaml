@@ -1,7 +1,0 @@
-- cron
-- 'after /POST /nodes/pve1/lxc/101/status/shutdown/: api POST /nodes/pve1/vzdump vmid=110 storage=nas mode=snapshot compress=zstd'
-- run failover web --planned
-- expect exit 4
-- expect running web on pve1
-- expect onboot 101 on
-- expect no error of web

@@ -1,7 +1,0 @@
-- cron
-- expect audit web stays-down
-- expect audit db automatic
-- wait 20s
-- kill pve1
-- cron 4
-- expect nothing runs of web

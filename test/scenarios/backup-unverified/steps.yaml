@@ -1,7 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 4
-- expect exit 4
-- expect no calls
-- run decide --explain web

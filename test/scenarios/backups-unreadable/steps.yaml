@@ -1,9 +1,0 @@
-- cron 2
-- always /GET .*nas.content/ answers 500 got timeout
-- kill pve1
-- cron 3
-- 'expect said /blocked: .*got timeout/'
-- no faults
-- 10000 times /GET .*nas.content/ waits 20s
-- cron 3
-- expect answers web

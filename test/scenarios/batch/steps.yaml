@@ -1,9 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect exit 0
-- expect 6 calls of /status.start/
-- expect not said /switched off[^]*switched off/
-- expect running app on pve2
-- expect running app-5 on pve3

@@ -1,7 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- 'before /POST .*1000101.status.start/: expect running db on pve3'
-- cron 3
-- expect answers web
-- expect answers db

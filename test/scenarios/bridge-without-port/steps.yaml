@@ -1,6 +1,0 @@
-- cron
-- expect audit app stays-down
-- wait 20s
-- kill pve1
-- cron 3
-- expect 0 calls of /POST .*qemu( |$)/

@@ -1,5 +1,0 @@
-- cron 2
-- kill pve1
-- cron 6
-- expect running web on pve2
-- expect running dns on pve2

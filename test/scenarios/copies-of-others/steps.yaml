@@ -1,7 +1,0 @@
-- run failover app-1 app-2 app-3 app-4 app-5 --planned --to pve2
-- expect exit 0
-- cron 2
-- expect at most 99999 reads
-- run failover app --planned --to pve2
-- expect exit 0
-- expect 5 reads of /lxc.100010[2-6].config/

@@ -1,6 +1,0 @@
-- cron 2
-- expect audit web automatic
-- kill pve1
-- cron 6
-- expect running vault on pve3
-- expect running web on pve2

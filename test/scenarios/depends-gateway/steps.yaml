@@ -1,8 +1,0 @@
-- cron 2
-- expect finding alerts-on-node
-- expect audit web automatic
-- run audit
-- kill pve1
-- cron 4
-- expect running web on pve2
-- expect no mail

@@ -1,7 +1,0 @@
-- cron 2
-- expect finding dependency-on-node
-- expect audit web stays-down
-- run audit
-- kill pve1
-- cron 5
-- expect nothing runs of web

@@ -1,6 +1,0 @@
-runnerIn: warden
-containers:
-  - { vmid: 101, name: web, node: pve1, serves: ['http 10.0.0.101:80'] }
-  - { vmid: 102, name: warden, node: pve1 }
-backups:
-  - { vmid: 101, age: 4h }

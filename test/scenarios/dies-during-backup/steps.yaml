@@ -1,8 +1,0 @@
-- cron
-- wait 20s
-- api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot compress=zstd
-- wait 1s
-- kill pve1
-- cron 3
-- expect exit 0
-- expect running web on pve2

@@ -1,7 +1,0 @@
-- cron 2
-- expect exit 0
-- expect no calls
-- kill pve1
-- cron 4
-- expect exit 0
-- expect no calls

@@ -1,9 +1,0 @@
-cluster: home
-api: $three-nodes
-canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-nodes:
-  pve1: { fence: [manual] }
-  pve2: { fence: [manual] }
-  pve3: { fence: [manual] }
-defaults: $automatic
-containers: $web-and-db

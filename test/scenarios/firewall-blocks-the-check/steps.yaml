@@ -1,7 +1,0 @@
-- cron
-- at 10.0.0.101:80 nothing
-- cron 9
-- expect decision of web is blocked answers
-- expect said /firewall or route/
-- expect 1 calls of /status.shutdown/
-- expect copies web 1

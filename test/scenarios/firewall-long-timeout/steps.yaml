@@ -1,7 +1,0 @@
-- default output
-- cron
-- at 10.0.0.101:0 nothing
-- cron 9
-- expect copies web 1
-- expect running web on pve1
-- expect decision of web is blocked answers

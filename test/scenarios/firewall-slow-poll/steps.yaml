@@ -1,7 +1,0 @@
-- default output
-- cron
-- 99 times /extractconfig/ waits 2s
-- at 10.0.0.101:80 nothing
-- cron 9
-- expect copies web 1
-- expect decision of web is blocked answers

@@ -1,6 +1,0 @@
-- kill pve1
-- wait 10m
-- cron 3
-- expect running web on pve2
-- cron
-- expect exit 0

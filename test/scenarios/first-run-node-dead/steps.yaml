@@ -1,8 +1,0 @@
-- kill pve1
-- wait 10m
-- cron 3
-- expect exit 4
-- run failover web --backup BACKUP(101,1) --accept-data-loss 5h
-- expect running web on pve2
-- cron
-- expect exit 0

@@ -1,9 +1,0 @@
-- cron
-- kill pve1
-- cron 4
-- expect plug pve1 on
-- expect nothing runs of web
-- run fence off pve1 --yes pve1
-- cron
-- expect running web on pve2
-- expect nothing runs of dns

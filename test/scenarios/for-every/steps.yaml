@@ -1,8 +1,0 @@
-- wait 60s
-- run check-and-failover --for 55s --every 10s
-- kill pve1
-- wait 5s
-- run check-and-failover --for 55s --every 10s
-- expect running web on pve2
-- expect 1 calls of /status.start/
-- run status

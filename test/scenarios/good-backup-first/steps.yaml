@@ -1,5 +1,0 @@
-- cron 2
-- break web
-- cron 6
-- expect 1 backups kept
-- expect 2 backups of 101

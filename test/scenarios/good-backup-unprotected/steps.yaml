@@ -1,6 +1,0 @@
-- cron
-- break web
-- cron 7
-- expect exit 4
-- expect said /the last backup from before the outage/
-- expect running web on pve1

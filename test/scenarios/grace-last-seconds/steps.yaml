@@ -1,8 +1,0 @@
-- cron 2
-- cut pve1
-- wait 50s
-- 'in 28s: mend pve1'
-- cron --for 55s --every 10s
-- expect said /no longer needed/
-- expect plug pve1 on
-- expect running web on pve1

@@ -1,7 +1,0 @@
-- always /POST .cluster.ha.rules/ answers 500 got timeout
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect exit 0
-- expect running web on pve2

@@ -1,7 +1,0 @@
-- 'api POST /cluster/ha/resources sid=ct:101 state=started'
-- cron
-- wait 20s
-- break web
-- cron 4
-- expect exit 4
-- expect no calls

@@ -1,6 +1,0 @@
-- cron
-- break web
-- cron 4
-- expect exit 4
-- expect no calls
-- run decide --explain web

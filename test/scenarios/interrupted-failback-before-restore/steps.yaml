@@ -1,9 +1,0 @@
-- cron
-- run failover web --planned --to pve2
-- run failover web --planned --to pve3
-- 'after /POST .nodes.pve3.vzdump/: cut pve1'
-- run failback web
-- cron
-- expect plug pve1 on
-- expect running web on pve3
-- expect onboot 2000101 on

@@ -1,5 +1,0 @@
-vms:
-  - { vmid: 201, name: app, node: pve1, serves: ['http 10.0.0.201:80'], diskMiB: 1000 }
-backups:
-  - { vmid: 201, age: 4h }
-guestRights: [VM.Config.Disk]

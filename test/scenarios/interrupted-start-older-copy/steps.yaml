@@ -1,9 +1,0 @@
-- cron
-- run failover web --planned --to pve2
-- cron
-- plug pve1 off
-- wait 2h
-- cron 2
-- crash 1000101
-- cron 4
-- expect running web on pve2

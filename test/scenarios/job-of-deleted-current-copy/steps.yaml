@@ -1,8 +1,0 @@
-- cron
-- run failover web --planned
-- run failback web
-- cron
-- the owner deletes copy 1 of web
-- cron
-- expect said /no longer in the cluster/
-- expect not said /pvesh delete/

@@ -1,7 +1,0 @@
-- cron on pve1 pve2, 1 times
-- join
-- wait 748m
-- cron on pve1 pve2, 4 times
-- join
-- expect 2 archives of 101 on proxwarden-pve2
-- expect 2 archives of 102 on proxwarden-pve1

@@ -1,8 +1,0 @@
-- cron
-- run failover web --planned
-- expect exit 4
-- expect running web on pve1
-- expect answers web
-- expect onboot 101 on
-- expect 0 protected backups
-- expect copies web 1

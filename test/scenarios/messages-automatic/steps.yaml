@@ -1,8 +1,0 @@
-- default output
-- cron
-- kill pve1
-- cron 12 --detach
-- join
-- plug pve1 on
-- cron 3
-- expect subjects pve1 is down, with | up again | pve1 is back

@@ -1,8 +1,0 @@
-- default output
-- wait 2m
-- cron
-- kill pve1
-- cron 3
-- revive pve1
-- cron 6
-- expect subjects pve1 is down | db, dns and web are up

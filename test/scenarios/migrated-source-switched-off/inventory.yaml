@@ -1,9 +1,0 @@
-cluster: home
-api:
-  endpoints: [https://10.0.0.11:8006, https://10.0.0.12:8006, https://10.0.0.13:8006]
-  token: env:PROXWARDEN_TOKEN
-canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-nodes: $plugs
-defaults: $automatic
-guests:
-  web: $web

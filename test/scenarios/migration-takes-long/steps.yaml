@@ -1,7 +1,0 @@
-- cron 2
-- 'migrate 101 to pve3 &'
-- cron 20
-- expect exit 0
-- expect running web on pve3
-- expect answers web
-- expect 0 calls of /^POST/

@@ -1,9 +1,0 @@
-throughputMiB: 10
-containers:
-  - { vmid: 101, name: web, node: pve1, serves: ['http 10.0.0.101:80'] }
-  - { vmid: 102, name: db, node: pve1, serves: ['tcp 10.0.0.102:5432'] }
-  - { vmid: 110, name: media, node: pve1, diskMiB: 40000 }
-  - { vmid: 111, name: photos, node: pve2, diskMiB: 10000 }
-backups:
-  - { vmid: 101, age: 4h }
-  - { vmid: 102, age: 4h }

@@ -1,9 +1,0 @@
-- default output
-- cron
-- run failover web --planned --yes
-- expect exit 4
-- expect said /storage local is not shared/
-- expect no calls
-- expect running web on pve1
-- expect audit web stays-down
-- expect audit db stays-down

@@ -1,9 +1,0 @@
-- cron 2
-- kill pve1
-- cron 4
-- expect said /app needs db, which does not respond/
-- expect nothing runs of app
-- wait 30m
-- cron 2
-- expect running app on pve3
-- expect no error of app

@@ -1,9 +1,0 @@
-throughputMiB: 10
-containers:
-  - { vmid: 101, name: app, node: pve1, serves: ['http 10.0.0.101:80'] }
-  - { vmid: 102, name: cloud, node: pve2, serves: ['http 10.0.0.102:80'] }
-  - { vmid: 103, name: db, node: pve1, diskMiB: 12000, serves: ['tcp 10.0.0.103:5432'] }
-backups:
-  - { vmid: 101, age: 4h }
-  - { vmid: 102, age: 4h }
-  - { vmid: 103, age: 4h }

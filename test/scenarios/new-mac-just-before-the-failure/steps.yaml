@@ -1,9 +1,0 @@
-- default output
-- cron
-- api PUT /nodes/pve1/lxc/101/config net0=name=eth0,bridge=vmbr0,hwaddr=BC:24:11:0F:0F:0F,ip=10.0.0.101/24
-- back up 101 on nas
-- wait 20s
-- kill pve1
-- cron 3
-- expect mail /has the guest.s name and address/
-- expect running web on pve2

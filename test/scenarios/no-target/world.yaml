@@ -1,9 +1,0 @@
-nodes:
-  - pve1
-  - { name: pve2, memoryMiB: 1000 }
-  - pve3
-containers:
-  - { vmid: 101, name: web, node: pve1, memoryMiB: 900, serves: ['http 10.0.0.101:80'] }
-  - { vmid: 102, name: db, node: pve2, serves: ['tcp 10.0.0.102:5432'] }
-backups:
-  - { vmid: 101, age: 4h }

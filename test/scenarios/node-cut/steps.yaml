@@ -1,7 +1,0 @@
-- cron
-- wait 20s
-- cut pve1
-- cron 3
-- expect exit 0
-- expect running web on pve2
-- expect power pve1 off

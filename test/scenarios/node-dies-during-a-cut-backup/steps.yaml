@@ -1,8 +1,0 @@
-- cron
-- doom 1 calls
-- run backup web
-- kill pve1
-- cron
-- expect said /pve1 is offline, so the task is no longer running/
-- cron
-- expect running web on pve2

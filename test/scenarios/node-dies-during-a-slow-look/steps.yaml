@@ -1,8 +1,0 @@
-- cron
-- 'at 10.0.0.101:80 nothing'
-- cron 2
-- 'before /GET .cluster.resources/: in 1s: kill pve1'
-- 'before /POST .nodes.pve2.lxc.1000101.status.start/: at 10.0.0.101:80 lab'
-- cron
-- expect running web on pve2
-- expect not said /appears to be down, but/

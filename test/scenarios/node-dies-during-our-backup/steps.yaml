@@ -1,8 +1,0 @@
-- cron
-- run backup web &
-- wait 10s
-- kill pve1
-- wait 20s
-- run failover web
-- expect running web on pve2
-- join

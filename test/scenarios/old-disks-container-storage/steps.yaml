@@ -1,5 +1,0 @@
-- cron
-- run reconcile --disks
-- expect said /some disks could not be listed/
-- expect said /pvesm set local --content rootdir,images/
-- expect exit 0

@@ -1,6 +1,0 @@
-- cron
-- run failover web --planned --to pve3
-- run reconcile --disks
-- expect said /some disks could not be listed/
-- expect said /the token lacks the privilege to list the disks of CT 101, 102, 1000101, 1000102, 2000101; add VM\.Config\.Disk to its role/
-- expect not said /no leftover disks of earlier copies(?! found, but)/

@@ -1,9 +1,0 @@
-- cron
-- doom 5 calls
-- run failover web --planned --to pve3
-- wipe state
-- cron 4
-- expect running web on pve1
-- expect onboot 101 off
-- expect exit 4
-- expect said /pct set 101 --onboot 1/

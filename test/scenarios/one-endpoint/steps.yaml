@@ -1,2 +1,0 @@
-- cron
-- run audit

@@ -1,8 +1,0 @@
-- cron
-- a chunk of BACKUP(101,1) is corrupt
-- wait 20s
-- kill pve1
-- cron 3
-- expect running web on pve2
-- expect exit 0
-- run backup list web

@@ -1,9 +1,0 @@
-- pve2 reads archives wrongly
-- cron
-- run drill web
-- expect exit 0
-- kill pve1
-- cron 3
-- expect running web on pve3
-- expect exit 0
-- run backup list web

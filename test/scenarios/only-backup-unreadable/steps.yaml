@@ -1,9 +1,0 @@
-- cron
-- a chunk of BACKUP(101,1) is corrupt
-- kill pve1
-- cron 12
-- expect 2 calls of /POST .nodes.pve2.lxc /
-- expect exit 4
-- expect said /failover web --backup pbs:\S* --accept-data-loss 29h/
-- run failover web --backup BACKUP(101,2) --accept-data-loss 29h
-- expect running web on pve2

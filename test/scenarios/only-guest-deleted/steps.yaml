@@ -1,7 +1,0 @@
-- cron
-- stop 101 by hand
-- wait 10s
-- destroy 101 by hand
-- cron 12
-- expect mail /web is not protected.*vmid 101 was not found/
-- expect 0 mails of /check the network/

@@ -1,9 +1,0 @@
-- canary 1.1.1.1:53 up
-- canary 9.9.9.9:53 up
-- cron
-- canary 1.1.1.1:53 down
-- canary 9.9.9.9:53 down
-- cron
-- kill pve1
-- cron 4
-- expect running web on pve2

@@ -1,9 +1,0 @@
-- cron 2
-- always /POST .nodes.pve2.vzdump / answers 500 no space left
-- run failover web --planned
-- cron
-- wait 1h
-- cron 2
-- kill pve2
-- cron 7
-- expect answers web

@@ -1,9 +1,0 @@
-nodes: [pve1, pve2]
-qdevice: true
-containers:
-  - { vmid: 101, name: web, node: pve1, serves: ['http 10.0.0.101:80'] }
-vms:
-  - { vmid: 201, name: desk, node: pve1, serves: ['tcp 10.0.0.201:22'] }
-backups:
-  - { vmid: 101, age: 4h }
-  - { vmid: 201, age: 4h }

@@ -1,7 +1,0 @@
-- cron
-- kill pve1
-- 'in 4m: server pbs silent'
-- 'in 9m: server pbs well'
-- cron 3
-- expect said /has not responded for a minute/
-- expect running web on pve2

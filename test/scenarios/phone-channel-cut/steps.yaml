@@ -1,4 +1,0 @@
-- cron
-- run audit
-- expect said /could not confirm a failover from the phone while pve1 is down/
-- expect not said /while pve2 is down/

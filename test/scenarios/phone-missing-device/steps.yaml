@@ -1,9 +1,0 @@
-- cron
-- run drill db
-- expect exit 0
-- kill pve1
-- cron 3
-- press /Review/
-- cron
-- join
-- expect phone /web moves to .* will lack .*(dev0|ttyUSB0)/

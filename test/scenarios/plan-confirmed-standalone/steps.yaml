@@ -1,8 +1,0 @@
-- default output
-- cron
-- kill pve1
-- cron
-- run failover --node pve1 --confirm-off pve1 --dry-run
-- cron 3
-- run failover --node pve1 --plan PLAN --confirm-off pve1
-- expect running web on pve2

@@ -1,8 +1,0 @@
-- api PUT /nodes/pve1/lxc/101/config onboot=0
-- cron
-- reboot pve1
-- cron 3
-- run failover web --planned
-- expect exit 0
-- cron 5
-- expect running web on pve2

@@ -1,7 +1,0 @@
-cluster: home
-api: $three-nodes
-canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-defaults:
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local, cooldown: 3m }
-containers: $web-and-db

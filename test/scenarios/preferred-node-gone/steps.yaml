@@ -1,8 +1,0 @@
-- cron
-- kill pve2
-- wait 20s
-- kill pve1
-- cron 3
-- expect running web on pve3
-- 'expect said /rejected  home\/pve2: the node is offline/'
-- expect exit 0

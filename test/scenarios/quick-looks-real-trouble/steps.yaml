@@ -1,8 +1,0 @@
-- cron 2 --for 55s --every 10s
-- 'in 70s: break db'
-- 'before /POST .*102.status.start/: fix db'
-- cron 5 --for 55s --every 10s
-- expect running db on pve2
-- 'in 62s: kill pve1'
-- cron 4 --for 55s --every 10s
-- expect running web on pve2

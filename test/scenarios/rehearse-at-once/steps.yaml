@@ -1,4 +1,0 @@
-- answer pve1
-- answer Enter
-- run rehearse pve1
-- expect exit 0

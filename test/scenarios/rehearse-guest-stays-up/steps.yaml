@@ -1,8 +1,0 @@
-- cron
-- 1 times /POST .*200.status.shutdown/ answers 500 got timeout
-- answer pve1
-- run rehearse pve1
-- expect exit 4
-- cron
-- expect exit 0
-- expect running web on pve1

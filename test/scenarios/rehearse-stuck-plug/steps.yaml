@@ -1,9 +1,0 @@
-- cron
-- plug pve1 stuck
-- answer pve1
-- run rehearse pve1 &
-- cron 3
-- join
-- cron 2
-- expect exit 0
-- expect running web on pve1

@@ -1,9 +1,0 @@
-- cron
-- answer pve1
-- run rehearse pve1 &
-- cron 5
-- join
-- cron 2
-- expect exit 0
-- expect running web on pve1
-- expect running db on pve2

@@ -1,6 +1,0 @@
-- cron
-- run restore web --backup BACKUP(101,1) --to pve2 --vmid 501
-- expect exit 1
-- run restore web --backup BACKUP(101,1) --to pve3 --vmid 501
-- expect exit 1
-- run backup list web

@@ -1,4 +1,0 @@
-containers:
-  - { vmid: 101, name: web, node: pve1, serves: ['http 10.0.0.101:80'], config: { protection: '1' } }
-backups:
-  - { vmid: 101, age: 4h }

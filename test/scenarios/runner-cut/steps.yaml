@@ -1,8 +1,0 @@
-- runner cut
-- cron 5
-- expect exit 5
-- expect failures web 0
-- runner mended
-- cron
-- expect exit 0
-- expect no calls

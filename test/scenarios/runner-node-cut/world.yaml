@@ -1,6 +1,0 @@
-onNodes: true
-nodes: [pve1, pve2, pve3, pve4, pve5]
-containers:
-  - { vmid: 101, name: web, node: pve1, diskMiB: 6000, serves: ['http 10.0.0.101:80'] }
-backups:
-  - { vmid: 101, age: 4h }

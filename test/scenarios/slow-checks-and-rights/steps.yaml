@@ -1,6 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect said /VM\.Config\.Disk on .vms/
-- expect 0 calls of /POST .nodes.pve[23].lxc/

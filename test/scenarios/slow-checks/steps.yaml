@@ -1,6 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect running web on pve2
-- expect exit 0

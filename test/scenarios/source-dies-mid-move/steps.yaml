@@ -1,8 +1,0 @@
-- cron
-- 'after /POST .nodes.pve1.lxc.101.status.shutdown/: in 4s: kill pve1'
-- run failover web --planned --to pve2
-- expect exit 1
-- expect no error of web
-- cron 4
-- expect exit 0
-- expect running web on pve2

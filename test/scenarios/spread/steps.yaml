@@ -1,8 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect running web on pve3
-- expect running db on pve2
-- expect running mail on pve3
-- expect exit 0

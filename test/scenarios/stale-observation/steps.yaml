@@ -1,6 +1,0 @@
-- run check
-- run decide
-- expect exit 0
-- wait 3m
-- run decide
-- expect exit 5

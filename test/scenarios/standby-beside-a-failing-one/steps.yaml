@@ -1,9 +1,0 @@
-- cron
-- wait 2m
-- at 10.0.0.101:80 other
-- cron 9
-- expect exit 4
-- wait 24h
-- run backup db
-- cron 3
-- run standby

@@ -1,8 +1,0 @@
-- cron 2
-- kill pve1
-- cron 3
-- expect running app on pve3
-- look at what names 999100201
-- expect said /nothing names it/
-- run doctor
-- expect not said /test pool/

@@ -1,8 +1,0 @@
-- cron 2
-- back up 101 on nas
-- kill pve1
-- always /PUT .nodes.pve3.lxc.999100101.config/ answers 403 Permission check failed (/vms/999100101, VM.Config.Network)
-- cron --for 55s --every 10s
-- expect running web on pve3
-- expect restored BACKUP(101,1)
-- expect 0 protected backups

@@ -1,9 +1,0 @@
-- cron 2
-- expect vmid 999100201 on pve3
-- migrate 999100201 to pve2
-- wait 10m
-- cron 2
-- expect vmid 999100201 on pve2
-- expect vmid 999200201 on pve3
-- run standby
-- expect said /VM 999100201 on pve2 is kept/

@@ -1,5 +1,0 @@
-drills: true
-containers:
-  - { vmid: 101, name: web, node: pve1, serves: ['http 10.0.0.101:80'], config: { protection: '1' } }
-backups:
-  - { vmid: 101, age: 4h }

@@ -1,9 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- '1 times /POST .*lxc.1000101.status.start/ answers 500 got lock timeout'
-- cron 3
-- expect exit 0
-- expect answers web
-- cron
-- expect exit 0

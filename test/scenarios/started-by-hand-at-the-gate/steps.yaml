@@ -1,6 +1,0 @@
-- cron
-- 'in 6s: before /GET .nodes.pve1.lxc.101.status.current/: start 101 by hand'
-- run failover web --planned
-- expect running web on pve1
-- cron
-- expect exit 0

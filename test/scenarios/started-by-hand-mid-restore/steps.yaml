@@ -1,9 +1,0 @@
-- cron
-- 'after /POST .nodes.pve2.lxc /: start 101 by hand'
-- run failover web --planned --to pve2
-- expect exit 4
-- expect running web on pve1
-- expect onboot 101 on
-- cron 3
-- expect running web on pve1
-- expect exit 0

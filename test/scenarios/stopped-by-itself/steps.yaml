@@ -1,8 +1,0 @@
-- cron
-- crash 101
-- cron 3
-- expect exit 0
-- expect running web on pve1
-- expect copies web 1
-- cron 2
-- expect exit 0

@@ -1,7 +1,0 @@
-- cron
-- expect exit 0
-- wait 20s
-- kill pve1
-- cron 3
-- expect exit 0
-- expect running web on pve2

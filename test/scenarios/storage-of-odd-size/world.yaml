@@ -1,8 +1,0 @@
-storages:
-  - { id: local, content: [rootdir, images] }
-  - { id: nas, content: [backup], shared: true }
-  - { id: templates, content: [vztmpl], shared: true, sizeMiB: 17592186044400 }
-containers:
-  - { vmid: 101, name: web, node: pve1, serves: ['http 10.0.0.101:80'] }
-backups:
-  - { vmid: 101, age: 4h }

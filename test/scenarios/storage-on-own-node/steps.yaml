@@ -1,6 +1,0 @@
-- cron
-- expect audit web by-hand
-- run failover web --planned
-- expect said /would be lost if pve2 failed; add a storage/
-- expect audit web stays-down
-- expect finding dependency-on-node

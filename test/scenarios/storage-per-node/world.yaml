@@ -1,9 +1,0 @@
-drills: true
-storages:
-  - { id: local-lvm, type: lvmthin, content: [rootdir, images], nodes: [pve1, pve3] }
-  - { id: local-zfs, type: zfspool, content: [rootdir, images], nodes: [pve2] }
-  - { id: nas, content: [backup], shared: true }
-containers:
-  - { vmid: 101, name: web, node: pve1, storage: local-lvm, serves: ['http 10.0.0.101:80'] }
-  - { vmid: 102, name: dns, node: pve1, storage: local-lvm, serves: ['tcp 10.0.0.102:53'] }
-backups: [{ vmid: 101, age: 4h }, { vmid: 102, age: 4h }]

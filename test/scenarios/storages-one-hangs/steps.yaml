@@ -1,7 +1,0 @@
-- cron
-- always /storage\/nas/ answers nothing
-- kill pve1
-- cron 3
-- expect running web on pve2
-- expect said /done.*nas is unreachable and may contain a newer backup/
-- expect 1 calls of /POST .nodes.pve2.vzdump .*storage=pbs/

@@ -1,5 +1,0 @@
-- cron
-- kill pve1
-- 'after /POST .nodes.pve2.lxc vmid/: in 1s: kill pve2'
-- cron 3
-- expect 0 protected backups

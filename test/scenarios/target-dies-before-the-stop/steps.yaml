@@ -1,8 +1,0 @@
-- cron
-- 'hook before.sh exits 0'
-- 'before /GET .nodes.pve1.lxc.101.status.current/: kill pve3'
-- run failover web --planned --to pve3
-- expect exit 4
-- expect running web on pve1
-- expect 0 calls of /status.shutdown/
-- expect no error of web

@@ -1,8 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 4
-- expect damaged guests none
-- expect 1 calls of /DELETE .nodes.pve2.tasks/
-- expect no disks of 1000201 on pve2
-- expect running home on pve3

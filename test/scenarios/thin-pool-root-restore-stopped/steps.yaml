@@ -1,9 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- wait 6m
-- wipe state
-- cron 5
-- expect damaged guests none
-- expect no disks of 1000101 on pve2
-- expect running web on pve3

@@ -1,9 +1,0 @@
-- a pool may run full
-- always /GET .nodes.pve2.storage.local-lvm.status/ answers 500 got timeout
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect damaged guests 110
-- expect said /mail .*local-lvm on pve2 probably filled up/
-- expect running home on pve3

@@ -1,8 +1,0 @@
-- kill pve1
-- wait 6m
-- run failover web --yes --backup BACKUP(101,1)
-- cron
-- expect said /pct unlock 1000101/
-- cron 2
-- expect damaged guests none
-- expect running web on pve3

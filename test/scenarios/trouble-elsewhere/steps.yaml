@@ -1,9 +1,0 @@
-- cron 2
-- stop 120 by hand
-- cron 9
-- expect running web on pve1
-- expect said /web responds, but a check that depends on another system fails/
-- expect 1 calls of /POST .*.status.shutdown/
-- start 120 by hand
-- cron 2
-- expect exit 0

@@ -1,8 +1,0 @@
-- cron
-- kill pve1
-- cron
-- run backup list web
-- expect said /would be used/
-- run backup protect web --volid BACKUP(101,1)
-- expect exit 5
-- expect no calls

@@ -1,8 +1,0 @@
-- cron
-- kill pve1
-- cron 4
-- expect exit 4
-- expect nothing runs of web
-- run fence confirm pve1 --despite-power
-- cron
-- expect running web on pve2

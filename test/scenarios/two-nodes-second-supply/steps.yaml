@@ -1,9 +1,0 @@
-- cron
-- run fence off pve1 --yes pve1
-- expect exit 1
-- expect running web on pve1
-- plug pve1 on
-- cut pve1
-- cron 4
-- expect exit 4
-- expect running web on pve1

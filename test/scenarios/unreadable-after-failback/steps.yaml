@@ -1,9 +1,0 @@
-- cron
-- run failover web --planned
-- run failback web
-- expect exit 0
-- a chunk of BACKUP(101,1) is corrupt
-- kill pve1
-- cron 3
-- expect running web on pve2
-- expect restored BACKUP(1000101,1)

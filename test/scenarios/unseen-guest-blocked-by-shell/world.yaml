@@ -1,4 +1,0 @@
-containers:
-  - { vmid: 101, name: web, node: pve1, diskMiB: 1000, serves: ['http 10.0.0.101:80'] }
-backups:
-  - { vmid: 101, age: 4h }

@@ -1,6 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect exit 4
-- expect no calls

@@ -1,6 +1,0 @@
-- cron
-- kill pve1
-- cron 4
-- expect running desk on pve2
-- cron 2
-- expect running desk on pve2

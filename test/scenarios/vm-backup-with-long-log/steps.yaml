@@ -1,4 +1,0 @@
-- cron
-- run failover home --planned --to pve2
-- expect exit 0
-- expect running home on pve2

@@ -1,8 +1,0 @@
-- cron
-- api POST /nodes/pve1/vzdump vmid=201 storage=nas mode=stop compress=zstd
-- cron 12
-- crash 201
-- cron 8
-- expect running home on pve1
-- expect answers home
-- expect 1 calls of /status.start/

@@ -1,8 +1,0 @@
-- cron
-- expect audit app automatic
-- wait 20s
-- kill pve1
-- cron 3
-- expect running app on pve3
-- expect answers app
-- expect 1 calls of /POST .*qemu( |$)/

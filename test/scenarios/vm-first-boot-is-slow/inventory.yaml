@@ -1,8 +1,0 @@
-cluster: home
-api: $three-nodes
-canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-nodes: $plugs
-defaults: $automatic
-guests:
-  home: { vmid: 201, nodes: [pve2], checks: [http: 'http://10.0.0.201:8123/'] }
-  strict: { vmid: 202, nodes: [pve2], checks: [http: 'http://10.0.0.202/'], failover: { verify: 2m } }

@@ -1,3 +1,0 @@
-- expect no finding privilege-missing
-- inventory agent.yaml
-- expect finding privilege-missing

@@ -1,7 +1,0 @@
-- cron
-- api POST /nodes/pve1/qemu/201/status/reset
-- cron 6
-- expect exit 0
-- expect 0 calls of /status.stop/
-- expect running home on pve1
-- expect answers home

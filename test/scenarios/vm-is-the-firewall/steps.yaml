@@ -1,9 +1,0 @@
-- cron 2
-- run doctor
-- wait 20s
-- kill pve1
-- cron 4
-- expect running gate on pve2
-- expect answers gate
-- cron 2
-- expect exit 0

@@ -1,8 +1,0 @@
-- cron
-- VM 201 gets the address 10.0.0.77
-- cron 8
-- expect running app on pve1
-- expect copies app 1
-- expect 1 calls of /POST .*status.start/
-- expect alert for app
-- expect said /10\.0\.0\.201.*10\.0\.0\.77/

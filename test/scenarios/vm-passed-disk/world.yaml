@@ -1,8 +1,0 @@
-vms:
-  - vmid: 201
-    name: app
-    node: pve1
-    serves: ['http 10.0.0.201:80']
-    config: { scsi1: '/dev/disk/by-id/ata-DISK_A,size=1G' }
-backups:
-  - { vmid: 201, age: 4h }

@@ -1,9 +1,0 @@
-- cron
-- api POST /nodes/pve1/qemu/201/status/suspend
-- cron 3
-- expect running home on pve1
-- expect said /qm resume 201/
-- api POST /nodes/pve1/qemu/201/status/resume
-- cron 2
-- expect exit 0
-- expect answers home

@@ -1,7 +1,0 @@
-- cron
-- always /PUT .*config.*delete=hostpci0/ answers 200 OK
-- wait 20s
-- kill pve1
-- cron 3
-- expect nothing runs of app
-- expect 0 calls of /status.start/

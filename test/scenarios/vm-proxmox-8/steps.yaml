@@ -1,8 +1,0 @@
-- cron
-- run drill wiki
-- expect exit 0
-- wait 20s
-- kill pve1
-- cron 3
-- expect running home on pve2
-- expect answers home

@@ -1,6 +1,0 @@
-- cron
-- answer pve1
-- answer Enter
-- run rehearse pve1
-- expect exit 0
-- expect running home on pve1

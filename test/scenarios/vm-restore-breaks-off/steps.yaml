@@ -1,9 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 3
-- expect running home on pve3
-- expect answers home
-- expect no vmid 1000201@pve2
-- cron
-- expect exit 0

@@ -1,5 +1,0 @@
-- cron
-- expect audit app stays-down
-- run failover app --planned
-- expect exit 4
-- expect no calls

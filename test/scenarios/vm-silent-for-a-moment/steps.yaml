@@ -1,5 +1,0 @@
-- cron
-- 'after /POST .nodes.pve1.qemu.201.status.shutdown/: in 175s: hang VM 201'
-- run failover home --planned --to pve3
-- expect running home on pve1
-- expect 0 calls of /status.stop/

@@ -1,6 +1,0 @@
-- cron 2
-- expect copies home 2
-- run drill home
-- expect exit 0
-- expect 1 calls of /POST .*qemu.999000201.status.start/
-- expect 0 calls of /POST .*qemu.999100201.status.start/

@@ -1,7 +1,0 @@
-- cron 2
-- wait 20s
-- kill pve1
-- cron 4
-- expect running wall on pve3
-- expect answers wall
-- expect 1 calls of /POST \S*\/qemu(\s|$)/

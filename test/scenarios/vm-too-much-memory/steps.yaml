@@ -1,7 +1,0 @@
-- cron
-- expect audit app stays-down
-- wait 20s
-- kill pve1
-- cron 3
-- expect nothing runs of app
-- expect no vmid 1000201

@@ -1,9 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 4
-- expect running wall on pve2
-- expect answers wall
-- expect nothing runs of bare
-- expect alert for bare
-- expect not said /stopped responding before/

@@ -1,7 +1,0 @@
-- cron
-- cut pve5
-- wait 20s
-- cron 3
-- expect running web on pve5
-- cron 2
-- expect running web on pve5

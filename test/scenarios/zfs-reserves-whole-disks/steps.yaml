@@ -1,7 +1,0 @@
-- cron
-- wait 20s
-- kill pve1
-- cron 4
-- expect 0 calls of /POST .nodes.pve2.qemu /
-- expect copies home 1
-- expect running web on pve2
