@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { guestPath } from '../lib/pve/calls.ts';
-import type { Stage } from './scenarios/harness/stage.ts';
+import type { Stage } from './support/harness/stage.ts';
 
 export interface Trait {
   readonly name: string;

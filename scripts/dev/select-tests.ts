@@ -6,7 +6,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { allScenarios, scenarioPath } from '../../test/scenarios/harness/names.ts';
+import { allScenarios, scenarioPath } from '../../test/support/harness/names.ts';
 import { refuseIfMain } from '../run-if-main.ts';
 
 /** Each directory of test/ that contains test files is a tier. */

@@ -55,7 +55,7 @@ function entries(): string[] {
     }),
   );
 }
-/** The coverage of the contract tests, which is printed at the end (test/integration/contract/count.ts). */
+/** The coverage of the contract tests, which is printed at the end (test/support/contract/count.ts). */
 const counts = `${outdir}/counts.txt`;
 const leaks = resolve(outdir, 'leaks');
 const beyond = resolve(outdir, 'beyond');

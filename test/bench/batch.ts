@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { openOperations } from '../../lib/state/operations.ts';
-import type { Stage } from '../scenarios/harness/stage.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
+import type { Stage } from '../support/harness/stage.ts';
+import { carryOut } from '../support/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
 import { ms, ratio, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
 import { cutPower } from './outage.ts';

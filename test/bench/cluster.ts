@@ -13,7 +13,7 @@ import { openOperations } from '../../lib/state/operations.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { trySyscall } from '../../lib/util/errors.ts';
 import { tokenSecret } from '../secrets.ts';
-import { freePort } from '../unit/lab/sockets.ts';
+import { freePort } from '../support/lab/sockets.ts';
 import { PROXWARDEN, timed, type Timed, type TimedOptions } from './child.ts';
 import { SERVICE_FLAGS } from './measure.ts';
 

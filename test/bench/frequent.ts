@@ -1,7 +1,7 @@
 /** Measures data loss, downtime and the bytes written per day with a five-minute job, with and without a standby. */
 
 import assert from 'node:assert/strict';
-import { carryOut } from '../scenarios/harness/steps.ts';
+import { carryOut } from '../support/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
 import { median, ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
 import { cutPower, MOMENTS, STARTED } from './outage.ts';

@@ -4,10 +4,10 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { plain } from '../scenarios/harness/programs.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
-import { PLUGS } from '../scenarios/harness/staged-lab.ts';
-import { WorldFile } from '../scenarios/harness/world.ts';
+import { plain } from '../support/harness/programs.ts';
+import { Stage } from '../support/harness/stage.ts';
+import { PLUGS } from '../support/harness/staged-lab.ts';
+import { WorldFile } from '../support/harness/world.ts';
 
 /** The speed of backup and restore with zstd: 89 MB/s. */
 const THROUGHPUT_MIB = 85;

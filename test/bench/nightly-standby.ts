@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { openOperations } from '../../lib/state/operations.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/util/units.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
+import { carryOut } from '../support/harness/steps.ts';
 import { genuineStage } from './genuine.ts';
 import { ratio, type Bench, type Measure } from './measure.ts';
 import { cutPower } from './outage.ts';

@@ -1,8 +1,8 @@
 /** Measures the downtime after a node loses power, and the duration of a test restore. */
 
 import assert from 'node:assert/strict';
-import type { Stage } from '../scenarios/harness/stage.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
+import type { Stage } from '../support/harness/stage.ts';
+import { carryOut } from '../support/harness/steps.ts';
 import { genuineStage, type Setup } from './genuine.ts';
 import { median, ms, SERVICE_FLAGS, type Bench, type Measure } from './measure.ts';
 

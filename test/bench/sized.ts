@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { byQueueOrder } from '../../lib/act/operation/restore-slot.ts';
 import { openOperations } from '../../lib/state/operations.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
+import { carryOut } from '../support/harness/steps.ts';
 import { genuineStage } from './genuine.ts';
 import { ms, ratio, type Bench, type Measure } from './measure.ts';
 import { cutPower } from './outage.ts';

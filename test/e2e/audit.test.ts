@@ -5,8 +5,8 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { openInside } from './in-process.ts';
-import { told } from './stage.ts';
+import { openInside } from '../support/e2e/in-process.ts';
+import { told } from '../support/e2e/stage.ts';
 
 test('audit --with evaluates a change without running its hooks or contacting its hosts', async (t) => {
   const stage = await openInside(t);

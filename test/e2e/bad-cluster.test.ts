@@ -11,9 +11,9 @@ import { describe, test } from 'node:test';
 import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { tokenSecret } from '../secrets.ts';
-import { inProcess, openInside } from './in-process.ts';
-import { haveTerminal, talk } from './pty.ts';
-import { assertRefused, assertUntouched, keepSecret, told, type Ran } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { haveTerminal, talk } from '../support/e2e/pty.ts';
+import { assertRefused, assertUntouched, keepSecret, told, type Ran } from '../support/e2e/stage.ts';
 
 const ENDPOINTS = /(?: {4}- https:.*\n)+/;
 

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { createServer as createTls } from 'node:tls';
 import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
-import { inProcess, openInside } from './in-process.ts';
-import { assertUntouched, told } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { assertUntouched, told } from '../support/e2e/stage.ts';
 
 const JSON_HEAD = 'HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n';
 

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { exampleInventory } from '../../lib/lab/control/example-inventory.ts';
-import { inProcess } from './in-process.ts';
-import { assertRefused } from './stage.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { assertRefused } from '../support/e2e/stage.ts';
 
 interface Place {
   readonly dir: string;

@@ -16,8 +16,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { mountTmpfs } from '../scratch.ts';
-import { inProcess, openInside } from './in-process.ts';
-import { assertRefused } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { assertRefused } from '../support/e2e/stage.ts';
 import { tasksOf } from './tasks.ts';
 
 describe('the state directory', { concurrency: 3 }, () => {

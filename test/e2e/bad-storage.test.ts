@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { inProcess, openInside } from './in-process.ts';
-import { assertRefused, assertUntouched, told, type Ran } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { assertRefused, assertUntouched, told, type Ran } from '../support/e2e/stage.ts';
 import { tasksOf } from './tasks.ts';
 
 describe('storages, vmids and plans', { concurrency: 2 }, () => {

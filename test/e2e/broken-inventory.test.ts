@@ -5,9 +5,9 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { listen } from '../integration/observe/probe-helpers.ts';
-import { openInside } from './in-process.ts';
-import { assertRefused, told } from './stage.ts';
+import { openInside } from '../support/e2e/in-process.ts';
+import { assertRefused, told } from '../support/e2e/stage.ts';
+import { listen } from '../support/observe/probe-helpers.ts';
 
 test('an invalid inventory is reported once, and commands fall back to the last valid one', async (t) => {
   const heard: string[] = [];

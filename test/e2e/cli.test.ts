@@ -10,7 +10,7 @@ import * as z from 'zod';
 import { formatHelp } from '../../lib/cli/arguments/help.ts';
 import { wrapLines } from '../../lib/tell/formats/wrap.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
-import { assertRefused, COMMAND, proxwarden } from './stage.ts';
+import { assertRefused, COMMAND, proxwarden } from '../support/e2e/stage.ts';
 
 describe('the command line', { concurrency: 3 }, () => {
   for (const name of Object.keys(COMMANDS))

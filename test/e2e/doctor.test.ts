@@ -5,8 +5,8 @@ import { chmodSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { openInside } from './in-process.ts';
-import { told } from './stage.ts';
+import { openInside } from '../support/e2e/in-process.ts';
+import { told } from '../support/e2e/stage.ts';
 
 const Report = z.object({
   counts: z.object({ fail: z.number(), warn: z.number(), note: z.number() }),

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openState } from '../../lib/state/store.ts';
 import { systemClock } from '../../lib/util/clock.ts';
-import { openInside } from './in-process.ts';
+import { openInside } from '../support/e2e/in-process.ts';
 
 test('a dry run announces itself and says what it would do', async (t) => {
   const stage = await openInside(t);

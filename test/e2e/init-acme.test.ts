@@ -10,10 +10,10 @@ import { Lab } from '../../lib/lab/lab.ts';
 import { startLabServer } from '../../lib/lab/sockets/server.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { SECRET, TOKEN } from '../integration/cli/init-cluster.ts';
-import { identity, tempFolder, type Identity } from '../integration/observe/probe-helpers.ts';
-import { countingHex } from '../unit/lab/world.ts';
+import { proxwarden, told } from '../support/e2e/stage.ts';
+import { countingHex } from '../support/lab/world.ts';
+import { identity, tempFolder, type Identity } from '../support/observe/probe-helpers.ts';
 import { network } from './init-stage.ts';
-import { proxwarden, told } from './stage.ts';
 
 const DAY_MS = 86_400_000;
 const Report = z.object({

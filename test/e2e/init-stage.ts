@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import type { ContainerSpec, WorldSpec } from '../../lib/lab/spec.ts';
-import { openStage, type Stage } from './stage.ts';
+import { openStage, type Stage } from '../support/e2e/stage.ts';
 
 /** Loopback addresses that no other test uses. */
 export function network(): (host: number) => string {

@@ -6,10 +6,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node
 import { join } from 'node:path';
 import { before, after, describe, test } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { inProcess } from './in-process.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { haveTerminal, talk } from '../support/e2e/pty.ts';
+import { assertRefused, told } from '../support/e2e/stage.ts';
 import { initStage, type InitStage } from './init-stage.ts';
-import { haveTerminal, talk } from './pty.ts';
-import { assertRefused, told } from './stage.ts';
 
 describe('init', { concurrency: 3 }, () => {
   let stage: InitStage;

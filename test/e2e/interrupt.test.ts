@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inProcess, openInside } from './in-process.ts';
-import { proxwarden, until, type Ran, type Stage } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { proxwarden, until, type Ran, type Stage } from '../support/e2e/stage.ts';
 import { tasksOf } from './tasks.ts';
 
 /** One second, plus a margin for a loaded machine. Uninterrupted, each command would run for at least 30 s. */

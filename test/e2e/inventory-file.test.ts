@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { container, folder, HEAD } from '../unit/inventory/folder.ts';
-import { inProcess } from './in-process.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { container, folder, HEAD } from '../support/inventory/folder.ts';
 
 const HOME = `${HEAD}containers:\n${container('web', 101)}`;
 

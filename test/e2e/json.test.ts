@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { COMMANDS } from '../../scripts/commands.ts';
-import { inProcess, openInside } from './in-process.ts';
-import { told, type Ran, type Stage } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { told, type Ran, type Stage } from '../support/e2e/stage.ts';
 
 /** Numbers in this range are treated as timestamps. */
 const [FIRST, LAST] = [Date.parse('2015-01-01'), Date.parse('2060-01-01')];

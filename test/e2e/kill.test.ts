@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { numbers } from '../numbers.ts';
-import { openStage, until, type Ran, type Stage } from './stage.ts';
+import { openStage, until, type Ran, type Stage } from '../support/e2e/stage.ts';
 import { tasksOf } from './tasks.ts';
 
 /** Slow enough for tasks to be running at the time of the kill. */

@@ -8,9 +8,9 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { examplePorts } from '../../lib/lab/control/example.ts';
 import { wrapLines } from '../../lib/tell/formats/wrap.ts';
-import { freeBase, tcp } from '../unit/lab/sockets.ts';
-import { inProcess } from './in-process.ts';
-import { assertRefused, proxwarden, told, type Ran } from './stage.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { assertRefused, proxwarden, told, type Ran } from '../support/e2e/stage.ts';
+import { freeBase, tcp } from '../support/lab/sockets.ts';
 
 test('the demo fits 80 lines, shows the steps of both moves, and ends with the guest at home under its own vmid', async () => {
   const ran = await proxwarden(['demo'], { limitMs: 120_000 });

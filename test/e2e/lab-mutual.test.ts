@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeBase, temporaryFolder } from '../unit/lab/sockets.ts';
-import { proxwarden, told } from './stage.ts';
+import { proxwarden, told } from '../support/e2e/stage.ts';
+import { freeBase, temporaryFolder } from '../support/lab/sockets.ts';
 
 test("in the lab's mutual pair, each node has its own instance, which fails with it", async (t) => {
   const on = (node: string, line: string) =>

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeBase } from '../unit/lab/sockets.ts';
-import { inProcess } from './in-process.ts';
-import { proxwarden, quick, told } from './stage.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { proxwarden, quick, told } from '../support/e2e/stage.ts';
+import { freeBase } from '../support/lab/sockets.ts';
 
 const RUNS_MOST = 15;
 

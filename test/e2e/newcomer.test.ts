@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { inProcess } from './in-process.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { haveTerminal, talk } from '../support/e2e/pty.ts';
+import { keepSecret, told } from '../support/e2e/stage.ts';
 import { openNewcomer } from './newcomer.ts';
-import { haveTerminal, talk } from './pty.ts';
-import { keepSecret, told } from './stage.ts';
 
 const QUESTIONS_MOST = 12;
 const Found = z.object({ findings: z.array(z.looseObject({ kind: z.string() })) });

@@ -3,7 +3,7 @@
 import type { TestContext } from 'node:test';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { password } from '../secrets.ts';
-import { keepSecret, openStage, type Stage } from './stage.ts';
+import { keepSecret, openStage, type Stage } from '../support/e2e/stage.ts';
 
 /** `more`: further differences from the example. */
 export async function openNewcomer(

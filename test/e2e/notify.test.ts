@@ -6,9 +6,9 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listen } from '../integration/observe/probe-helpers.ts';
-import { openInside } from './in-process.ts';
-import { assertRefused, told } from './stage.ts';
+import { openInside } from '../support/e2e/in-process.ts';
+import { assertRefused, told } from '../support/e2e/stage.ts';
+import { listen } from '../support/observe/probe-helpers.ts';
 
 async function listener(t: TestContext) {
   const heard: string[] = [];

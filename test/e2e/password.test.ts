@@ -5,8 +5,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { password } from '../secrets.ts';
-import { inProcess, openInside } from './in-process.ts';
-import { assertUntouched, keepSecret, told } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { assertUntouched, keepSecret, told } from '../support/e2e/stage.ts';
 
 const PASSWORD = password('e2e');
 const LOGIN = 'user: proxwarden@pve\n  password: file:home.password';

@@ -5,9 +5,9 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeBase } from '../unit/lab/sockets.ts';
-import { haveTerminal, talk } from './pty.ts';
-import { proxwarden, told } from './stage.ts';
+import { haveTerminal, talk } from '../support/e2e/pty.ts';
+import { proxwarden, told } from '../support/e2e/stage.ts';
+import { freeBase } from '../support/lab/sockets.ts';
 
 test('init completes in the lab without writing to the default locations of a real cluster', async (t) => {
   if (!haveTerminal) return t.skip('needs `script` to create a terminal');

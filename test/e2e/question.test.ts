@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { haveTerminal, talk } from './pty.ts';
-import { assertUntouched, openStage, told, type Stage } from './stage.ts';
+import { haveTerminal, talk } from '../support/e2e/pty.ts';
+import { assertUntouched, openStage, told, type Stage } from '../support/e2e/stage.ts';
 
 const QUESTION = /db will be down for about [^:]+:\s+stop and back up CT 103[^]*Continue\? \[yes\/no\]/;
 

@@ -6,8 +6,8 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { scratchFolder } from '../scratch.ts';
-import { freeBase } from '../unit/lab/sockets.ts';
-import { proxwarden, told } from './stage.ts';
+import { proxwarden, told } from '../support/e2e/stage.ts';
+import { freeBase } from '../support/lab/sockets.ts';
 
 /** What the README's comments promise, by the start of the command. */
 const RESULTS: Readonly<Record<string, RegExp>> = {

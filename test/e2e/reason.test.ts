@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { container, folder, HEAD } from '../unit/inventory/folder.ts';
-import { inProcess } from './in-process.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { container, folder, HEAD } from '../support/inventory/folder.ts';
 
 const FORGED = 'new disk\nweb  healthy  since 3 d\r\u2028\u001b[2Jdns: healthy';
 const SHOWN = 'new disk web healthy since 3 d dns: healthy';

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { COMMANDS } from '../../scripts/commands.ts';
-import { COMMAND, NO_HOME, openStage, until } from './stage.ts';
+import { COMMAND, NO_HOME, openStage, until } from '../support/e2e/stage.ts';
 
 const TOOLKIT = ['check', 'decide', 'backup', 'restore', 'failover', 'check-and-failover'];
 const ZX = resolve('node_modules/.bin/zx');

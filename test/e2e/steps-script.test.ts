@@ -6,7 +6,7 @@ import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { COMMAND, openStage, proxwarden, told, type Ran } from './stage.ts';
+import { COMMAND, openStage, proxwarden, told, type Ran } from '../support/e2e/stage.ts';
 
 test('the example script restores a backup of a healthy guest, and recovers a failed one', async (t) => {
   const stage = await openStage(t, { speed: 20 });

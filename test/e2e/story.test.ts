@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { inProcess } from './in-process.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
 import {
   assertRefused,
   openStage,
@@ -14,7 +14,7 @@ import {
   type Options,
   type Ran,
   type Stage,
-} from './stage.ts';
+} from '../support/e2e/stage.ts';
 
 /** A little more than half an interval, after which the next run may count. */
 const NEXT_RUN_MS = 600;

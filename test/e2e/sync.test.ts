@@ -7,11 +7,11 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:f
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { listen, tempFolder } from '../integration/observe/probe-helpers.ts';
 import { cluster, git, guest, publish, repository, write } from '../integration/sync/repository.ts';
 import { scratchFolder } from '../scratch.ts';
-import { inProcess, openInside } from './in-process.ts';
-import { COMMAND, proxwarden, told, until } from './stage.ts';
+import { inProcess, openInside } from '../support/e2e/in-process.ts';
+import { COMMAND, proxwarden, told, until } from '../support/e2e/stage.ts';
+import { listen, tempFolder } from '../support/observe/probe-helpers.ts';
 
 const AS_ROOT = { skip: process.getuid?.() !== 0 && 'needs root' };
 /** `install` refuses a program that the service's private /tmp would hide. */

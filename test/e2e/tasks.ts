@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { EXAMPLE_TOKEN_ID } from '../../lib/lab/control/example.ts';
-import type { Stage } from './stage.ts';
+import type { Stage } from '../support/e2e/stage.ts';
 
 const Tasks = z.object({
   data: z.array(z.looseObject({ type: z.string(), id: z.string(), upid: z.string() })),

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openInside } from './in-process.ts';
+import { openInside } from '../support/e2e/in-process.ts';
 
 test('--quiet prints nothing while all guests are healthy, even in a pause, and reports a failure', async (t) => {
   const stage = await openInside(t);

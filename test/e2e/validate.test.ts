@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { scratchFolder } from '../scratch.ts';
-import { inProcess } from './in-process.ts';
-import { assertRefused, told } from './stage.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { assertRefused, told } from '../support/e2e/stage.ts';
 
 test('--against compares with a git ref from any directory, and refuses an invalid ref', async (t) => {
   const root = scratchFolder('validate');

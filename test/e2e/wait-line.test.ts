@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { thisProcess } from '../../lib/state/lock/owner.ts';
 import { releaseTicket } from '../../lib/state/lock/tickets.ts';
 import { beginWait, waitText } from '../../lib/util/waits.ts';
-import { haveTerminal, talk, type Talk } from './pty.ts';
-import { openStage, told, type Stage } from './stage.ts';
+import { haveTerminal, talk, type Talk } from '../support/e2e/pty.ts';
+import { openStage, told, type Stage } from '../support/e2e/stage.ts';
 
 const CLEAR = '\r\u001B[K';
 

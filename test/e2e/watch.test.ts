@@ -5,9 +5,9 @@ import { resolve } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { openState } from '../../lib/state/store.ts';
 import { systemClock } from '../../lib/util/clock.ts';
-import { tempFolder } from '../integration/observe/probe-helpers.ts';
-import { haveTerminal, resize, talk, type Answer, type Talk } from './pty.ts';
-import { proxwarden, told } from './stage.ts';
+import { haveTerminal, resize, talk, type Answer, type Talk } from '../support/e2e/pty.ts';
+import { proxwarden, told } from '../support/e2e/stage.ts';
+import { tempFolder } from '../support/observe/probe-helpers.ts';
 
 const INVENTORY = resolve('inventory/example');
 const [ENTER, LEAVE] = ['\u001B[?1049h', '\u001B[?1049l'];

@@ -15,10 +15,10 @@ import * as z from 'zod';
 import type { QuickOrder } from '../../lib/lab/guests/shell.ts';
 import type { LabRequest } from '../../lib/lab/types.ts';
 import { isDrillVmid } from '../../lib/model/copies/drill.ts';
-import { here } from '../scenarios/harness/programs.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
-import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
-import { TOKEN, WorldFile } from '../scenarios/harness/world.ts';
+import { here } from '../support/harness/programs.ts';
+import { Stage } from '../support/harness/stage.ts';
+import { inWorker, serve, Workers } from '../support/harness/workers.ts';
+import { TOKEN, WorldFile } from '../support/harness/world.ts';
 import { assertWell, playOn } from './staged.ts';
 
 const FOLDER = join('test', 'faults', 'cut');

@@ -7,8 +7,8 @@ import { guestLabel, type GuestRef } from '../../lib/model/cluster/guest-kind.ts
 import { parseLineage } from '../../lib/model/copies/lineage.ts';
 import { guestPath } from '../../lib/pve/calls.ts';
 import { openOperations } from '../../lib/state/operations.ts';
-import type { Stage } from '../scenarios/harness/stage.ts';
-import type { StagedLab } from '../scenarios/harness/staged-lab.ts';
+import type { Stage } from '../support/harness/stage.ts';
+import type { StagedLab } from '../support/harness/staged-lab.ts';
 
 export const End = z.object({
   /** The exit code of the last run. */

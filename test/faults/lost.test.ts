@@ -7,10 +7,10 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import * as z from 'zod';
-import { loadScenario } from '../scenarios/harness/scenario.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
-import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
+import { loadScenario } from '../support/harness/scenario.ts';
+import { Stage } from '../support/harness/stage.ts';
+import { carryOut } from '../support/harness/steps.ts';
+import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 
 interface Story {
   readonly name: string;

@@ -6,10 +6,10 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import * as z from 'zod';
-import { count } from '../integration/contract/count.ts';
 import { numbers } from '../numbers.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
-import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
+import { count } from '../support/contract/count.ts';
+import { Stage } from '../support/harness/stage.ts';
+import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { draw } from './draw.ts';
 import { playMutual } from './random/play-mutual.ts';
 import { mutualWorldOf } from './random/standalone-worlds.ts';

@@ -15,7 +15,7 @@ import type { Runtime } from '../../lib/model/runtime.ts';
 import { abortReason, type Clock, type SleepSignal } from '../../lib/util/clock.ts';
 import { FailedError } from '../../lib/util/errors.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
-import { countingHex } from '../scenarios/harness/hex.ts';
+import { countingHex } from '../support/harness/hex.ts';
 import { Points, watchFiles } from './points.ts';
 import {
   Executed,

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { openOperations } from '../../lib/state/operations.ts';
-import { plain, type Program } from '../scenarios/harness/programs.ts';
-import { assertRecovers } from '../scenarios/harness/recovery.ts';
-import { loadScenario } from '../scenarios/harness/scenario.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
+import { plain, type Program } from '../support/harness/programs.ts';
+import { assertRecovers } from '../support/harness/recovery.ts';
+import { loadScenario } from '../support/harness/scenario.ts';
+import { Stage } from '../support/harness/stage.ts';
+import { carryOut } from '../support/harness/steps.ts';
 import { End, endOf } from './end.ts';
 import type { Story } from './story.ts';
 

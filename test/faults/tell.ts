@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { utimesSync } from 'node:fs';
 import * as z from 'zod';
-import { plain } from '../scenarios/harness/programs.ts';
-import { type Stage } from '../scenarios/harness/stage.ts';
+import { plain } from '../support/harness/programs.ts';
+import { type Stage } from '../support/harness/stage.ts';
 import { temps } from './end.ts';
 import { assertSameEnd, assertWell, hooksUnderWay, onStage, tellWhole, Told } from './staged.ts';
 import type { Story } from './story.ts';

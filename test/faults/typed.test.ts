@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { selectedScenarios } from '../scenarios/harness/names.ts';
-import { here } from '../scenarios/harness/programs.ts';
-import { Recordings } from '../scenarios/harness/recording.ts';
-import { loadScenario } from '../scenarios/harness/scenario.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
-import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
+import { selectedScenarios } from '../support/harness/names.ts';
+import { here } from '../support/harness/programs.ts';
+import { Recordings } from '../support/harness/recording.ts';
+import { loadScenario } from '../support/harness/scenario.ts';
+import { Stage } from '../support/harness/stage.ts';
+import { carryOut } from '../support/harness/steps.ts';
+import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 
 /** The codes of InputError and BlockedError: the command refuses, whatever the world is like. */
 const REFUSED = [2, 4];

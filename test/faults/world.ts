@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { Readable, Writable } from 'node:stream';
 import { LabUnreachable } from '../../lib/lab/types.ts';
-import type { Program, Start } from '../scenarios/harness/programs.ts';
+import type { Program, Start } from '../support/harness/programs.ts';
 import { FromProcess, lines, type Ask, type Begin, type Point, type ToProcess } from './wire.ts';
 
 /** The files with which `node` runs the program (bundle.ts). */

@@ -10,8 +10,8 @@ import { cpSync, mkdirSync, renameSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import { until } from '../e2e/stage.ts';
-import { tempFolder } from '../integration/observe/probe-helpers.ts';
+import { until } from '../support/e2e/stage.ts';
+import { tempFolder } from '../support/observe/probe-helpers.ts';
 
 const PACKAGES = ['nodejs', 'adduser', 'cron', 'iputils-ping'];
 const ARCHIVE = resolve('.build', `trixie-${PACKAGES.join('-')}.tar`);

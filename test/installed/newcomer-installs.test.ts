@@ -16,8 +16,8 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { openNewcomer } from '../e2e/newcomer.ts';
-import { haveTerminal, talk } from '../e2e/pty.ts';
-import { COMMAND } from '../e2e/stage.ts';
+import { haveTerminal, talk } from '../support/e2e/pty.ts';
+import { COMMAND } from '../support/e2e/stage.ts';
 
 /** In a separate mount namespace, root can neither install anything on this machine nor create a user on it. */
 const ENTER = `set -e

@@ -6,10 +6,10 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { installPackage, type Installed } from '../e2e/package.ts';
-import { GARBLED, openStage, proxwarden, told, type Options, type Ran } from '../e2e/stage.ts';
 import { CHROMIUM, openBrowser } from '../integration/tell/report/browser.ts';
-import { freeBase } from '../unit/lab/sockets.ts';
+import { installPackage, type Installed } from '../support/e2e/package.ts';
+import { GARBLED, openStage, proxwarden, told, type Options, type Ran } from '../support/e2e/stage.ts';
+import { freeBase } from '../support/lab/sockets.ts';
 
 const skip = CHROMIUM === undefined ? 'needs Chromium (apt install chromium)' : false;
 

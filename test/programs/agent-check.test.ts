@@ -25,7 +25,7 @@ import {
   rawServer,
   silentPort,
   tempFolder,
-} from '../integration/observe/probe-helpers.ts';
+} from '../support/observe/probe-helpers.ts';
 
 const COMMON = { label: 'check', timeoutMs: 1000, attempts: 1 } as const;
 /** The programs that a guest may have, as shell commands. */

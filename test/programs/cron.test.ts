@@ -7,7 +7,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, wri
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { COMMAND, openStage, until } from '../e2e/stage.ts';
+import { COMMAND, openStage, until } from '../support/e2e/stage.ts';
 
 const PAGE = readFileSync('docs/cron.md', 'utf8');
 const CRONTAB = /```cron\n(.*?)```/s.exec(PAGE)?.[1] ?? '';

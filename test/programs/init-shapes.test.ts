@@ -9,9 +9,9 @@ import { describe, test } from 'node:test';
 import { labUp } from '../../lib/lab/control/control.ts';
 import { writeExample } from '../../lib/lab/control/inventory.ts';
 import { topologyFlags, DEFAULT_TOPOLOGY, type Topology } from '../../lib/lab/control/topology.ts';
-import { inProcess } from '../e2e/in-process.ts';
-import { told, type Ran } from '../e2e/stage.ts';
-import { freeBase } from '../unit/lab/sockets.ts';
+import { inProcess } from '../support/e2e/in-process.ts';
+import { told, type Ran } from '../support/e2e/stage.ts';
+import { freeBase } from '../support/lab/sockets.ts';
 
 /** `warnings`: the expected findings of `doctor`, besides the missing notification target. */
 const SHAPES: readonly (Partial<Topology> & { pve?: 8; warnings?: string[] })[] = [

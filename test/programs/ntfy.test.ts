@@ -16,12 +16,12 @@ import { testReplyPath } from '../../lib/features/phone/tell/round-trip.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
 import { CHROMIUM, openBrowser, type Browser } from '../integration/tell/report/browser.ts';
-import { NTFY_TOPIC } from '../scenarios/harness/ntfy.ts';
-import { here } from '../scenarios/harness/programs.ts';
-import { loadScenario } from '../scenarios/harness/scenario.ts';
-import { Stage } from '../scenarios/harness/stage.ts';
-import { carryOut } from '../scenarios/harness/steps.ts';
 import { scratchFolder } from '../scratch.ts';
+import { NTFY_TOPIC } from '../support/harness/ntfy.ts';
+import { here } from '../support/harness/programs.ts';
+import { loadScenario } from '../support/harness/scenario.ts';
+import { Stage } from '../support/harness/stage.ts';
+import { carryOut } from '../support/harness/steps.ts';
 
 /** Without NTFY_ variables, which would configure the server. */
 const ENV = { PATH: process.env['PATH'] };

@@ -15,8 +15,8 @@ import {
   revokeCommand,
   withHostKeys,
 } from '../../lib/features/setup/install/ssh-key.ts';
-import { identity, listen, tempFolder } from '../integration/observe/probe-helpers.ts';
 import { password } from '../secrets.ts';
+import { identity, listen, tempFolder } from '../support/observe/probe-helpers.ts';
 
 const TICKET = 'PVEVNC:6B034DAF::a+b/c==';
 

@@ -23,7 +23,7 @@ import { QDEVICE_STOPPED_MARKER } from '../../lib/model/cluster/two-node.ts';
 import type { ShellCommand, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
 import { parseHostPaths } from '../../lib/shell/host-paths.ts';
 import { rootShell } from '../../lib/shell/ssh.ts';
-import { Bench, WORLD } from '../unit/lab/world.ts';
+import { Bench, WORLD } from '../support/lab/world.ts';
 
 const SSHD = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path));
 // If sshd runs as another user than root, it accepts only that user, which is enough here; CI installs it.

@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { buildSync } from 'esbuild';
-import { pathWith, tempFolder } from '../integration/observe/probe-helpers.ts';
+import { pathWith, tempFolder } from '../support/observe/probe-helpers.ts';
 
 const SKIP =
   spawnSync('unshare', ['-rnm', 'sh', '-c', 'command -v ping && command -v fping']).status === 0

@@ -1,7 +1,7 @@
 /** The smart plugs and the notification receiver that ProxWarden reaches over HTTP. */
 
 import * as z from 'zod';
-import { SimulatedNtfy } from '../scenarios/harness/ntfy.ts';
+import { SimulatedNtfy } from '../support/harness/ntfy.ts';
 
 const Notification = z.object({
   title: z.string(),

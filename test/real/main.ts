@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { EXIT, InputError, messageOf } from '../../lib/util/errors.ts';
 import { isBuilt } from '../../scripts/dev/built.ts';
-import { installPackage } from '../e2e/package.ts';
+import { installPackage } from '../support/e2e/package.ts';
 import { Cluster } from './cluster.ts';
 import { withStorages } from './combination.ts';
 import { loadConfig, USAGE, type Config } from './config.ts';

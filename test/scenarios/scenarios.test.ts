@@ -7,13 +7,13 @@
 import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';
 import { after, describe, test } from 'node:test';
-import { count } from '../integration/contract/count.ts';
-import { allScenarios, selectedScenarios, scenarioPath } from './harness/names.ts';
-import { play, Played } from './harness/play.ts';
-import { Recordings } from './harness/recording.ts';
-import { loadScenario } from './harness/scenario.ts';
-import { inWorker, serve, Workers } from './harness/workers.ts';
-import { compare, lineOf, LIST } from './harness/written.ts';
+import { count } from '../support/contract/count.ts';
+import { allScenarios, selectedScenarios, scenarioPath } from '../support/harness/names.ts';
+import { play, Played } from '../support/harness/play.ts';
+import { Recordings } from '../support/harness/recording.ts';
+import { loadScenario } from '../support/harness/scenario.ts';
+import { inWorker, serve, Workers } from '../support/harness/workers.ts';
+import { compare, lineOf, LIST } from '../support/harness/written.ts';
 
 if (inWorker) serve(async (name) => JSON.stringify(await play(name)));
 else tell();

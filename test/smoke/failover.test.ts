@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openStage, told } from '../e2e/stage.ts';
+import { openStage, told } from '../support/e2e/stage.ts';
 
 test('the guests of a failed node recover after the confirmation, and not before', async (t) => {
   const stage = await openStage(t, {

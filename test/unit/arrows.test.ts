@@ -201,3 +201,14 @@ test('the script of any other command contains only its flags and one call', () 
   });
   assert.deepEqual(withLogic, [], "move the logic to lib/cli/commands/, or to the feature's cli/");
 });
+
+test('the shared test helpers import from no tier', () => {
+  const imports = readdirSync('test/support', { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .flatMap((file) => importsOf(join('test/support', file)));
+  assert.ok(imports.length > 0);
+  assert.deepEqual(
+    imports.filter(({ to }) => /^test\/(?!support\/)[^/]+\//.test(to)),
+    [],
+  );
+});

@@ -7,10 +7,10 @@ import { parseDocument, type Document } from 'yaml';
 import { macOf } from '../../../lib/lab/build.ts';
 import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
 import { guestPath } from '../../../lib/pve/calls.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { password } from '../../secrets.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 import { atTerminal } from '../random/default-setup/terminal.ts';
 
 const MAIL = `notify:

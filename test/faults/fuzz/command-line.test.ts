@@ -13,9 +13,9 @@ import { main } from '../../../lib/cli/main.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
 import { EXIT, InputError } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { container, HEAD } from '../../unit/inventory/folder.ts';
+import { ODD_TEXTS } from '../../support/fuzz/edits.ts';
+import { container, HEAD } from '../../support/inventory/folder.ts';
 import { assertClearProblem, assertReadable } from './clear.ts';
-import { ODD_TEXTS } from './edits.ts';
 import { fuzz, fuzzCounted } from './fuzz.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'proxwarden-fuzz-cli-'));

@@ -14,8 +14,8 @@ import { parseArchivedConfig } from '../../../lib/pve/replies/guest.ts';
 import * as schemas from '../../../lib/pve/replies/schemas.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { ActBench } from '../../integration/act/bench.ts';
-import { client, serve, UPID } from '../../unit/pve/harness.ts';
+import { ActEnvironment } from '../../integration/act/environment.ts';
+import { client, serve, UPID } from '../../support/pve/harness.ts';
 import { assertClear } from './clear.ts';
 
 const ESCAPE = '\u001b[2J\u0085';
@@ -132,7 +132,7 @@ test("a plug's response and a hook's output are sanitized", async (t) => {
     },
   );
   assert.deepEqual(await fence.status(), { power: 'on', detail: 'ison=' });
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.execResult = { exitCode: 1, stdout: '', stderr: `no${ESCAPE}t now\nx` };
   const hook = { path: '/hooks/a', args: [], timeoutMs: 1 };
   await assert.rejects(
@@ -142,7 +142,7 @@ test("a plug's response and a hook's output are sanitized", async (t) => {
 });
 
 test('a journal without its inventory entry is refused instead of resumed', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { op } = bench.operation();
   for (const entry of [null, 'x', { ...bench.guest, checks: [{ kind: 'http', method: 'POST' }] }]) {
     const carried = executeOperation(bench.context, { ...op, entry });

@@ -14,7 +14,7 @@ import { runInNewContext } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 import * as fc from 'fast-check';
 import * as z from 'zod';
-import { count } from '../../integration/contract/count.ts';
+import { count } from '../../support/contract/count.ts';
 import { clearErrors } from './clear.ts';
 
 /** The number of new inputs of each kind; 0: the few of an ordinary run. */

@@ -1,7 +1,7 @@
 /** Arbitraries of real samples that were edited. */
 
 import * as fc from 'fast-check';
-import { bentBytes, bentJson, editLines, type Edit } from './edits.ts';
+import { bentBytes, bentJson, editLines, type Edit } from '../../support/fuzz/edits.ts';
 
 const edit: fc.Arbitrary<Edit> = fc.record({ at: fc.nat(), how: fc.nat(999), what: fc.nat() });
 

@@ -15,7 +15,7 @@ import type { PveApi } from '../../../lib/pve/api.ts';
 import { DRIVES } from '../../integration/contract/drives.ts';
 import { rawServer } from '../../integration/contract/raw-server.ts';
 import { replies } from '../../integration/contract/recordings.ts';
-import { client, UPID } from '../../unit/pve/harness.ts';
+import { client, UPID } from '../../support/pve/harness.ts';
 import { assertClear } from './clear.ts';
 import { fuzz, fuzzCounted } from './fuzz.ts';
 import { mutatedBytes, mutatedJson } from './mutate.ts';

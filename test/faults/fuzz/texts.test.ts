@@ -26,9 +26,9 @@ import { TaskLogReply, TaskStatusReply } from '../../../lib/pve/replies/schemas.
 import { createdArchive, waitForTask } from '../../../lib/pve/task.ts';
 import { rootShell } from '../../../lib/shell/ssh.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { ActBench } from '../../integration/act/bench.ts';
+import { ActEnvironment } from '../../integration/act/environment.ts';
 import { replies } from '../../integration/contract/recordings.ts';
-import { jumpingClock, UPID } from '../../unit/pve/harness.ts';
+import { jumpingClock, UPID } from '../../support/pve/harness.ts';
 import { assertClear, assertReadable } from './clear.ts';
 import { fuzz, fuzzCounted } from './fuzz.ts';
 import { mutatedBytes, mutatedJson, mutatedLines } from './mutate.ts';
@@ -235,7 +235,7 @@ const SHELL_SAID = [
   'Host key verification failed.\r\n',
 ];
 
-const bench = new ActBench({ after });
+const bench = new ActEnvironment({ after });
 const hooked = bench.operation();
 
 fuzz('output of hooks', { runs: 60 }, ended, async (said: ExecResult) => {

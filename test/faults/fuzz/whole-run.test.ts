@@ -1,12 +1,12 @@
 /**
  * Performs whole runs in random worlds while the API responses are garbled. Two copies never run at once, and no rule
- * is broken (test/scenarios/harness/rules.ts). Once the API works again, every guest runs exactly once.
+ * is broken (test/support/harness/rules.ts). Once the API works again, every guest runs exactly once.
  *
  * The stories are the same every time; `GARBLE_RUNS=200 npm test -- fuzz/whole-run` plays that many new ones.
  */
 
 import * as fc from 'fast-check';
-import { tellStories } from '../random/stories.ts';
+import { testRandomStories } from '../random/stories.ts';
 import { NAMES, NODES } from '../random/worlds.ts';
 
 const node = fc.constantFrom(...NODES);
@@ -60,7 +60,7 @@ const steps = fc.oneof(
   fc.tuple(garbled, then).map(([first, more]) => [first, ...more]),
 );
 
-tellStories({
+testRandomStories({
   file: import.meta.url,
   title: 'garbled API responses break no rule and lose no guest',
   steps,

@@ -4,8 +4,8 @@
  */
 
 import { after, describe, test } from 'node:test';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
 import { fc } from '../../seeded.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { TOPOLOGIES } from '../random/default-setup/setups.ts';
 import { playObstacle } from './play.ts';
 import { OBSTACLES } from './table.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { adviceViolations } from '../../scenarios/harness/advice-rule.ts';
+import { adviceViolations } from '../../support/harness/advice-rule.ts';
 import { Home } from '../random/default-setup/home.ts';
 import type { Setup } from '../random/default-setup/setups.ts';
 import { atTerminal, onNode } from '../random/default-setup/terminal.ts';

@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import * as z from 'zod';
-import { count } from '../../integration/contract/count.ts';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { count } from '../../support/contract/count.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import type { Home } from '../random/default-setup/home.ts';
 import {
   afterFailure,

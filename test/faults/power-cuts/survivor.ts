@@ -1,7 +1,7 @@
 /** pve1 has failed, and pve2 loses power while it takes over. After its boot, the owner runs the advised command once. */
 
 import assert from 'node:assert/strict';
-import { runners } from '../../scenarios/harness/runner.ts';
+import { runners } from '../../support/harness/runner.ts';
 import { Home, ONE_POLL } from '../random/default-setup/home.ts';
 import { worldFor, type Setup } from '../random/default-setup/setups.ts';
 import { atTerminal } from '../random/default-setup/terminal.ts';

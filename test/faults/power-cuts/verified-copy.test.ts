@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { play } from '../reads/play.ts';
+import { play } from '../../support/reads/play.ts';
 
 for (const [name, meanwhile, isStarted] of [
   ['starts its verified copy again after a boot', [], true],

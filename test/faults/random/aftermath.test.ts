@@ -1,7 +1,7 @@
 /** Tests the end of the owner's stories with one that random runs rarely draw. */
 
 import { test } from 'node:test';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
 import { settle } from './aftermath.ts';
 import { playStory } from './play.ts';
 

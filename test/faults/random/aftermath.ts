@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { State } from '../../../lib/model/state/state.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';
 
 type Step = (text: string) => Promise<void>;

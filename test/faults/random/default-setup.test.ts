@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, describe, test } from 'node:test';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { TOPOLOGIES } from './default-setup/setups.ts';
 import { drawStory, drawYear, playStory, titleOf, type Story } from './default-setup/story.ts';
 

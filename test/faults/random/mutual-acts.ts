@@ -1,7 +1,7 @@
 /** Random events for a mutual pair. The operator confirms only what is true, but powers nodes on at any time. */
 
 import * as fc from 'fast-check';
-import { OF_NODE, OUTSIDE } from '../../scenarios/harness/links.ts';
+import { OF_NODE, OUTSIDE } from '../../support/harness/links.ts';
 import { CALLS, trouble, worldly } from './acts.ts';
 import { NAMES } from './worlds.ts';
 

@@ -5,9 +5,9 @@
 
 import { mutualSteps } from './mutual-acts.ts';
 import { mutualWorld } from './standalone-worlds.ts';
-import { tellStories } from './stories.ts';
+import { testRandomStories } from './stories.ts';
 
-tellStories({
+testRandomStories({
   file: import.meta.url,
   title: 'in a mutual pair, no invariant is violated and no guest stays down without an alert',
   worlds: mutualWorld,

@@ -9,8 +9,8 @@ import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
 import * as fc from 'fast-check';
 import * as z from 'zod';
-import { count } from '../../integration/contract/count.ts';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { count } from '../../support/contract/count.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { NIGHTS, ordinaryStory, PACES, playDeath, playOrdinary } from './ordinary.ts';
 
 /** Nights after which the container stays down, and the reported reason. */

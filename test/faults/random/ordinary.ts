@@ -8,9 +8,9 @@
 import * as fc from 'fast-check';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const NODES = ['pve1', 'pve2', 'pve3'] as const;
 const CONTAINERS = ['web', 'db', 'dns', 'mail'].map((name, n) => ({

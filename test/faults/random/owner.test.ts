@@ -5,10 +5,10 @@
 
 import * as fc from 'fast-check';
 import { parseDocument } from 'yaml';
-import { OWNER_ACTIONS } from '../../scenarios/harness/owner.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { OWNER_ACTIONS } from '../../support/harness/owner.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 import { CALLS, randomSteps } from './acts.ts';
-import { tellStories } from './stories.ts';
+import { testRandomStories } from './stories.ts';
 import { NAMES, randomWorld, type RandomWorld } from './worlds.ts';
 
 /** Most actions concern the first guest, so that they meet its failover. */
@@ -79,7 +79,7 @@ function volume({ vmid }: { readonly vmid: number }, index: number): string {
   return `local:${vmid}/vm-${vmid}-disk-${index}.raw,size=16M`;
 }
 
-tellStories({
+testRandomStories({
   file: import.meta.url,
   title: 'whatever the owner does in Proxmox VE, no invariant is violated',
   worlds: randomWorld.map(withVolumes).map((drawn) => {

@@ -5,9 +5,9 @@
 
 import { randomSteps } from './acts.ts';
 import { pairWorld } from './standalone-worlds.ts';
-import { tellStories } from './stories.ts';
+import { testRandomStories } from './stories.ts';
 
-tellStories({
+testRandomStories({
   file: import.meta.url,
   title: 'in a pair, no invariant is violated and no guest is lost',
   worlds: pairWorld,

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import type { RunningCopy } from '../../../lib/lab/types.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
-import { assertRecovers } from '../../scenarios/harness/recovery.ts';
-import { passes } from '../../scenarios/harness/routes.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import { assertRecovers } from '../../support/harness/recovery.ts';
+import { passes } from '../../support/harness/routes.ts';
+import { runners } from '../../support/harness/runner.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import { meantToRun, playStory, type Told } from './play.ts';
 import type { RandomWorld } from './worlds.ts';
 

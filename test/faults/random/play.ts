@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { guestLabel } from '../../../lib/model/cluster/guest-kind.ts';
-import { endTests } from '../../scenarios/harness/owner.ts';
-import { assertRecovers } from '../../scenarios/harness/recovery.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { endTests } from '../../support/harness/owner.ts';
+import { assertRecovers } from '../../support/harness/recovery.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 import { assertReadable } from '../fuzz/clear.ts';
 import { isCommand } from './acts.ts';
 import { attachments, cleanUp, goHome, settle } from './aftermath.ts';

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { describe, test } from 'node:test';
 import * as fc from 'fast-check';
-import { count } from '../../integration/contract/count.ts';
+import { count } from '../../support/contract/count.ts';
 import { predictionWorld } from './prediction-worlds.ts';
 import { checkPredictions, type Prediction } from './predictions.ts';
 

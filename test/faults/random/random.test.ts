@@ -6,10 +6,10 @@
  */
 
 import { randomSteps } from './acts.ts';
-import { tellStories } from './stories.ts';
+import { testRandomStories } from './stories.ts';
 import { randomWorldWithJob } from './worlds.ts';
 
-tellStories({
+testRandomStories({
   file: import.meta.url,
   title: 'in a cluster, no invariant is violated and no guest is lost',
   worlds: randomWorldWithJob,

@@ -5,9 +5,9 @@
 
 import { randomSteps } from './acts.ts';
 import { standaloneWorld } from './standalone-worlds.ts';
-import { tellStories } from './stories.ts';
+import { testRandomStories } from './stories.ts';
 
-tellStories({
+testRandomStories({
   file: import.meta.url,
   title: 'on two stand-alone nodes, no invariant is violated and no guest is lost',
   worlds: standaloneWorld,

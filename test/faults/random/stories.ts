@@ -1,6 +1,6 @@
 /**
  * Plays random stories in worker threads. A story that fails is shortened, and printed with the command that replays it. A test
- * file that calls `tellStories` is also loaded as a worker.
+ * file that calls `testRandomStories` is also loaded as a worker.
  */
 
 import assert from 'node:assert/strict';
@@ -8,8 +8,8 @@ import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
 import * as fc from 'fast-check';
 import * as z from 'zod';
-import { count } from '../../integration/contract/count.ts';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { count } from '../../support/contract/count.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { fitted } from './acts.ts';
 import { playMutual } from './play-mutual.ts';
 import { playRandom } from './play.ts';
@@ -126,7 +126,7 @@ function tasks({ variable, fixed, regressions = [] }: Stories): Task[] {
 }
 
 /** Defines a test that plays all stories. */
-export function tellStories(stories: Stories): void {
+export function testRandomStories(stories: Stories): void {
   if (inWorker) {
     serve(async (task) => JSON.stringify(await playAll(stories, Task.parse(JSON.parse(task)))));
     return;

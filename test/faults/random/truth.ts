@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { archiveOf } from '../../../lib/model/cluster/volid.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import { Operation } from '../../../lib/model/operation.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';
 
 /** A period in which a copy responds. */

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, describe, test } from 'node:test';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { drawWatchdogStory, playWatchdogStory } from './default-setup/watchdog-story.ts';
 
 // The default is an unattended recovery after a pulled cable, and one after the loss of corosync's link.

@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check';
 import { stringify } from 'yaml';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 /** A container's state at the start. */
 export interface RandomContainer {

@@ -10,7 +10,7 @@ import { lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { archiveOf } from '../../../lib/model/cluster/volid.ts';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { dayOf, Year } from './year.ts';
 
 const FULL = process.env['SOAK'] === '1';

@@ -5,8 +5,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readFailedRuns, updateFailedRuns } from '../../../lib/state/failed-runs.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import { play } from './play.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { play } from '../../support/reads/play.ts';
 
 const CACHES = ['kinds', 'failed-runs', 'heartbeat', 'addresses', 'observation', 'partial-polls', 'standbys'];
 

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { play } from './play.ts';
+import { play } from '../../support/reads/play.ts';
 
 for (const failure of ['500 read failed', '595 No route to host', 'nothing'])
   for (const read of ['cluster.backup', 'vzdump.defaults', 'pve2.version'])

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { play, type Step } from './play.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { play, type Step } from '../../support/reads/play.ts';
 
 /** CI plays the first kind. The sample of the sweep has all. */
 const FAILURES = ['500 read failed', '595 No route to host', 'nothing'].slice(

@@ -2,9 +2,9 @@
 
 import * as z from 'zod';
 import { LabUnreachable, type LabResponse } from '../../../lib/lab/types.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import { PLUGS } from '../../scenarios/harness/staged-lab.ts';
-import { playStep, stageOf } from './play.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { PLUGS } from '../../support/harness/staged-lab.ts';
+import { playStep, stageOf } from '../../support/reads/play.ts';
 import type { Story } from './stories.ts';
 
 const FAILURES = ['500', '595', 'timeout'] as const;

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import * as z from 'zod';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { additionalWrites, Fault, faultsOf, hitsOf, nameOf, Outcome, outcomeOf } from './outcome.ts';
 import { STORIES, type Story } from './stories.ts';
 

@@ -10,9 +10,9 @@ import { formatBackupNotes, parseBackupNotes } from '../../../lib/decide/backups
 import type { BackupView } from '../../../lib/model/cluster/storage.ts';
 import { taskName } from '../../../lib/model/operation.ts';
 import { BlockedError, PveError } from '../../../lib/util/errors.ts';
-import { MINUTE, NOW } from '../../unit/decide/parts.ts';
-import { ActBench, SPEC } from './bench.ts';
+import { MINUTE, NOW } from '../../support/decide/parts.ts';
 import { refusal } from './cluster.ts';
+import { ActEnvironment, SPEC } from './environment.ts';
 
 const NOTES = formatBackupNotes({
   container: 'dns',
@@ -23,16 +23,16 @@ const NOTES = formatBackupNotes({
 const KEEP = { keep: { last: 1, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 }, all: false };
 
 async function looked(
-  t: ConstructorParameters<typeof ActBench>[0],
+  t: ConstructorParameters<typeof ActEnvironment>[0],
   mode: 'auto' | 'snapshot' = 'auto',
-  lab: ConstructorParameters<typeof ActBench>[3] = {},
+  lab: ConstructorParameters<typeof ActEnvironment>[3] = {},
 ) {
-  const made = new ActBench(t, { backup: { mode } }, undefined, lab);
+  const made = new ActEnvironment(t, { backup: { mode } }, undefined, lab);
   await made.look();
   return made;
 }
 
-function told(b: ActBench): string {
+function told(b: ActEnvironment): string {
   return b.events.map((event) => ('text' in event ? event.text : '')).join('\n');
 }
 
@@ -99,7 +99,7 @@ test('does not retry a backup that failed for another reason', async (t) => {
 });
 
 test('uses a backup that cannot be protected, and removes no protection afterwards', async (t) => {
-  const b = new ActBench(t, { failover: { proof: 'offline-accepted' } });
+  const b = new ActEnvironment(t, { failover: { proof: 'offline-accepted' } });
   await b.look();
   b.pve.kill('pve1');
   await b.fail();
@@ -114,7 +114,7 @@ test('uses a backup that cannot be protected, and removes no protection afterwar
 });
 
 /** `dns` has three ProxWarden backups (10, 20 and 30 minutes old), and another from an hour ago. */
-function withThree(t: ConstructorParameters<typeof ActBench>[0]): Promise<ActBench> {
+function withThree(t: ConstructorParameters<typeof ActEnvironment>[0]): Promise<ActEnvironment> {
   const ours = [10, 20, 30].map((minutes) => ({ ageSeconds: minutes * 60, notes: NOTES }));
   const backups = [{ ageSeconds: 3600 }, ...ours].map((one) => ({ vmid: 101, storage: 'nas', ...one }));
   return looked(t, 'auto', { backups });
@@ -125,13 +125,13 @@ function volid(minutes: 10 | 20 | 30): string {
   return `nas:backup/vzdump-lxc-101-2026_11_22-11_${60 - minutes}_00.tar.zst`;
 }
 
-async function pruned(b: ActBench): Promise<RemovalResult> {
+async function pruned(b: ActEnvironment): Promise<RemovalResult> {
   const found = await b.run(listGuestBackups(b.context, b.guest));
   return b.run(pruneNow(b.context, b.guest, found, planPrune(b.context, b.guest, found, KEEP)));
 }
 
 /** The ages of the remaining backups at the start of the test, in minutes. */
-function left(b: ActBench): number[] {
+function left(b: ActEnvironment): number[] {
   return b.pve
     .status()
     .backups.map(({ at }) => (NOW - at) / MINUTE)

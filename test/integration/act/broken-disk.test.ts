@@ -7,9 +7,9 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { executeOperation, takeOverOperation } from '../../../lib/act/failover/execute.ts';
 import { LockedError, StateError } from '../../../lib/util/errors.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
 import { BrokenDisk, CALLS, CODES, type Call, type Fault } from '../state/broken-disk.ts';
-import { ActBench } from './bench.ts';
+import { ActEnvironment } from './environment.ts';
 
 const ALL = process.env['SOAK'] !== undefined;
 
@@ -17,8 +17,8 @@ interface Story {
   readonly name: string;
   /** Tests every n-th write of each kind of call; `npm run soak` tests all. */
   readonly step: number;
-  readonly open: (t: TestContext) => Promise<ActBench>;
-  readonly act: (bench: ActBench) => Promise<unknown>;
+  readonly open: (t: TestContext) => Promise<ActEnvironment>;
+  readonly act: (bench: ActEnvironment) => Promise<unknown>;
   readonly ends: string;
 }
 
@@ -27,7 +27,7 @@ const stories: readonly Story[] = [
     name: 'a failover from a failed node',
     step: 1,
     async open(t) {
-      const bench = new ActBench(t, { failover: { proof: 'offline-accepted' } });
+      const bench = new ActEnvironment(t, { failover: { proof: 'offline-accepted' } });
       await bench.look();
       bench.pve.kill('pve1');
       await bench.fail();
@@ -40,7 +40,7 @@ const stories: readonly Story[] = [
     name: 'a planned move',
     step: 4,
     async open(t) {
-      const bench = new ActBench(t);
+      const bench = new ActEnvironment(t);
       await bench.look();
       return bench;
     },
@@ -80,7 +80,7 @@ async function play(
 }
 
 /** Performs the next run, which resumes the journaled operation or decides again. */
-async function nextRun(bench: ActBench, story: Story): Promise<void> {
+async function nextRun(bench: ActEnvironment, story: Story): Promise<void> {
   const { operations, problems } = bench.context.operations.list();
   assert.deepEqual(problems, []);
   const cut = operations.find((op) => op.status === 'running');
@@ -90,7 +90,7 @@ async function nextRun(bench: ActBench, story: Story): Promise<void> {
   } else if (operations.length === 0) await story.act(bench);
 }
 
-function assertEnd({ pve, context }: ActBench, story: Story): void {
+function assertEnd({ pve, context }: ActEnvironment, story: Story): void {
   assert.deepEqual(pve.violations, []);
   assert.deepEqual(pve.copies(), [story.ends]);
   const [op, ...others] = context.operations.list().operations;

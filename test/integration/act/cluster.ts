@@ -9,8 +9,8 @@ import { Lab } from '../../../lib/lab/lab.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
 import type { Clock } from '../../../lib/util/clock.ts';
-import { countingHex } from '../../scenarios/harness/hex.ts';
-import { ADMIN_TOKEN } from '../../scenarios/harness/world.ts';
+import { countingHex } from '../../support/harness/hex.ts';
+import { ADMIN_TOKEN } from '../../support/harness/world.ts';
 
 /** The only backup of `dns`, created an hour before the test starts. */
 export const BACKUP = 'nas:backup/vzdump-lxc-101-2026_11_22-11_00_00.tar.zst';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { RunResult } from '../../../lib/act/check-and-failover.ts';
 import { exitCodeOf } from '../../../lib/act/exit-code.ts';
 import { EXIT } from '../../../lib/util/errors.ts';
-import { world } from '../../unit/decide/world.ts';
+import { world } from '../../support/decide/world.ts';
 
 test('the exit code depends on the kind of a problem, not on its text', () => {
   const { observation, state } = world();

@@ -7,10 +7,10 @@ import { failoverUnderWay } from '../../../lib/act/operation/running.ts';
 import { decideFailback } from '../../../lib/act/run/request.ts';
 import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
 import { noticesOfOperation } from '../../../lib/tell/notify/operation-notices.ts';
-import { ActBench } from './bench.ts';
+import { ActEnvironment } from './environment.ts';
 
 test('the result and the notification of a failback name it, and those of a failover do not', async (t) => {
-  const b = new ActBench(t);
+  const b = new ActEnvironment(t);
   await b.look();
   const away = await b.act({ mode: 'planned' });
   assert.match(away.outcome.text, /^dns is running on /);

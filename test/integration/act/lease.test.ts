@@ -9,17 +9,17 @@ import { setConfig } from '../../../lib/act/operation/read-back.ts';
 import { runTask } from '../../../lib/act/operation/task.ts';
 import { openOperations, type OperationStore } from '../../../lib/state/operations.ts';
 import { PveError } from '../../../lib/util/errors.ts';
-import { MINUTE } from '../../unit/decide/parts.ts';
-import { ActBench } from './bench.ts';
+import { MINUTE } from '../../support/decide/parts.ts';
+import { ActEnvironment } from './environment.ts';
 
 const FAR = { host: 'elsewhere', pid: 7, started: null };
 
-function elsewhere(bench: ActBench, liveness: 'dead' | 'unknown'): OperationStore {
+function elsewhere(bench: ActEnvironment, liveness: 'dead' | 'unknown'): OperationStore {
   return openOperations(bench.dir, { clock: bench.clock, self: FAR, liveness: () => liveness });
 }
 
 test('does not resend a write with a lost response after the operation was taken over', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const own = bench.operation();
   bench.pve.edit(101, { onboot: '0' });
   const api = own.apis.get('home');
@@ -44,7 +44,7 @@ test('does not resend a write with a lost response after the operation was taken
 });
 
 test('does not retry through another endpoint after the operation was taken over', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const own = bench.operation();
   const record = {
     name: 'stop',
@@ -69,7 +69,7 @@ test('does not retry through another endpoint after the operation was taken over
 
 test('renews the lease while waiting for an interrupted backup', async (t) => {
   // The backup takes more than half an hour.
-  const bench = new ActBench(t, {}, undefined, { throughputMiB: 0.05 });
+  const bench = new ActEnvironment(t, {}, undefined, { throughputMiB: 0.05 });
   await bench.look();
   // The process that requested the backup is killed.
   const { runtime } = bench.context;
@@ -94,7 +94,7 @@ test('renews the lease while waiting for an interrupted backup', async (t) => {
 });
 
 test('a handed-over operation that returns normally does not count as interrupted', (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const own = bench.operation();
   const told = (): boolean => recordHandOver(own, own.op);
   assert.deepEqual([told(), told(), told()], [true, true, false]);

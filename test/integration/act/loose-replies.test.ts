@@ -6,15 +6,15 @@ import * as z from 'zod';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { FailoverRequest } from '../../../lib/model/decision.ts';
 import { fieldsOf, isMeaningfulOmission, varied } from '../contract/variations.ts';
-import { ActBench, SPEC } from './bench.ts';
+import { ActEnvironment, SPEC } from './environment.ts';
 
 interface Refusal {
   readonly mode: FailoverRequest['mode'];
   readonly lab?: Partial<WorldSpec>;
-  readonly prepare?: (bench: ActBench) => unknown;
+  readonly prepare?: (bench: ActEnvironment) => unknown;
 }
 
-const kill = (bench: ActBench): void => bench.pve.kill('pve1');
+const kill = (bench: ActEnvironment): void => bench.pve.kill('pve1');
 const nas = (type: string) =>
   SPEC.storages.map((storage) => (storage.id === 'nas' ? { ...storage, type } : storage));
 const backup = { vmid: 101, storage: 'nas', ageSeconds: 3600 };
@@ -60,7 +60,7 @@ const Body = z.looseObject({ data: z.unknown() });
 
 for (const [why, { mode, lab, prepare }] of Object.entries(REFUSALS))
   test(`no missing field permits a failover while ${why}`, async (t) => {
-    const bench = new ActBench(t, { failover: { proof: 'offline-accepted' } }, undefined, lab);
+    const bench = new ActEnvironment(t, { failover: { proof: 'offline-accepted' } }, undefined, lab);
     await bench.look();
     await prepare?.(bench);
     if (mode === 'by-hand') await bench.fail();

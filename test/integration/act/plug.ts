@@ -2,7 +2,7 @@
 
 import { MockAgent } from 'undici';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
-import type { ActBench } from './bench.ts';
+import type { ActEnvironment } from './environment.ts';
 
 export class Plug {
   power: 'on' | 'off' = 'on';
@@ -12,7 +12,7 @@ export class Plug {
   /** The plug executes commands, but responds with 500. */
   confused = false;
 
-  constructor(bench: ActBench) {
+  constructor(bench: ActEnvironment) {
     const agent = new MockAgent();
     agent.disableNetConnect();
     const pool = agent.get('http://192.0.2.9');

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ActBench, SPEC } from './bench.ts';
+import { ActEnvironment, SPEC } from './environment.ts';
 
-async function skippedInMove(b: ActBench): Promise<string[]> {
+async function skippedInMove(b: ActEnvironment): Promise<string[]> {
   await b.look();
   const { op, outcome } = await b.act({ mode: 'planned' });
   assert.equal(outcome.status, 'done');
@@ -12,11 +12,11 @@ async function skippedInMove(b: ActBench): Promise<string[]> {
 }
 
 test('steps that changed something are not skipped', async (t) => {
-  assert.deepEqual(await skippedInMove(new ActBench(t)), ['hooks before', 'hooks after']);
+  assert.deepEqual(await skippedInMove(new ActEnvironment(t)), ['hooks before', 'hooks after']);
 });
 
 test('setting onboot is skipped if the original had onboot=0', async (t) => {
   const containers = SPEC.containers.map((guest) => ({ ...guest, onboot: false }));
-  const b = new ActBench(t, {}, undefined, { containers });
+  const b = new ActEnvironment(t, {}, undefined, { containers });
   assert.ok((await skippedInMove(b)).includes('onboot'));
 });

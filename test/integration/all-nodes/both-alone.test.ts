@@ -8,8 +8,8 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
 import { LONE_RECORD, MARKER_PREFIX } from '../../../lib/model/cluster/boot-hold.ts';
 import { StateFile } from '../../../lib/state/legacy.ts';
-import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
+import { ON_CLUSTER } from '../../support/harness/runner-machines.ts';
+import { runners } from '../../support/harness/runner.ts';
 import { clusterOf, type Play } from './cluster.ts';
 
 const isSoak = process.env['SOAK'] !== undefined;

@@ -1,9 +1,9 @@
 /** A cluster of the lab with ProxWarden on every node, and no other host. */
 
 import type { TestContext } from 'node:test';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 export const MAIL = `email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }`;
 export const PHONE = 'ntfy: { url: env:NTFY_URL, confirm: true }';

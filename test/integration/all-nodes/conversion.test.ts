@@ -8,7 +8,7 @@ import { ownCluster, withMembers } from '../../../lib/features/setup/install/nod
 import { sharedConfigOf } from '../../../lib/features/setup/install/nodes/shared-config.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { secretLocations } from '../../../lib/inventory/secret-locations.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { guest, write } from '../sync/repository.ts';
 
 const LOCAL = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import { clusterOf, PHONE } from './cluster.ts';
 
 const HUNG = '999 times /storage.nas.content/ waits 90s';

@@ -8,10 +8,10 @@ import { text } from 'node:stream/consumers';
 import * as z from 'zod';
 import { main } from '../../../lib/cli/main.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { runtimeOf } from '../../scenarios/harness/machine.ts';
-import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import { runtimeOf } from '../../support/harness/machine.ts';
+import { ON_CLUSTER } from '../../support/harness/runner-machines.ts';
+import { runners } from '../../support/harness/runner.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 
 /** Takes the place of the program, since only this process has the virtual clock and the nodes' /etc/pve. */
 const RELAY = `

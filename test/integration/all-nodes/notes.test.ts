@@ -10,10 +10,10 @@ import { leaveNodes } from '../../../lib/features/setup/cli/leave-nodes.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { TaskFailure, Tasks } from '../../../lib/lab/tasks.ts';
 import { withoutBlock } from '../../../lib/model/cluster/notes-block.ts';
-import { systemError } from '../../scenarios/harness/cluster-fs.ts';
-import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import { systemError } from '../../support/harness/cluster-fs.ts';
+import { ON_CLUSTER } from '../../support/harness/runner-machines.ts';
+import { runners } from '../../support/harness/runner.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import { clusterOf } from './cluster.ts';
 
 const FILE = '/etc/pve/datacenter.cfg';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 import { clusterOf } from './cluster.ts';
 
 test('the votes stay if a guest of the other node responds while the question is open', async (t) => {

@@ -5,7 +5,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ALL_NODES_DIRS, SHARED_CONFIG } from '../../../lib/system/shared-files.ts';
-import { NTFY_HOST, NTFY_TOPIC } from '../../scenarios/harness/ntfy.ts';
+import { NTFY_HOST, NTFY_TOPIC } from '../../support/harness/ntfy.ts';
 import { clusterOf, PHONE } from './cluster.ts';
 
 test('each event of an outage is notified once', async (t) => {

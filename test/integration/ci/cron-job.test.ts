@@ -10,8 +10,8 @@ import { linkedState } from '../../../lib/cli/state-links.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { runJob } from '../../../scripts/ci/job.ts';
 import { directoriesOf } from '../../../scripts/ci/program.ts';
-import { inProcess } from '../../e2e/in-process.ts';
 import { scratchFolder } from '../../scratch.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
 
 const yaml = (name: string, port: number): string =>
   `cluster: ${name}\napi: { endpoints: ['https://127.0.0.1:${port}'], token: 'file:token' }\n`;

@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import type { TestContext } from 'node:test';
 import * as z from 'zod';
-import { listen } from '../observe/probe-helpers.ts';
+import { listen } from '../../support/observe/probe-helpers.ts';
 
 const Asked = z.looseObject({
   title: z.string().optional(),

@@ -18,9 +18,9 @@ import {
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { createLinter } from 'actionlint';
-import { openInside } from '../../e2e/in-process.ts';
-import { assertRefused, proxwarden } from '../../e2e/stage.ts';
 import { tokenSecret } from '../../secrets.ts';
+import { openInside } from '../../support/e2e/in-process.ts';
+import { assertRefused, proxwarden } from '../../support/e2e/stage.ts';
 import { fakeGitHub } from './github.ts';
 import { readWorkflow, runWorkflow, type JobRan, type Situation } from './workflow.ts';
 

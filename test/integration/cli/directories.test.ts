@@ -12,8 +12,8 @@ import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/in
 import { installWrapper, removeWrapper } from '../../../lib/features/setup/install/wrapper.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { installedDirs } from '../../../lib/system/service-paths.ts';
-import { folder as folderWith } from '../../unit/inventory/folder.ts';
-import { draftOperation } from '../state/fixtures.ts';
+import { folder as folderWith } from '../../support/inventory/folder.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 
 test('prefers the local inventory to the system inventory, each with its state directory', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-folders-'));

@@ -5,8 +5,8 @@ import { test, type TestContext } from 'node:test';
 import { awaitFirstPoll } from '../../../lib/features/setup/install/first-poll.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { writeObservation } from '../../../lib/state/observation.ts';
-import { world } from '../../unit/decide/world.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { world } from '../../support/decide/world.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const { observation } = world();
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mostNotable } from '../../../lib/cli/commands/history.ts';
 import { historyOf } from '../../../lib/tell/views/history.ts';
-import { draftOperation, elsewhere } from '../state/fixtures.ts';
+import { draftOperation, elsewhere } from '../../support/state/fixtures.ts';
 
 test('the backups of a night do not push a failover out of the table', () => {
   const rows = historyOf(

@@ -7,13 +7,13 @@ import { parseDocument } from 'yaml';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { told } from '../../e2e/stage.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { told } from '../../support/e2e/stage.ts';
 import { rootStage } from './init-stage-root.ts';
 
 test('init --yes backs up and tests the added guest, and no other', async (t) => {
-  const { sit, passwordFile, root, folder } = await rootStage(t);
-  const context = sit('new', { passwordFile, skipPorts: false });
+  const { initContext, passwordFile, root, folder } = await rootStage(t);
+  const context = initContext('new', { passwordFile, skipPorts: false });
   const { file, draft } = await init(context);
   const web = draft.containers.find(({ name }) => name === 'web');
   const document = parseDocument(readFileSync(file, 'utf8'));

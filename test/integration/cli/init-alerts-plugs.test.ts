@@ -13,7 +13,7 @@ import { readSecret } from '../../../lib/inventory/secrets.ts';
 import { deliver } from '../../../lib/tell/notify/deliver.ts';
 import { messageText, testMessage } from '../../../lib/tell/notify/message.ts';
 import { password, tokenSecret } from '../../secrets.ts';
-import { listen } from '../observe/probe-helpers.ts';
+import { listen } from '../../support/observe/probe-helpers.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
@@ -34,8 +34,8 @@ async function device(t: TestContext, reply: (url: string) => object | undefined
 }
 
 async function initialized(t: TestContext) {
-  const { sit, passwordFile } = await rootStage(t);
-  const context = sit('new', { passwordFile });
+  const { initContext, passwordFile } = await rootStage(t);
+  const context = initContext('new', { passwordFile });
   return { context, result: await init(context) };
 }
 

@@ -5,11 +5,11 @@ import { test, type TestContext } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { ADDRESSES, worldFor } from '../../faults/random/default-setup/setups.ts';
 import { atTerminal } from '../../faults/random/default-setup/terminal.ts';
-import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import type { WorldFile } from '../../scenarios/harness/world.ts';
 import { password } from '../../secrets.ts';
-import { identity } from '../observe/probe-helpers.ts';
+import { NTFY_HOST } from '../../support/harness/ntfy.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import type { WorldFile } from '../../support/harness/world.ts';
+import { identity } from '../../support/observe/probe-helpers.ts';
 
 process.umask(0o077);
 const HOST = 'mail.example.org';

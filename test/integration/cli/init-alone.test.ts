@@ -6,9 +6,9 @@ import { test } from 'node:test';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { offerPairSetup, setUpPair } from '../../../lib/features/setup/cli/init/pair/pair.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { told } from '../../e2e/stage.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { told } from '../../support/e2e/stage.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { cluster, TOKEN } from './init-cluster.ts';
 import { person, setting } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
@@ -144,9 +144,9 @@ for (const [directory, expected] of [
         jobs: [],
       }));
     const [first, second] = [await alone('web', '/y'), await alone('db', directory)];
-    const { dir } = first.sit('home', {});
-    for (const [name, { sit, passwordFile }] of Object.entries({ attic: first, cellar: second }))
-      await init({ ...sit('home', { cluster: name, passwordFile, yes: true }), dir });
+    const { dir } = first.initContext('home', {});
+    for (const [name, { initContext, passwordFile }] of Object.entries({ attic: first, cellar: second }))
+      await init({ ...initContext('home', { cluster: name, passwordFile, yes: true }), dir });
     assert.equal((await first.root.inspect.backupJobs()).length, 1);
     assert.equal((await second.root.inspect.backupJobs()).length, expected);
   });

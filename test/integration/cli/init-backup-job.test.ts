@@ -45,9 +45,9 @@ async function afterInit(
     route,
   }: { flags?: Partial<InitFlags>; answers?: string[]; route?: HostRoute } = {},
 ) {
-  const { root, sit, passwordFile } = await rootStage(t, (before) => ({ ...before, ...world }));
+  const { root, initContext, passwordFile } = await rootStage(t, (before) => ({ ...before, ...world }));
   const asker = answers === undefined ? null : person(...answers);
-  const context = sit('first', { passwordFile, ...flags }, asker);
+  const context = initContext('first', { passwordFile, ...flags }, asker);
   if (route !== undefined) context.invocation.runtime.route = () => Promise.resolve(route);
   await init(context);
   return {
@@ -222,10 +222,13 @@ for (const [what, params] of Object.entries({
   'runs on one node': { node: 'pve2', vmid: '101,102,108' },
 }))
   test(`a job that ${what} is not extended`, async (t) => {
-    const { root, sit, passwordFile } = await rootStage(t, (before) => ({ ...before, jobs: [NIGHTLY] }));
+    const { root, initContext, passwordFile } = await rootStage(t, (before) => ({
+      ...before,
+      jobs: [NIGHTLY],
+    }));
     await root.accounts.setBackupJob({ id: 'nightly', isNew: false, params });
     const [before] = await root.inspect.backupJobs();
-    await init(sit('first', { passwordFile, yes: true }));
+    await init(initContext('first', { passwordFile, yes: true }));
     const [after, added] = await root.inspect.backupJobs();
     assert.deepEqual(after, before);
     assert.deepEqual(
@@ -292,14 +295,14 @@ test('prints the command instead of creating the job without --yes and in a dry 
 });
 
 test('a second init offers the job that the first did not create, even without new guests', async (t) => {
-  const { root, sit, passwordFile } = await rootStage(t, (before) => ({
+  const { root, initContext, passwordFile } = await rootStage(t, (before) => ({
     ...before,
     jobs: [],
     backups: [{ vmid: 101, storage: 'nas', ageSeconds: DAY_S }],
   }));
-  await init(sit('home', { passwordFile }));
+  await init(initContext('home', { passwordFile }));
   assert.deepEqual(await root.inspect.backupJobs(), []);
-  const again = sit('home', { passwordFile, yes: true });
+  const again = initContext('home', { passwordFile, yes: true });
   await init(again);
   assert.match(again.told, /No backup job covers web, db, /);
   assert.deepEqual(
@@ -309,7 +312,7 @@ test('a second init offers the job that the first did not create, even without n
   assert.equal((await root.backups('pve1', 'nas'))[0]?.protected, true);
   // Only the service remains to be installed.
   await assert.rejects(
-    init(sit('home', { passwordFile, yes: true })),
+    init(initContext('home', { passwordFile, yes: true })),
     (error) =>
       error instanceof InputError &&
       /^this host does not monitor the guests yet; .*`proxwarden install`/.test(error.hint ?? ''),

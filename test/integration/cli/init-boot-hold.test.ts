@@ -12,8 +12,8 @@ import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
 test('without a root shell the boot hold is a command to paste, which --yes neither asks about nor prints', async (t) => {
-  const { sit, passwordFile } = await rootStage(t);
-  const first = sit('first', { passwordFile, yes: true });
+  const { initContext, passwordFile } = await rootStage(t);
+  const first = initContext('first', { passwordFile, yes: true });
   await init(first);
   const inventory = loadInventory(first.dir, { env: {} });
   const input = { inventory, stateDir: first.stateDir, cluster: undefined, only: undefined };
@@ -26,7 +26,7 @@ test('without a root shell the boot hold is a command to paste, which --yes neit
   assert.deepEqual(printed, []);
   assert.match(first.told, /run `proxwarden init --boot-hold --print`/);
 
-  await offerBootHold({ ...sit('first', {}, person('')), invocation }, inventory, findings);
+  await offerBootHold({ ...initContext('first', {}, person('')), invocation }, inventory, findings);
   assert.deepEqual(printed.splice(0), [installHoldCommand()]);
 
   await uninstallFromCluster({

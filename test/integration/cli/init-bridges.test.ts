@@ -12,8 +12,8 @@ import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { rootStage } from './init-stage-root.ts';
 
 test('VM.Config.Network is granted on /vms once a network has different bridges', async (t) => {
-  const { sit, passwordFile, root } = await rootStage(t);
-  const context = sit('first', { passwordFile, yes: true });
+  const { initContext, passwordFile, root } = await rootStage(t);
+  const context = initContext('first', { passwordFile, yes: true });
   const { file } = await init(context);
   const grantedWith = async (onPve2: string): Promise<boolean[]> => {
     const document = parseDocument(readFileSync(file, 'utf8'));

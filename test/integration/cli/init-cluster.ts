@@ -10,8 +10,8 @@ import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { containers, network } from '../../e2e/init-stage.ts';
 import { password } from '../../secrets.ts';
-import { countingHex } from '../../unit/lab/world.ts';
-import { identity, listen, type Identity } from '../observe/probe-helpers.ts';
+import { countingHex } from '../../support/lab/world.ts';
+import { identity, listen, type Identity } from '../../support/observe/probe-helpers.ts';
 
 export const SECRET = '0badc0de-aaaa-bbbb-cccc-0123456789ab';
 export const ROOT = password('root');

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { SYSTEM_DIRS } from '../../../lib/cli/directories.ts';
 import { initDirectories } from '../../../lib/features/setup/cli/init/directories.ts';
 import { installedDirs } from '../../../lib/system/service-paths.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { setting } from './init-person.ts';
 
 const isInstalled = existsSync(SYSTEM_DIRS.inventory) || installedDirs() !== null;

@@ -11,9 +11,9 @@ import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import type { StorageSpec } from '../../../lib/lab/spec.ts';
 import { BlockedError } from '../../../lib/util/errors.ts';
-import { healthy } from '../doctor/clinic.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
+import { healthy } from '../doctor/run-doctor.ts';
 import { twins } from '../doctor/twins.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
 import { setting } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 import { ADDRESSES, guest, LOCAL, PASSWORDS, serverOn, twoNodes } from './init-two-nodes-stage.ts';
@@ -27,13 +27,13 @@ async function stage(t: TestContext) {
     { id: 'local', type: 'lvmthin', path: '/x', content: ['rootdir', 'images'] },
     PBS,
   ];
-  const { root, sit, passwordFile } = await rootStage(t, (world) => ({
+  const { root, initContext, passwordFile } = await rootStage(t, (world) => ({
     ...world,
     storages,
     containers: world.containers.slice(0, 2).map((spec) => ({ ...spec, services: [] })),
     jobs: [{ id: 'nightly', storage: 'pbs', schedule: '21:00' }],
   }));
-  const context = sit('first', { passwordFile, yes: true });
+  const context = initContext('first', { passwordFile, yes: true });
   context.invocation.runtime.probe = (spec) =>
     Promise.resolve({ probe: spec.label, ok: true, answered: true, latencyMs: 1, reason: 'ok', attempts: 1 });
   context.invocation.io.out = context.log;
@@ -144,9 +144,9 @@ test("the guided setup of two nodes creates a job on each, to the other node's s
 
 test('storages with other IDs in the second cluster are listed there too, and an invalid result is reverted', (t) => {
   const dir = tempFolder(t);
-  const patient = healthy(0);
-  twins(patient);
-  for (const [name, text] of Object.entries(patient.files)) writeFileSync(join(dir, name), text);
+  const setup = healthy(0);
+  twins(setup);
+  for (const [name, text] of Object.entries(setup.files)) writeFileSync(join(dir, name), text);
   const ct1 = () => loadInventory(dir, { env: {} }).guests['ct1'] ?? assert.fail('ct1 is missing');
   const write = (there: readonly string[]): string[] => {
     const byCluster = new Map(Object.entries({ pve1: ['nas', 'nas-frequent'], pve2: there }));
@@ -157,7 +157,7 @@ test('storages with other IDs in the second cluster are listed there too, and an
     );
   };
   assert.throws(() => write(['far']), /the inventory was not changed/);
-  assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), patient.files['home.yaml']);
+  assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), setup.files['home.yaml']);
   write(['far', 'far-frequent']);
   assert.deepEqual(ct1().elsewhere['pve2']?.backupStorages, ['far', 'far-frequent']);
 });

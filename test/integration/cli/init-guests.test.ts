@@ -13,10 +13,10 @@ import { macOf } from '../../../lib/lab/build.ts';
 import { groupBy } from '../../../lib/util/lists.ts';
 import { atTerminal } from '../../faults/random/default-setup/terminal.ts';
 import { configOf, equipmentFor, settingsOf, TRAITS, type Trait } from '../../guest-traits.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
 import { password } from '../../secrets.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 type Guest = Trait & {
   source?: string;

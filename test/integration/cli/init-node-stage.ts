@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
-import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
-import { here } from '../../scenarios/harness/programs.ts';
-import { asRealNodes } from '../../scenarios/harness/real-nodes.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { NTFY_HOST } from '../../support/harness/ntfy.ts';
+import { here } from '../../support/harness/programs.ts';
+import { asRealNodes } from '../../support/harness/real-nodes.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 /** The first pattern that matches a question gives the reply. Any other question gets Enter. */
 export type Replies = readonly (readonly [RegExp, string])[];

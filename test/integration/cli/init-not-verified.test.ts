@@ -2,19 +2,19 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inProcess } from '../../e2e/in-process.ts';
-import { told } from '../../e2e/stage.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { told } from '../../support/e2e/stage.ts';
 import { rootStage } from './init-stage-root.ts';
 
 test('the summary counts a guest with a hookscript as not verified', async (t) => {
   const hooked = { hookscript: 'local:snippets/up.sh' };
-  const { sit, passwordFile, tokenFile, root, folder } = await rootStage(t, (world) => ({
+  const { initContext, passwordFile, tokenFile, root, folder } = await rootStage(t, (world) => ({
     ...world,
     containers: world.containers
       .filter(({ hostname }) => hostname === 'db' || hostname === 'mqtt')
       .map((guest) => (guest.hostname === 'db' ? { ...guest, config: hooked } : guest)),
   }));
-  const { dir, stateDir, flags } = sit('new', {});
+  const { dir, stateDir, flags } = initContext('new', {});
   const login = ['--endpoint', root.endpoints[0] ?? '', '--fingerprint', flags.fingerprint ?? ''];
   const files = [
     '--password-file',

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { obtainLogin } from '../../../lib/features/setup/cli/init/connect/login.ts';
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { InputError } from '../../../lib/util/errors.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { ROOT } from './init-cluster.ts';
 import { person, setting } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
@@ -37,8 +37,8 @@ test('a mistyped flag of init is still named', async () => {
 });
 
 test('a password after --endpoint is not used as a host name', async (t) => {
-  const { sit, passwordFile } = await rootStage(t);
-  const context = sit('first', { passwordFile });
+  const { initContext, passwordFile } = await rootStage(t);
+  const context = initContext('first', { passwordFile });
   const flags = { ...context.flags, endpoint: [...context.flags.endpoint, ROOT] };
   await assert.rejects(obtainLogin({ ...context, flags }), InputError);
   await assert.rejects(init({ ...context, flags }), (error: Error) => !error.message.includes(ROOT));

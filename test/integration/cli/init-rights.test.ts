@@ -22,16 +22,16 @@ import { drillDescription } from '../../../lib/model/copies/drill.ts';
 import { formatLineage } from '../../../lib/model/copies/lineage.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { BlockedError, InputError } from '../../../lib/util/errors.ts';
-import { lineOf } from '../../unit/decide/parts.ts';
+import { lineOf } from '../../support/decide/parts.ts';
 import { ROOT } from './init-cluster.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
 for (const pve of [8, 9] as const)
   test(`the root password yields a token with exactly the required privileges (${pve}.x)`, async (t) => {
-    const { root, sit, tokenFile } = await rootStage(t, (world) => ({ ...world, pve }));
+    const { root, initContext, tokenFile } = await rootStage(t, (world) => ({ ...world, pve }));
     const asker = person('not the password', ROOT, '');
-    const context = sit('first', {}, asker);
+    const context = initContext('first', {}, asker);
     const { text } = await init(context);
     assert.deepEqual(asker.questions.slice(1), [
       'Password of root@pam, or an API token (not shown):',
@@ -72,34 +72,34 @@ for (const pve of [8, 9] as const)
   });
 
 test('creates nothing if the operator declines, or in a dry run', async (t) => {
-  const { root, sit, passwordFile, tokenFile } = await rootStage(t);
+  const { root, initContext, passwordFile, tokenFile } = await rootStage(t);
   await assert.rejects(
-    init(sit('no', {}, person(ROOT, 'no'))),
+    init(initContext('no', {}, person(ROOT, 'no'))),
     (error) => error instanceof InputError && /nothing was created/.test(error.message),
   );
-  const dry = sit('dry', { passwordFile, dryRun: true });
+  const dry = initContext('dry', { passwordFile, dryRun: true });
   assert.match((await init(dry)).text, /token: file:.*home\.token\n/);
   assert.match(dry.told, /ProxWarden would create only the following in cluster home/);
   assert.deepEqual([await root.accounts.acl(), existsSync(tokenFile)], [[], false]);
 });
 
 test('reuses the token from its file or creates a second one, and never replaces a token', async (t) => {
-  const { root, sit, passwordFile, tokenFile, folder } = await rootStage(t);
-  await init(sit('first', { passwordFile }));
+  const { root, initContext, passwordFile, tokenFile, folder } = await rootStage(t);
+  await init(initContext('first', { passwordFile }));
   const before = readFileSync(tokenFile, 'utf8');
-  await init(sit('again', { passwordFile }));
+  await init(initContext('again', { passwordFile }));
   assert.equal(readFileSync(tokenFile, 'utf8'), before);
   const other = join(folder, 'other.token');
-  await init(sit('other', { passwordFile, tokenFile: other }));
+  await init(initContext('other', { passwordFile, tokenFile: other }));
   assert.match(readFileSync(other, 'utf8'), /^proxwarden@pve!cli-2=/);
   const tokens = (await root.accounts.users()).get('proxwarden@pve')?.map(({ name }) => name);
   assert.deepEqual(tokens, ['cli', 'cli-2']);
 });
 
 test('shows the privileges that an existing role would gain, and requires confirmation', async (t) => {
-  const { root, sit, passwordFile } = await rootStage(t);
+  const { root, initContext, passwordFile } = await rootStage(t);
   await root.accounts.addRole('ProxWarden', ['VM.Audit', 'VM.Backup', 'VM.Console']);
-  const alone = sit('alone', { passwordFile });
+  const alone = initContext('alone', { passwordFile });
   await assert.rejects(init(alone), (error) => {
     assert.ok(error instanceof InputError && /nothing was created/.test(error.message));
     assert.equal(error.hint, 'confirm with --yes');
@@ -109,15 +109,16 @@ test('shows the privileges that an existing role would gain, and requires confir
     alone.told,
     /The role ProxWarden already exists\. Everyone with this role also gets:\n {4}VM\.PowerMgmt .*\n {4}VM\.Config\.Options/,
   );
-  await init(sit('agreed', { passwordFile, yes: true }));
+  await init(initContext('agreed', { passwordFile, yes: true }));
   const now = (await root.accounts.roles()).get('ProxWarden');
   assert.equal(now?.join(' '), 'VM.Audit VM.Backup VM.Console VM.PowerMgmt VM.Config.Options VM.Allocate');
 });
 
 test('--rights grants the missing privileges to the token, or reports that none are missing', async (t) => {
-  const { root, sit, passwordFile } = await rootStage(t);
-  await init(sit('first', { passwordFile }));
-  const again = (): Promise<string> => updateClusterPrivileges(sit('first', { passwordFile, yes: true }));
+  const { root, initContext, passwordFile } = await rootStage(t);
+  await init(initContext('first', { passwordFile }));
+  const again = (): Promise<string> =>
+    updateClusterPrivileges(initContext('first', { passwordFile, yes: true }));
   assert.equal(await again(), 'proxwarden@pve!cli already has all required privileges in home');
   await root.accounts.revoke({ path: '/vms', role: 'ProxWarden', who: 'proxwarden@pve', propagate: true });
   await root.accounts.removeRole('ProxWardenDrill');
@@ -128,19 +129,19 @@ test('--rights grants the missing privileges to the token, or reports that none 
 
 for (const pve of [8, 9] as const)
   test(`a second init offers nothing if no privilege is missing (${pve}.x)`, async (t) => {
-    const { sit, passwordFile } = await rootStage(t, (world) => ({ ...world, pve }));
-    await init(sit('first', { passwordFile }));
-    const again = sit('first', { endpoint: [], fingerprint: undefined }, person('', 'none'));
+    const { initContext, passwordFile } = await rootStage(t, (world) => ({ ...world, pve }));
+    await init(initContext('first', { passwordFile }));
+    const again = initContext('first', { endpoint: [], fingerprint: undefined }, person('', 'none'));
     await assert.rejects(init(again), /found no new guest to add in home/);
     assert.doesNotMatch(again.told, /lacks privileges/);
   });
 
 test('a second init offers the privileges that a newer version needs', async (t) => {
-  const { root, sit, passwordFile } = await rootStage(t);
-  await init(sit('first', { passwordFile }));
+  const { root, initContext, passwordFile } = await rootStage(t);
+  await init(initContext('first', { passwordFile }));
   await root.accounts.revoke({ path: '/vms', role: 'ProxWarden', who: 'proxwarden@pve', propagate: true });
   const asker = person('', '', ROOT, '', 'none');
-  const again = sit('first', { endpoint: [], fingerprint: undefined }, asker);
+  const again = initContext('first', { endpoint: [], fingerprint: undefined }, asker);
   await assert.rejects(init(again), /found no new guest to add in home/);
   assert.deepEqual(asker.questions.slice(1), [
     "Grant them now, with root's password?",
@@ -152,27 +153,30 @@ test('a second init offers the privileges that a newer version needs', async (t)
 });
 
 test('refuses the password login if root has a second factor', async (t) => {
-  const { sit, passwordFile } = await rootStage(t, (world) => ({
+  const { initContext, passwordFile } = await rootStage(t, (world) => ({
     ...world,
     users: (world.users ?? []).map((user) => ({ ...user, secondFactor: true })),
   }));
-  await assert.rejects(init(sit('first', { passwordFile })), /second factor/);
+  await assert.rejects(init(initContext('first', { passwordFile })), /second factor/);
 });
 
 test("root's second factor is asked for once per command, and nothing advises disabling it", async (t) => {
   const responses = ['totp:123456', 'recovery:1a2b-3c4d'];
-  const { sit, passwordFile } = await rootStage(t, (world) => ({
+  const { initContext, passwordFile } = await rootStage(t, (world) => ({
     ...world,
     users: (world.users ?? []).map((user) => ({ ...user, secondFactor: true, responses })),
   }));
-  const first = sit('first', {}, person(ROOT, '000000', '123 456', ''));
+  const first = initContext('first', {}, person(ROOT, '000000', '123 456', ''));
   await init(first);
   const [cluster] = Object.values(loadInventory(first.dir).clusters);
   assert.ok(cluster !== undefined);
-  const later = { ...sit('first', {}, person(ROOT, '1a2b-3c4d')), rootPasswords: new Map<string, string>() };
+  const later = {
+    ...initContext('first', {}, person(ROOT, '1a2b-3c4d')),
+    rootPasswords: new Map<string, string>(),
+  };
   for (const context of [later, later])
     assert.match(await withRootClient(cluster, context, (root) => root.version()), /^\d/);
-  for (const context of [sit('first', { passwordFile }), sit('first', {}, person(ROOT, ''))])
+  for (const context of [initContext('first', { passwordFile }), initContext('first', {}, person(ROOT, ''))])
     await assert.rejects(
       withRootClient(cluster, context, (root) => root.version()),
       { hint: /^repeat this command at a terminal/ },
@@ -185,8 +189,8 @@ test('with a second factor, --new-token names the commands that replace the toke
     ...world,
     users: (world.users ?? []).slice(0, 1).map((root) => Object.assign(user, root)),
   }));
-  await init(plain.sit('first', { passwordFile: plain.passwordFile }));
-  const context = plain.sit('first', { tokenFile: undefined, passwordFile: plain.passwordFile });
+  await init(plain.initContext('first', { passwordFile: plain.passwordFile }));
+  const context = plain.initContext('first', { tokenFile: undefined, passwordFile: plain.passwordFile });
   user.secondFactor = true;
   await assert.rejects(replaceToken(context), {
     hint: /pveum user token add proxwarden@pve cli --privsep 0/,
@@ -194,14 +198,14 @@ test('with a second factor, --new-token names the commands that replace the toke
 });
 
 test('uninstall --cluster removes nothing while something still needs the token', async (t) => {
-  const { root, sit, passwordFile, tokenFile } = await rootStage(t, (world) => {
+  const { root, initContext, passwordFile, tokenFile } = await rootStage(t, (world) => {
     const [first] = world.containers;
     assert.ok(first !== undefined);
     const description = drillDescription('a test copy of dns', 'op', null);
     const copy = { ...first, vmid: 999_000_101, running: false, services: [], description };
     return { ...world, containers: [...world.containers, copy] };
   });
-  const context = sit('first', { passwordFile, yes: true });
+  const context = initContext('first', { passwordFile, yes: true });
   await init(context);
   const leave = (): Promise<readonly string[]> =>
     uninstallFromCluster({
@@ -232,11 +236,11 @@ test('uninstall --cluster removes nothing while something still needs the token'
 
 test('uninstall --cluster removes a standby that has taken over from the pool, and keeps the guest', async (t) => {
   const vmid = 999_100_101;
-  const { root, sit, passwordFile } = await rootStage(t, (world) => ({
+  const { root, initContext, passwordFile } = await rootStage(t, (world) => ({
     ...world,
     storages: [...world.storages, { id: 'images', path: '/z', content: ['images'] }],
   }));
-  const context = sit('first', { passwordFile, yes: true });
+  const context = initContext('first', { passwordFile, yes: true });
   await init(context);
   const description = formatLineage(lineOf({ node: 'pve1', vmid }));
   const disk = { storage: 'images', diskMiB: 8 };
@@ -263,9 +267,9 @@ test('uninstall --cluster removes a standby that has taken over from the pool, a
 });
 
 test('uninstall --cluster keeps what existed before init', async (t) => {
-  const { root, sit, passwordFile } = await rootStage(t);
+  const { root, initContext, passwordFile } = await rootStage(t);
   await root.accounts.addRole('ProxWardenSee', ['Sys.Audit']);
-  const context = sit('first', { passwordFile, yes: true });
+  const context = initContext('first', { passwordFile, yes: true });
   await init(context);
   const leaving = {
     ...context,
@@ -286,8 +290,8 @@ test('uninstall --cluster keeps what existed before init', async (t) => {
 
 test('init keeps running as root when another user owns the state directory', async (t) => {
   if (process.geteuid?.() !== 0) return t.skip('only root can become another user');
-  const { folder, sit, passwordFile, tokenFile } = await rootStage(t);
-  const context = sit('first', { passwordFile });
+  const { folder, initContext, passwordFile, tokenFile } = await rootStage(t);
+  const context = initContext('first', { passwordFile });
   mkdirSync(context.stateDir, { mode: 0o700 });
   chownSync(context.stateDir, 1, 1);
   for (const path of [folder, join(context.stateDir, '..')]) chmodSync(path, 0o755);

@@ -7,7 +7,7 @@ import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import type { InitFlags } from '../../../lib/features/setup/cli/init/types.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { cluster, ROOT } from './init-cluster.ts';
 import { setting, type Setting } from './init-person.ts';
 
@@ -33,9 +33,9 @@ export async function rootStage(t: TestContext, change?: (world: WorldSpec) => W
   });
   t.after(() => root.close());
   const inventory = (name: string): string => join(folder, name, 'inventory');
-  const sit = (name: string, flags: Partial<InitFlags>, asker: Prompter | null = null): Setting => {
+  const initContext = (name: string, flags: Partial<InitFlags>, asker: Prompter | null = null): Setting => {
     mkdirSync(join(folder, name), { recursive: true });
     return setting(inventory(name), { ...at, ...NEWCOMER, tokenFile, ...flags }, asker, { env: {} });
   };
-  return { folder, tokenFile, passwordFile, root, sit };
+  return { folder, tokenFile, passwordFile, root, initContext };
 }

@@ -38,12 +38,12 @@ async function proposed(
     node,
     storage,
   }));
-  const { sit, passwordFile, root, folder } = await rootStage(t, (base) => ({
+  const { initContext, passwordFile, root, folder } = await rootStage(t, (base) => ({
     ...base,
     ...world,
     containers,
   }));
-  await init(sit('first', { passwordFile, skipPorts: true }));
+  await init(initContext('first', { passwordFile, skipPorts: true }));
   const found = Object.values(loadInventory(`${folder}/first/inventory`, { env: {} }).guests).map((guest) => [
     guest.backup.storage,
     ...NODES.map((node) => guestForTarget(guest, { cluster: 'home', node }).failover.restoreStorage),
@@ -111,14 +111,19 @@ test('a guest that is added later keeps its storages, also those that the token 
     { vmid: 101, hostname: 'app', node: 'pve1', storage: 'ssd' },
     { vmid: 102, hostname: 'media', node: 'pve1', storage: 'hdd' },
   ];
-  const { sit, passwordFile, root } = await rootStage(t, (base) => ({ ...base, storages, jobs, containers }));
-  const first = sit('first', { passwordFile, backupStorage: 'nas', restoreStorage: 'ssd' });
+  const { initContext, passwordFile, root } = await rootStage(t, (base) => ({
+    ...base,
+    storages,
+    jobs,
+    containers,
+  }));
+  const first = initContext('first', { passwordFile, backupStorage: 'nas', restoreStorage: 'ssd' });
   const { file } = await init(first);
   const document = parseDocument(readFileSync(file, 'utf8'));
   assert.ok(document.deleteIn(['guests', 'media']));
   writeFileSync(file, document.toString());
 
-  await init(sit('first', { passwordFile, yes: true }));
+  await init(initContext('first', { passwordFile, yes: true }));
   const { media } = loadInventory(first.dir, { env: {} }).guests;
   assert.ok(media !== undefined);
   const found = [

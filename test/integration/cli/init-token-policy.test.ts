@@ -16,12 +16,12 @@ for (const [policy, days, separated] of [
   [{ 'max-lifetime': WEEK, 'require-privilege-separation': 1 }, 7, true],
 ] as const)
   test(`the token works under the policy ${JSON.stringify(policy)}`, async (t) => {
-    const { sit, passwordFile, root } = await rootStage(t, (world) => ({
+    const { initContext, passwordFile, root } = await rootStage(t, (world) => ({
       ...world,
       version: '9.3.1',
       policies: { 'token-policy': policy },
     }));
-    const context = sit('new', { passwordFile });
+    const context = initContext('new', { passwordFile });
     await init(context);
     const token = await root.inspect.token('proxwarden@pve', 'cli');
     const now = context.invocation.runtime.clock.now();

@@ -16,13 +16,13 @@ for (const [version, kind] of [
   [9, 'agent'],
 ] as const)
   test(`on Proxmox VE ${version} a VM with only a guest agent gets the check ${kind}`, async (t) => {
-    const { sit, passwordFile } = await rootStage(t, (world) => ({
+    const { initContext, passwordFile } = await rootStage(t, (world) => ({
       ...world,
       pve: version,
       storages: [...world.storages, IMAGES],
       vms: [{ ...VM, agent: true }],
     }));
-    const context = sit('new', { passwordFile });
+    const context = initContext('new', { passwordFile });
     await init(context);
     const checks = loadInventory(context.dir, { env: {} }).guests['desk']?.checks;
     assert.deepEqual(
@@ -33,13 +33,13 @@ for (const [version, kind] of [
 
 test('the token gets SDN.Use on the zones in use, and doctor reports when it lacks that', async (t) => {
   const bridges = [{ name: 'vmbr0' }, { name: 'iot', zone: 'house' }, { name: 'idle', zone: 'other' }];
-  const { sit, passwordFile, root } = await rootStage(t, (world) => ({
+  const { initContext, passwordFile, root } = await rootStage(t, (world) => ({
     ...world,
     nodes: world.nodes.map((node) => ({ ...node, bridges })),
     storages: [...world.storages, IMAGES],
     vms: [{ ...VM, config: { net0: 'virtio=BC:24:11:00:00:C9,bridge=iot' } }],
   }));
-  const context = sit('new', { passwordFile, yes: true });
+  const context = initContext('new', { passwordFile, yes: true });
   await init(context);
   const grants = async () => (await root.accounts.acl()).filter(({ role }) => role === 'PVESDNUser');
   const missing = async () => {

@@ -15,13 +15,13 @@ import type { Runtime } from '../../../lib/model/runtime.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { EXIT } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { countingHex } from '../../scenarios/harness/hex.ts';
-import { Labs } from '../../scenarios/harness/labs.ts';
-import { probeLab, type Network } from '../../scenarios/harness/prober.ts';
-import { routeTo } from '../../scenarios/harness/routes.ts';
-import { WorldFile, worldOf } from '../../scenarios/harness/world.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { password } from '../../secrets.ts';
+import { countingHex } from '../../support/harness/hex.ts';
+import { Labs } from '../../support/harness/labs.ts';
+import { probeLab, type Network } from '../../support/harness/prober.ts';
+import { routeTo } from '../../support/harness/routes.ts';
+import { WorldFile, worldOf } from '../../support/harness/world.ts';
 
 export const ADDRESSES = { pve1: '10.0.0.11', pve2: '10.0.1.11' } as const;
 export const FINGERPRINT = Array<string>(32).fill('AB').join(':');

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { EXIT } from '../../../lib/util/errors.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { git, publish, write } from '../sync/repository.ts';
 import {
   ADDRESSES,

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { withSession } from '../../../lib/cli/session.ts';
 import { nameLeftovers } from '../../../lib/features/setup/cli/leftovers.ts';
 import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
+import { runners } from '../../support/harness/runner.ts';
 import { container, LOCAL, LVM, nodeHome, PHONE } from './init-node-stage.ts';
 
 process.umask(0o077);

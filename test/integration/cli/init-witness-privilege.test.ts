@@ -13,9 +13,9 @@ import { rootStage } from './init-stage-root.ts';
 const plug = (host: string): unknown => ({ fence: [{ shelly: { host, gen: 2 } }] });
 
 test('--rights grants and prints Sys.AccessNetwork only for a node of a pair', async (t) => {
-  const { root, sit, passwordFile } = await rootStage(t);
-  const { file, text } = await init(sit('first', { passwordFile }));
-  const context = sit('first', { passwordFile, yes: true, cluster: 'home' });
+  const { root, initContext, passwordFile } = await rootStage(t);
+  const { file, text } = await init(initContext('first', { passwordFile }));
+  const context = initContext('first', { passwordFile, yes: true, cluster: 'home' });
   const afterUpdate = async (): Promise<{ grants: unknown[]; isPrinted: boolean }> => {
     await updateClusterPrivileges(context);
     const roles = await root.accounts.roles();

@@ -10,7 +10,7 @@ import type { InitResult } from '../../../lib/features/setup/cli/init/types.ts';
 import type { InitFlags } from '../../../lib/features/setup/cli/init/types.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { FailedError, InputError, PveError } from '../../../lib/util/errors.ts';
-import { identity, tempFolder } from '../observe/probe-helpers.ts';
+import { identity, tempFolder } from '../../support/observe/probe-helpers.ts';
 import { cluster, listener, SECRET, TOKEN } from './init-cluster.ts';
 import { person, setting } from './init-person.ts';
 

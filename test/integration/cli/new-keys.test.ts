@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { ciNotes, mayWriteNewKey } from '../../../lib/features/setup/cli/init/new-keys.ts';
 import { openState } from '../../../lib/state/store.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const on = (version: string): object => ({ pve2: { polledAt: 1, version, hasCurrentHold: true } });
 const releases = on('0.3.0');

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { draftOperation } from '../state/fixtures.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 import { AUTOMATIC, playHome, type StoryStep } from '../stories/one-guest.ts';
 
 const INVENTORY = '--inventory ~/repo/inventory';

@@ -13,8 +13,8 @@ import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
 import { EXIT } from '../../../lib/util/errors.ts';
 import { HOUR_MS } from '../../../lib/util/units.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 
 /** `key`: a path below the guest's entry, such as `backup.mode`. */
 export function setInInventory({ folder }: Stage, guest: string, key: string, value: unknown): void {

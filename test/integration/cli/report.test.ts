@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { inProcess } from '../../e2e/in-process.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 test('an unreadable event log causes a warning, and the report only lacks its outages', async (t) => {
   const state = tempFolder(t);

@@ -8,7 +8,7 @@ import type { ConsoleRequest, Runtime } from '../../../lib/model/runtime.ts';
 import { unregisterNode } from '../../../lib/state/installed-nodes.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
+import { runners } from '../../support/harness/runner.ts';
 import { nodeHome } from './init-node-stage.ts';
 
 process.umask(0o077);

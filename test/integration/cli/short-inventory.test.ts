@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
 import type { Io } from '../../../lib/cli/terminal/io.ts';
-import { withBlocks } from '../../scenarios/harness/inventory.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { withBlocks } from '../../support/harness/inventory.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 import { playSteps, type StoryStep } from '../stories/one-guest.ts';
 
 const INVENTORY = `cluster: home

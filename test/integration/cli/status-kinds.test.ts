@@ -12,9 +12,9 @@ import type { State } from '../../../lib/model/state/state.ts';
 import { writeObservation } from '../../../lib/state/observation.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { world } from '../../unit/decide/world.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { world } from '../../support/decide/world.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const NOW = systemClock.now();
 const SUSPENSION = { since: NOW, until: null, by: 'root', reason: '' };

@@ -7,10 +7,10 @@ import { writeObservation } from '../../../lib/state/observation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { world } from '../../unit/decide/world.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
-import { draftOperation } from '../state/fixtures.ts';
+import { world } from '../../support/decide/world.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 
 test('status warns and exits with 5 if the last run was minutes ago', async (t) => {
   const state = tempFolder(t);

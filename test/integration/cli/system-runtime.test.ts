@@ -11,7 +11,7 @@ import { connect, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import type { Tls } from '../../../lib/model/inventory/inventory.ts';
 import { InputError, PveError } from '../../../lib/util/errors.ts';
-import { identity, listen, probe, tempFolder, type Identity } from '../observe/probe-helpers.ts';
+import { identity, listen, probe, tempFolder, type Identity } from '../../support/observe/probe-helpers.ts';
 
 type Version = 'TLSv1.2' | 'TLSv1.3';
 

@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test';
 import { writeManagedFile } from '../../../lib/features/setup/install/managed-files.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { EXIT } from '../../../lib/util/errors.ts';
-import { draftOperation } from '../state/fixtures.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 import { guest, LOCAL, serverOn, twoNodes } from './init-two-nodes-stage.ts';
 
 const storages = [LOCAL, serverOn('pve1'), serverOn('pve2')];

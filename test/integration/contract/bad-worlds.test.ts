@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
 import type { Clock } from '../../../lib/util/clock.ts';
-import { client, json, SECRET, serve } from '../../unit/pve/harness.ts';
+import { client, json, SECRET, serve } from '../../support/pve/harness.ts';
 import { rawServer } from './raw-server.ts';
 
 const TYPE = 'content-type: application/json;charset=UTF-8\r\n';

@@ -17,7 +17,7 @@ import { ignoresEntries } from '../../../lib/pve/resources/ha.ts';
 import { AgentInterfacesReply, InterfacesReply, NodesReply } from '../../../lib/pve/resources/survey.ts';
 import { OptionsReply } from '../../../lib/pve/resources/tags.ts';
 import { createdArchive } from '../../../lib/pve/task.ts';
-import { count } from './count.ts';
+import { count } from '../../support/contract/count.ts';
 import { replies } from './recordings.ts';
 import { pathsInSources } from './seen-calls.ts';
 

@@ -15,10 +15,10 @@ import * as calls from '../../../lib/pve/calls.ts';
 import { getOwn } from '../../../lib/util/lists.ts';
 import { password } from '../../secrets.ts';
 import { fc } from '../../seeded.ts';
-import { client, json, serve, UPID, type TestServer } from '../../unit/pve/harness.ts';
+import { count } from '../../support/contract/count.ts';
+import { client, json, serve, UPID, type TestServer } from '../../support/pve/harness.ts';
 import { assertGenerated, markdownTable } from '../docs/generated.ts';
 import { complaints, described, loadSchema, type SchemaEntry, type Sent } from './api-schema.ts';
-import { count } from './count.ts';
 import { DRIVES, VOLID } from './drives.ts';
 import { functionsThatRan, pathsInSources, recorded } from './seen-calls.ts';
 

@@ -22,7 +22,7 @@ import {
   UPID,
   type Handler,
   type TestServer,
-} from '../../unit/pve/harness.ts';
+} from '../../support/pve/harness.ts';
 import { rawServer } from './raw-server.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json;charset=UTF-8' };

@@ -12,8 +12,8 @@ import { Lab } from '../../../lib/lab/lab.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { LabResponse } from '../../../lib/lab/types.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import { countingHex, dataOf, list, record } from '../../unit/lab/world.ts';
-import { count } from './count.ts';
+import { count } from '../../support/contract/count.ts';
+import { countingHex, dataOf, list, record } from '../../support/lab/world.ts';
 
 const Matrix = z.array(
   z.object({

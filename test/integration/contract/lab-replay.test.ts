@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { count } from './count.ts';
+import { count } from '../../support/contract/count.ts';
 import { recordingFiles, recorded } from './recordings.ts';
 import { LEFT_OUT, PARTS } from './replay-parts.ts';
 import { Replay } from './replay.ts';

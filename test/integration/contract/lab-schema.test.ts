@@ -7,8 +7,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PARAMETERS } from '../../../lib/lab/api/params-table.ts';
+import { count } from '../../support/contract/count.ts';
 import { loadSchema, type SchemaEntry } from './api-schema.ts';
-import { count } from './count.ts';
 
 /** `volid: str! <255`: a parameter in the notation of the table. */
 function words(entry: SchemaEntry): Map<string, string> {

@@ -13,7 +13,7 @@ import type { PveApi } from '../../../lib/pve/api.ts';
 import { PveError } from '../../../lib/util/errors.ts';
 import { groupBy } from '../../../lib/util/lists.ts';
 import { fc } from '../../seeded.ts';
-import { client, UPID } from '../../unit/pve/harness.ts';
+import { client, UPID } from '../../support/pve/harness.ts';
 import { replies } from './recordings.ts';
 import { fieldsOf, isMeaningfulOmission, varied, type FieldPath, type Variation } from './variations.ts';
 

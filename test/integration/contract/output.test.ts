@@ -10,8 +10,8 @@ import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import * as z from 'zod';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { inProcess, openInside } from '../../e2e/in-process.ts';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { inProcess, openInside } from '../../support/e2e/in-process.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { repository } from '../sync/repository.ts';
 import { keyPaths, keysOfScenario } from './output/record.ts';
 

@@ -7,7 +7,7 @@ import { Lab } from '../../../lib/lab/lab.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import { countingHex } from '../../unit/lab/world.ts';
+import { countingHex } from '../../support/lab/world.ts';
 import { Normaliser } from './normalise.ts';
 import { recorded, type Entry } from './recordings.ts';
 

@@ -10,8 +10,8 @@ import * as z from 'zod';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
 import { waitForTask } from '../../../lib/pve/task.ts';
 import { PveError } from '../../../lib/util/errors.ts';
-import { client, jumpingClock, refuse, serve } from '../../unit/pve/harness.ts';
-import { count } from './count.ts';
+import { count } from '../../support/contract/count.ts';
+import { client, jumpingClock, refuse, serve } from '../../support/pve/harness.ts';
 import { replies, type Reply } from './recordings.ts';
 
 const FILE = 'test/integration/contract/sentences.txt';

@@ -7,8 +7,8 @@ import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { waitForTask } from '../../../lib/pve/task.ts';
 import { PveError } from '../../../lib/util/errors.ts';
-import { Bench, WORLD } from '../../unit/lab/world.ts';
-import { client, json, SECRET, serve } from '../../unit/pve/harness.ts';
+import { Bench, WORLD } from '../../support/lab/world.ts';
+import { client, json, SECRET, serve } from '../../support/pve/harness.ts';
 
 const ENDPOINT = 'https://10.88.0.1:8006';
 

@@ -9,7 +9,7 @@ import * as z from 'zod';
 import { Lab } from '../../../lib/lab/lab.ts';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import { Bench, countingHex, list, WORLD } from '../../unit/lab/world.ts';
+import { Bench, countingHex, list, WORLD } from '../../support/lab/world.ts';
 import { recorded } from './recordings.ts';
 
 const Votes = z.object({ quorate: z.enum(['Yes', 'No']) });

@@ -5,9 +5,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { COMMAND } from '../../e2e/stage.ts';
 import { password, tokenSecret } from '../../secrets.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { COMMAND } from '../../support/e2e/stage.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 /** NODE_OPTIONS loads the check into each process of a test run. */
 const { PATH, NODE_OPTIONS } = process.env;

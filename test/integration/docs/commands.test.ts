@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 import { commandLines } from './command-lines.ts';
 import { openStage } from './transcripts.ts';
 

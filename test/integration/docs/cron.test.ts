@@ -14,11 +14,11 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
-import { inProcess } from '../../e2e/in-process.ts';
 import { playOn } from '../../faults/staged.ts';
-import { plain, type Start } from '../../scenarios/harness/programs.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { TOKEN, WorldFile } from '../../scenarios/harness/world.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { plain, type Start } from '../../support/harness/programs.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { TOKEN, WorldFile } from '../../support/harness/world.ts';
 import { assertCurrent, trimmed } from './transcripts.ts';
 
 const FILE = 'docs/cron.md';

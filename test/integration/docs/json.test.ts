@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { toJson } from '../../../lib/tell/formats/json.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import { AUTOMATIC, KINDS, playHome, type StoryStep } from '../stories/one-guest.ts';
 import { RESULTS, SingleDecision } from './step-results.ts';
 

@@ -1,4 +1,4 @@
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 import { openStage } from './transcripts.ts';
 
 /** The status page after these steps, and the lab's time at which it was written. */

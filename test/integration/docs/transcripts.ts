@@ -7,12 +7,12 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
-import { withBlocks } from '../../scenarios/harness/inventory.ts';
-import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
-import { here, plain } from '../../scenarios/harness/programs.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { withBlocks } from '../../support/harness/inventory.ts';
+import { NTFY_HOST } from '../../support/harness/ntfy.ts';
+import { here, plain } from '../../support/harness/programs.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const SHOW = /<!-- show\n([\s\S]*?)-->\n(?:\n?```console\n[\s\S]*?\n```\n)?/g;
 const ONLY = /^only \/(.*?)\/(?: until \/(.*)\/)?$/;

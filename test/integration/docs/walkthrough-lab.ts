@@ -1,6 +1,6 @@
 /** The home of the walkthrough: three nodes of a lab, with the inventory that `init` writes there. */
 
-import { asRealNodes, type Mocks } from '../../scenarios/harness/real-nodes.ts';
+import { asRealNodes, type Mocks } from '../../support/harness/real-nodes.ts';
 import { transcriptOf, type OpenStage } from './transcripts.ts';
 
 export const WALKTHROUGH_LAB = 'test/integration/docs/walkthrough';

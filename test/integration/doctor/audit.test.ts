@@ -4,13 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { auditOf, staysDown, type NodeAudit } from '../../../lib/features/doctor/tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../../../lib/features/doctor/tell/audit/text.ts';
-import { restored } from '../../unit/decide/times/journals.ts';
-import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
+import { restored } from '../../support/times/journals.ts';
 import { crowded } from './crowd.ts';
-import { unplugged } from './plants.ts';
+import { unplugged } from './inject.ts';
+import { healthyInventory, healthyWorld, runDoctor, type DoctorSetup } from './run-doctor.ts';
 
-async function audit(plant: (patient: Patient) => void): Promise<NodeAudit[]> {
-  const { diagnosis, facts } = await visit(plant);
+async function audit(plant: (setup: DoctorSetup) => void): Promise<NodeAudit[]> {
+  const { diagnosis, facts } = await runDoctor(plant);
   return auditOf({ ...diagnosis, observation: facts.observation, now: facts.at });
 }
 
@@ -129,7 +129,7 @@ test('advises bringing back an offline node if the next failure would cost the q
 });
 
 test('does not count a protected guest as unprotected when its location is unknown without quorum', async () => {
-  const { diagnosis, facts } = await visit(() => {});
+  const { diagnosis, facts } = await runDoctor(() => {});
   const unknown = diagnosis.consequences.map((consequence) =>
     consequence.event === 'node-dies'
       ? { ...consequence, decision: { ...consequence.decision, current: null } }

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { visit } from './clinic.ts';
 import { withFrequentJob } from './frequent.ts';
-import { small } from './plants.ts';
+import { small } from './inject.ts';
+import { runDoctor } from './run-doctor.ts';
 
 async function measured(setup: Parameters<typeof withFrequentJob>[1]) {
-  const { diagnosis } = await visit((patient) => {
-    small(patient, { host: '10.0.0.9' });
-    withFrequentJob(patient, setup);
+  const { diagnosis } = await runDoctor((doctorSetup) => {
+    small(doctorSetup, { host: '10.0.0.9' });
+    withFrequentJob(doctorSetup, setup);
   });
   const { measuredGapMs = NaN, worstLossMs = NaN } =
     diagnosis.consequences.find(({ event }) => event === 'node-dies') ?? {};

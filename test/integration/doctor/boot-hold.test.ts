@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bootRisks } from '../../../lib/features/doctor/tell/audit/model.ts';
-import { visit, type Patient } from './clinic.ts';
-import { small, withHoldOn, yaml } from './plants.ts';
+import { small, withHoldOn, yaml } from './inject.ts';
+import { runDoctor, type DoctorSetup } from './run-doctor.ts';
 
-async function risksOf(plant?: (patient: Patient) => void) {
-  const { findings, lines } = (await visit(plant)).diagnosis;
+async function risksOf(plant?: (setup: DoctorSetup) => void) {
+  const { findings, lines } = (await runDoctor(plant)).diagnosis;
   assert.deepEqual(
     findings.filter(({ level }) => level !== 'note'),
     [],
@@ -35,16 +35,16 @@ test('a root shell finds the nodes that lack the boot hold', async () => {
 });
 
 test('with a QDevice the boot hold does not remove the risk', async () => {
-  const { ids, audit, safe } = await risksOf((patient) => {
-    small(patient, { host: '10.0.0.9' });
-    withHoldOn('pve1', 'pve2')(patient);
+  const { ids, audit, safe } = await risksOf((setup) => {
+    small(setup, { host: '10.0.0.9' });
+    withHoldOn('pve1', 'pve2')(setup);
   });
   assert.deepEqual([ids, safe, audit.length], [['boot-qdevice'], [], 1]);
 });
 
 test('guests that only ProxWarden starts need no boot hold', async () => {
-  const { audit } = await risksOf((patient) =>
-    yaml(patient, / {4}vmid: \d+\n/g, '$&    failover: { autostart: proxwarden }\n'),
+  const { audit } = await risksOf((setup) =>
+    yaml(setup, / {4}vmid: \d+\n/g, '$&    failover: { autostart: proxwarden }\n'),
   );
   assert.deepEqual(audit, []);
 });

@@ -2,22 +2,22 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { visit } from './clinic.ts';
-import { extra } from './plants.ts';
+import { extra } from './inject.ts';
+import { runDoctor } from './run-doctor.ts';
 
 async function targetAmong(nodes: string): Promise<string | undefined> {
-  const { diagnosis } = await visit((patient) => {
+  const { diagnosis } = await runDoctor((setup) => {
     const config = { net1: 'virtio=BC:24:11:00:01:C9,bridge=vmbr1' };
-    patient.world = {
-      ...patient.world,
-      nodes: patient.world.nodes.map((node) => ({
+    setup.world = {
+      ...setup.world,
+      nodes: setup.world.nodes.map((node) => ({
         ...node,
         bridges: [{ name: 'vmbr0' }, { name: 'vmbr1', ports: node.name === 'pve2' ? '' : 'eth1' }],
       })),
       vms: [{ vmid: 201, node: 'pve1', hostname: 'firewall', running: true, config }],
-      backups: [...(patient.world.backups ?? []), { vmid: 201, storage: 'nas', ageSeconds: 3600 }],
+      backups: [...(setup.world.backups ?? []), { vmid: 201, storage: 'nas', ageSeconds: 3600 }],
     };
-    extra(patient, 'firewall', `vmid: 201\n    nodes: [${nodes}]\n    checks: [runs: true]`);
+    extra(setup, 'firewall', `vmid: 201\n    nodes: [${nodes}]\n    checks: [runs: true]`);
   });
   const found = diagnosis.consequences.find(
     ({ container, event }) => container === 'firewall' && event === 'node-dies',

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { predictionRows } from '../../../lib/features/doctor/tell/consequences.ts';
-import { restored } from '../../unit/decide/times/journals.ts';
-import { visit, type Patient } from './clinic.ts';
+import { restored } from '../../support/times/journals.ts';
 import { crowded } from './crowd.ts';
-import { unplugged } from './plants.ts';
+import { unplugged } from './inject.ts';
+import { runDoctor, type DoctorSetup } from './run-doctor.ts';
 
-async function fates(plant: (patient: Patient) => void): Promise<Record<string, string>> {
-  const { diagnosis } = await visit(plant);
+async function fates(plant: (setup: DoctorSetup) => void): Promise<Record<string, string>> {
+  const { diagnosis } = await runDoctor(plant);
   return Object.fromEntries(
     diagnosis.consequences
       .filter(({ event, node }) => event === 'node-dies' && node === 'pve1')
@@ -28,7 +28,7 @@ test('a node with memory for two guests takes two, in automatic and in manual fa
     ct6: 'blocked',
   });
   assert.deepEqual(await fates((p) => crowded(p, 2)), wanted('automatic'));
-  const byHand = (p: Patient): void => {
+  const byHand = (p: DoctorSetup): void => {
     crowded(p, 2);
     p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
   };
@@ -36,7 +36,7 @@ test('a node with memory for two guests takes two, in automatic and in manual fa
 });
 
 test('the downtime of a confirmed failover includes the time until the alert, but not the response', async () => {
-  const { diagnosis, facts } = await visit((p) => {
+  const { diagnosis, facts } = await runDoctor((p) => {
     crowded(p, 9);
     p.journals.push(restored('other', 0.5));
     p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');

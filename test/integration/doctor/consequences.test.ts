@@ -7,8 +7,8 @@ import { auditOf, staysDown } from '../../../lib/features/doctor/tell/audit/mode
 import { auditMarkdown, auditText } from '../../../lib/features/doctor/tell/audit/text.ts';
 import { predictionRows, type PredictionRow } from '../../../lib/features/doctor/tell/consequences.ts';
 import { seenStandby } from '../../unit/decide/standby-parts.ts';
-import { visit } from './clinic.ts';
-import { entry, yaml } from './plants.ts';
+import { entry, yaml } from './inject.ts';
+import { runDoctor } from './run-doctor.ts';
 
 function rowOf(rows: readonly PredictionRow[], event: string, name: string): string | undefined {
   return rows.find((row) => row.event === event && row.containers.includes(name))?.text;
@@ -16,7 +16,7 @@ function rowOf(rows: readonly PredictionRow[], event: string, name: string): str
 
 test('predicts that a ready standby is started instead of a restore', async () => {
   let rows: PredictionRow[] = [];
-  await visit(
+  await runDoctor(
     (p) => entry(p, 'ct1', 'standby: { node: pve2 }'),
     ({ inventory, facts }) => {
       const { observation } = facts;
@@ -44,7 +44,7 @@ test('predicts that a ready standby is started instead of a restore', async () =
 });
 
 test('predicts that a manually stopped guest stays stopped when its node fails', async () => {
-  const { diagnosis, facts } = await visit((p) => {
+  const { diagnosis, facts } = await runDoctor((p) => {
     p.meanwhile.push(async (lab, clock) => {
       await lab.admin('POST', '/nodes/pve1/lxc/101/status/stop', []);
       await clock.sleep(20_000);
@@ -68,7 +68,7 @@ test('predicts that a manually stopped guest stays stopped when its node fails',
 });
 
 test('with API checks only, an isolated node counts as failed once its API stops responding', async () => {
-  const { diagnosis, facts } = await visit((p) => yaml(p, "http: 'http://10.0.0.101/'", 'runs: true'));
+  const { diagnosis, facts } = await runDoctor((p) => yaml(p, "http: 'http://10.0.0.101/'", 'runs: true'));
   const rows = predictionRows(diagnosis.consequences, facts.at);
   const then = 'otherwise the same as a node failure, and the node would be fenced before the copy starts';
   assert.equal(rowOf(rows, 'pve1 is cut off', 'ct1'), `no action while its API responds; ${then}`);

@@ -1,12 +1,12 @@
 /** A node whose guests compete for the memory of another node. */
 
-import { WorldFile, worldOf } from '../../scenarios/harness/world.ts';
-import { healthyInventory, type Patient } from './clinic.ts';
+import { WorldFile, worldOf } from '../../support/harness/world.ts';
+import { healthyInventory, type DoctorSetup } from './run-doctor.ts';
 
 const THERE = [1, 4, 5, 6];
 
 /** Puts the containers `there` on pve1. Their only target is pve2, which has memory for `room` of them. */
-export function crowded(patient: Patient, room: number, there = THERE): void {
+export function crowded(setup: DoctorSetup, room: number, there = THERE): void {
   const world = worldOf(
     WorldFile.parse({
       nodes: [
@@ -24,9 +24,9 @@ export function crowded(patient: Patient, room: number, there = THERE): void {
       backups: there.map((n) => ({ vmid: 100 + n, age: '4h' })),
     }),
   );
-  patient.world = { ...world, nodes: world.nodes.map((node, n) => ({ ...node, ip: `10.0.0.${11 + n}` })) };
+  setup.world = { ...world, nodes: world.nodes.map((node, n) => ({ ...node, ip: `10.0.0.${11 + n}` })) };
   const text = healthyInventory([1, 2, 3]);
-  patient.files['home.yaml'] =
+  setup.files['home.yaml'] =
     text.slice(0, text.indexOf('containers:')) +
     `containers:\n${there.map((n) => `  ct${n}:\n    vmid: ${100 + n}\n    nodes: [pve2]\n    checks: [http: 'http://10.0.0.${100 + n}/']\n`).join('')}`;
 }

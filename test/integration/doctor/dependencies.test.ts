@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { locate } from '../../../lib/features/doctor/decide/dependencies/locate.ts';
-import { visit, type Visit } from './clinic.ts';
 import { FAULTS } from './faults.ts';
+import { runDoctor, type DoctorRun } from './run-doctor.ts';
 
-function notAutomatic({ diagnosis }: Visit): unknown[] {
+function notAutomatic({ diagnosis }: DoctorRun): unknown[] {
   return diagnosis.consequences
     .filter(({ event, outcome }) => event === 'node-dies' && outcome !== 'automatic')
     .map(({ container, outcome, cause }) => [container, outcome, cause?.kind]);
@@ -23,16 +23,16 @@ test('locates a dependency by MAC address first, and never by an unknown, shared
 });
 
 test('a backup server on a node blocks only the guests of that node', async () => {
-  const seen = await visit((patient) => {
-    const storages = patient.world.storages.map((storage) =>
+  const seen = await runDoctor((setup) => {
+    const storages = setup.world.storages.map((storage) =>
       storage.id === 'nas' ? { ...storage, type: 'nfs', server: '10.0.0.13' } : storage,
     );
-    patient.world = { ...patient.world, storages };
+    setup.world = { ...setup.world, storages };
   });
   assert.deepEqual(notAutomatic(seen), [['ct3', 'blocked', 'dependency']]);
 });
 
 test('a guest whose last drill failed is predicted to stay down', async () => {
   const [, plant] = FAULTS.find(([id]) => id === 'drill-failed') ?? assert.fail('no such fault');
-  assert.deepEqual(notAutomatic(await visit(plant)), [['ct2', 'blocked', 'drill']]);
+  assert.deepEqual(notAutomatic(await runDoctor(plant)), [['ct2', 'blocked', 'drill']]);
 });

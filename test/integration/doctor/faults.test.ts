@@ -8,25 +8,25 @@ import { FINDINGS, type FindingId } from '../../../lib/features/doctor/decide/fa
 import { blockReason } from '../../../lib/features/doctor/decide/predictions/block-reason.ts';
 import { briefReport } from '../../../lib/features/doctor/tell/brief.ts';
 import { doctorReport } from '../../../lib/features/doctor/tell/doctor.ts';
-import { visit, type Visit } from './clinic.ts';
 import { FAULTS } from './faults.ts';
-import { small, withHoldOn } from './plants.ts';
+import { small, withHoldOn } from './inject.ts';
+import { runDoctor, type DoctorRun } from './run-doctor.ts';
 import { WORLDS } from './worlds.ts';
 
 /** The ids of warnings and failures, without notes. */
-function found({ diagnosis }: Visit): FindingId[] {
+function found({ diagnosis }: DoctorRun): FindingId[] {
   return [...new Set(diagnosis.findings.filter((f) => f.level !== 'note').map((f) => f.id))].toSorted();
 }
 
 /** Findings, notes included. The risks at boot, which almost every cluster has, are tested in boot-hold.test.ts. */
-function all({ diagnosis }: Visit): FindingId[] {
+function all({ diagnosis }: DoctorRun): FindingId[] {
   return [...new Set(diagnosis.findings.map((f) => f.id))]
     .filter((id) => !BOOT_RISKS.includes(id))
     .toSorted();
 }
 
 /** The default output names every finding, and has the full text of every problem, split-brain risk and obstacle. */
-function assertNothingHidden({ diagnosis, facts }: Awaited<ReturnType<typeof visit>>): void {
+function assertNothingHidden({ diagnosis, facts }: Awaited<ReturnType<typeof runDoctor>>): void {
   const { findings, consequences, notVerified } = diagnosis;
   const report = briefReport(diagnosis, Infinity, facts.at).replaceAll(/\s+/g, ' ');
   const serious = findings.filter(({ level, text }) => level !== 'note' || text.includes('split-brain'));
@@ -40,7 +40,7 @@ function assertNothingHidden({ diagnosis, facts }: Awaited<ReturnType<typeof vis
 }
 
 test('doctor finds nothing and writes nothing in a healthy lab', async () => {
-  const { diagnosis, writes, facts } = await visit(
+  const { diagnosis, writes, facts } = await runDoctor(
     withHoldOn('pve1', 'pve2', 'pve3', 'pve4', 'pve5', 'pve6', 'pve7'),
   );
   assert.deepEqual(diagnosis.findings, [], doctorReport(diagnosis, 120, facts.at));
@@ -54,7 +54,7 @@ test('doctor finds nothing and writes nothing in a healthy lab', async () => {
 describe('doctor reports a single fault, and nothing else', () => {
   for (const [id, plant, ...also] of FAULTS)
     test(id, async () => {
-      const seen = await visit(plant);
+      const seen = await runDoctor(plant);
       assert.deepEqual(
         found(seen),
         [id, ...also].toSorted(),
@@ -70,13 +70,13 @@ describe('doctor reports a single fault, and nothing else', () => {
 describe('doctor reports notes, and faults that need a separate setup', () => {
   for (const [id, plant, ...also] of WORLDS)
     test(id, async () => {
-      const seen = await visit(plant);
+      const seen = await runDoctor(plant);
       assert.deepEqual(all(seen), [id, ...also].toSorted(), doctorReport(seen.diagnosis, 120, seen.facts.at));
       assertNothingHidden(seen);
     });
 
   test('two nodes with a QDevice have no findings', async () => {
-    const seen = await visit((patient) => small(patient, { host: '10.0.0.9' }));
+    const seen = await runDoctor((setup) => small(setup, { host: '10.0.0.9' }));
     assert.deepEqual(all(seen), [], doctorReport(seen.diagnosis, 120, seen.facts.at));
   });
 
@@ -109,8 +109,8 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
 });
 
 test(`doctor reports all ${FAULTS.length} faults together, and nothing else`, async () => {
-  const seen = await visit((patient) => {
-    for (const [, plant] of FAULTS) plant(patient);
+  const seen = await runDoctor((setup) => {
+    for (const [, plant] of FAULTS) plant(setup);
   });
   const expected = new Set(FAULTS.flatMap(([id, , ...also]) => [id, ...also]));
   const report = doctorReport(seen.diagnosis, 120, seen.facts.at);

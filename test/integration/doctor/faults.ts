@@ -1,7 +1,7 @@
 import type { DrillResult } from '../../../lib/model/copies/drill.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { standbyOf } from '../state/standby-parts.ts';
-import { type Fault, container, entry, extra, fs, jobOf, node, rights, yaml } from './plants.ts';
+import { type Fault, container, entry, extra, fs, jobOf, node, rights, yaml } from './inject.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -9,30 +9,30 @@ import {
 } from '../../../lib/features/doctor/decide/backups/frequent-plan.ts';
 import { buildDoctorContext } from '../../../lib/features/doctor/decide/context.ts';
 import type { VmSpec } from '../../../lib/lab/spec.ts';
-import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { addStorage, onBackupServer, withFrequentJob } from './frequent.ts';
-import { container, extra, storage, takenOver, yaml } from './plants.ts';
+import { container, extra, storage, takenOver, yaml } from './inject.ts';
+import { healthyInventory, healthyWorld, runDoctor, type DoctorSetup } from './run-doctor.ts';
 import { twins } from './twins.ts';
 
-function three(patient: Patient): void {
-  patient.world = healthyWorld([1, 2, 3]);
-  patient.files['home.yaml'] = healthyInventory([1, 2, 3]);
+function three(setup: DoctorSetup): void {
+  setup.world = healthyWorld([1, 2, 3]);
+  setup.files['home.yaml'] = healthyInventory([1, 2, 3]);
 }
 
-function withVm(patient: Patient, change: Partial<VmSpec> = {}): void {
-  patient.world = {
-    ...patient.world,
+function withVm(setup: DoctorSetup, change: Partial<VmSpec> = {}): void {
+  setup.world = {
+    ...setup.world,
     vms: [{ vmid: 201, node: 'pve1', hostname: 'vm', running: true, ...change }],
   };
-  extra(patient, 'vm', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');
+  extra(setup, 'vm', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');
 }
 
-async function planned(plant: (patient: Patient) => void) {
+async function planned(plant: (setup: DoctorSetup) => void) {
   const plans: FrequentPlan[] = [];
-  const { diagnosis } = await visit(
-    (patient) => {
-      three(patient);
-      plant(patient);
+  const { diagnosis } = await runDoctor(
+    (setup) => {
+      three(setup);
+      plant(setup);
     },
     ({ inventory, facts }) => {
       plans.push(planFrequentBackups(buildDoctorContext(inventory, facts)));
@@ -77,7 +77,12 @@ test('one job covers the cheap guests and their copies, and excludes everything 
   assert.match(offer?.fix ?? '', /reads the VM's whole disk/);
 });
 
-const COSTLY: readonly (readonly [what: string, name: string, why: RegExp, plant: (p: Patient) => void])[] = [
+const COSTLY: readonly (readonly [
+  what: string,
+  name: string,
+  why: RegExp,
+  plant: (p: DoctorSetup) => void,
+])[] = [
   ['a stopped VM', 'vm', /not running/, (p) => withVm(p, { running: false })],
   [
     'a VM without thin storage for fleecing',

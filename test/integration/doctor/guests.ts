@@ -2,7 +2,7 @@
 
 import { DRILL_POOL } from '../../../lib/model/cluster/roles.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
-import { restored } from '../../unit/decide/times/journals.ts';
+import { restored } from '../../support/times/journals.ts';
 import {
   container,
   entry,
@@ -16,7 +16,7 @@ import {
   withShell,
   yaml,
   type Fault,
-} from './plants.ts';
+} from './inject.ts';
 
 export const GUESTS: readonly Fault[] = [
   ['container-template', (p) => container(p, 105, { template: true, running: false }), 'check-fails'],

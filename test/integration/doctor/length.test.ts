@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Home } from '../../faults/random/default-setup/home.ts';
 import { worldFor, type Setup } from '../../faults/random/default-setup/setups.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const TUNNEL = [
   'lxc.cgroup2.devices.allow: c 10:200 rwm',

@@ -5,8 +5,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import * as z from 'zod';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const Audit = z.object({
   nodes: z.array(

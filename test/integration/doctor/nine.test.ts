@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { healthyInventory, healthyWorld, visit } from './clinic.ts';
+import { healthyInventory, healthyWorld, runDoctor } from './run-doctor.ts';
 
 test('three nodes with plugs on Proxmox VE 9.1: only the boot hold is not verified, and the failure of each node is handled automatically', async () => {
-  const { diagnosis } = await visit((patient) => {
-    patient.world = { ...healthyWorld([1, 2, 3]), version: '9.1.10' };
-    patient.files['home.yaml'] = healthyInventory([1, 2, 3]);
+  const { diagnosis } = await runDoctor((setup) => {
+    setup.world = { ...healthyWorld([1, 2, 3]), version: '9.1.10' };
+    setup.files['home.yaml'] = healthyInventory([1, 2, 3]);
   });
   assert.deepEqual(
     diagnosis.findings.map(({ level, id }) => `${level} ${id}`),

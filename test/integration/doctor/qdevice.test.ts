@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { qdeviceRecipe } from '../../../lib/features/doctor/decide/cluster/qdevice.ts';
-import { visit } from './clinic.ts';
-import { small } from './plants.ts';
+import { small } from './inject.ts';
+import { runDoctor } from './run-doctor.ts';
 
 const NODES = [
   { name: 'pve1', ip: '10.0.0.11' },
@@ -17,7 +17,7 @@ function setupOf(runner: { addresses?: string[]; macs?: string[] }): string | un
 }
 
 test('the first finding advises a QDevice on the ProxWarden host', async () => {
-  const { diagnosis } = await visit(small);
+  const { diagnosis } = await runDoctor(small);
   const [first] = diagnosis.findings;
   assert.equal(first?.id, 'quorum-fragile');
   assert.equal(first.level, 'fail');
@@ -43,15 +43,15 @@ test('suggests an address that the nodes can reach, and no host that fails with 
 });
 
 test('with one of three nodes offline, advises bringing that node back', async () => {
-  const { diagnosis } = await visit((patient) => {
-    small(patient);
-    const [first] = patient.world.nodes;
+  const { diagnosis } = await runDoctor((setup) => {
+    small(setup);
+    const [first] = setup.world.nodes;
     if (first !== undefined)
-      patient.world = {
-        ...patient.world,
-        nodes: [...patient.world.nodes, { ...first, name: 'pve3', ip: '10.0.0.13' }],
+      setup.world = {
+        ...setup.world,
+        nodes: [...setup.world.nodes, { ...first, name: 'pve3', ip: '10.0.0.13' }],
       };
-    patient.meanwhile.push((lab, clock) => {
+    setup.meanwhile.push((lab, clock) => {
       lab.kill('pve3');
       return clock.sleep(20_000);
     });

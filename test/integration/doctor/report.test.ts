@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { doctorJson, doctorReport } from '../../../lib/features/doctor/tell/doctor.ts';
-import { healthyInventory, healthyWorld, visit } from './clinic.ts';
 import { crowded } from './crowd.ts';
-import { unplugged, yaml } from './plants.ts';
+import { unplugged, yaml } from './inject.ts';
+import { healthyInventory, healthyWorld, runDoctor } from './run-doctor.ts';
 
 /** Three nodes; pve1 is fenced manually, pve2 has no fence device, CT 103 has an old backup. */
 async function example() {
-  return visit((p) => {
+  return runDoctor((p) => {
     p.world = healthyWorld([1, 2, 3]);
     p.world = {
       ...p.world,
@@ -74,7 +74,7 @@ Restore times are unknown. Run \`proxwarden drill NAME\` to measure them.
 });
 
 test('fifteen guests with the same prediction share one row and one command', async () => {
-  const { diagnosis, facts } = await visit((p) => {
+  const { diagnosis, facts } = await runDoctor((p) => {
     crowded(
       p,
       15,
@@ -91,7 +91,7 @@ test('fifteen guests with the same prediction share one row and one command', as
 });
 
 test('counts the notes as shown, names them in their rows, sorts nodes, and keeps a long path on the screen', async () => {
-  const { diagnosis, facts } = await visit((p) => {
+  const { diagnosis, facts } = await runDoctor((p) => {
     p.world = healthyWorld([1, 2, 3]);
     p.files['home.yaml'] = healthyInventory([1, 2, 3]);
     yaml(p, 'auto: true', 'auto: false');

@@ -9,8 +9,8 @@ import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts
 import type { RetentionPolicy } from '../../../lib/model/inventory/inventory.ts';
 import { parseBackupResults } from '../../../lib/observe/backups/backup-results.ts';
 import { fc } from '../../seeded.ts';
-import { visit, type Patient } from './clinic.ts';
-import { saved, yaml } from './plants.ts';
+import { saved, yaml } from './inject.ts';
+import { runDoctor, type DoctorSetup } from './run-doctor.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -130,8 +130,8 @@ INFO: Finished Backup of VM 201 (00:00:24)`;
   assert.deepEqual([bytes, unpacked?.bytes], [2 ** 29, 2 ** 30]);
 });
 
-async function steps(plant: (patient: Patient) => void): Promise<DoctorFinding[]> {
-  const { diagnosis } = await visit(plant);
+async function steps(plant: (setup: DoctorSetup) => void): Promise<DoctorFinding[]> {
+  const { diagnosis } = await runDoctor(plant);
   return diagnosis.findings.filter(({ id }) => id === 'backup-more-often');
 }
 
@@ -156,7 +156,7 @@ test('suggests one command that runs the job more often, and states the cost', a
 
 test('for a backup server, mentions deduplication and advises checking its prune jobs first', async () => {
   // Without that mode, these guests would be offered the five-minute job.
-  const onServer = (p: Patient): void => {
+  const onServer = (p: DoctorSetup): void => {
     saved(p, { server: true });
     yaml(p, 'storage: nas', 'storage: nas, mode: suspend');
   };

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts';
 import type { StorageSpec } from '../../../lib/lab/spec.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
-import { visit } from './clinic.ts';
-import { container } from './plants.ts';
+import { container } from './inject.ts';
+import { runDoctor } from './run-doctor.ts';
 import { twins } from './twins.ts';
 
 async function found(storages: Parameters<typeof twins>[1], vmid?: number): Promise<DoctorFinding[]> {
-  const { diagnosis, writes } = await visit((patient) => twins(patient, storages, vmid));
+  const { diagnosis, writes } = await runDoctor((setup) => twins(setup, storages, vmid));
   assert.deepEqual(writes, []);
   return diagnosis.findings.filter(({ id }) => id === 'backup-directory-shared');
 }
@@ -71,14 +71,14 @@ test('a job for a stopped original is a failure if its copy on another node has 
     phase: 'live',
     at: 0,
   });
-  const { diagnosis } = await visit((patient) => {
-    twins(patient, undefined, 102);
-    const [original] = patient.world.containers;
-    const [other] = patient.others;
+  const { diagnosis } = await runDoctor((setup) => {
+    twins(setup, undefined, 102);
+    const [original] = setup.world.containers;
+    const [other] = setup.others;
     assert.ok(original !== undefined && other !== undefined);
     const copy = { ...original, node: 'pve2', tags: [PROXWARDEN_TAG], description };
-    patient.others[0] = { ...other, containers: [...other.containers, copy] };
-    container(patient, 101, { running: false, onboot: false });
+    setup.others[0] = { ...other, containers: [...other.containers, copy] };
+    container(setup, 101, { running: false, onboot: false });
   });
   const findings = diagnosis.findings.filter(
     ({ id, name }) => id === 'backup-directory-shared' && name === 'ct1',
@@ -91,10 +91,10 @@ test('a job for a stopped original is a failure if its copy on another node has 
 });
 
 test('a job that would back up a copy to a storage that no failover reads is reported with the new list', async () => {
-  const { diagnosis } = await visit((patient) => {
-    twins(patient, undefined, 102);
+  const { diagnosis } = await runDoctor((setup) => {
+    twins(setup, undefined, 102);
     const jobs = [{ id: 'nightly', storage: 'other', schedule: '21:00' }];
-    patient.others[0] &&= { ...patient.others[0], jobs };
+    setup.others[0] &&= { ...setup.others[0], jobs };
   });
   const findings = diagnosis.findings.filter(({ id }) => id === 'backup-job-of-copy');
   assert.deepEqual(

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { needsAlert } from '../../../lib/features/doctor/decide/alerted-findings.ts';
 import { DAY_MS, HOUR_MS } from '../../../lib/util/units.ts';
-import { restored } from '../../unit/decide/times/journals.ts';
+import { restored } from '../../support/times/journals.ts';
 import { standbyOf } from '../state/standby-parts.ts';
-import { visit } from './clinic.ts';
-import { container, entry, jobOf, takenOver, withShell, yaml } from './plants.ts';
+import { container, entry, jobOf, takenOver, withShell, yaml } from './inject.ts';
+import { runDoctor } from './run-doctor.ts';
 
 const old = async (node: string): Promise<boolean> => {
-  const { diagnosis } = await visit((p) => {
+  const { diagnosis } = await runDoctor((p) => {
     yaml(p, '    nodes: [pve2]\n', `    nodes: [pve2, pve1]\n`);
     entry(p, 'ct1', `standby: { node: ${node} }`);
     p.standbys = { lookedAt: 0, standbys: [], containers: {} };
@@ -24,7 +24,7 @@ test('a guest that runs on its standby node needs no standby', async () => {
 
 test('a standby that cannot follow a five-minute job is reported, with a maxLag that ends the warning', async () => {
   const behind = async (more: string) => {
-    const { diagnosis } = await visit((p) => {
+    const { diagnosis } = await runDoctor((p) => {
       entry(p, 'ct1', `standby: { node: pve2, maxDailyWrites: 1GiB${more} }`);
       jobOf(p, 101, { schedule: '*/5' });
     });
@@ -41,7 +41,7 @@ test('a standby that cannot follow a five-minute job is reported, with a maxLag 
 
 /** The commands that doctor suggests to change the exclusions of the nightly job. */
 const jobLines = async (excluded?: number): Promise<readonly string[]> => {
-  const { diagnosis } = await visit((p) => {
+  const { diagnosis } = await runDoctor((p) => {
     takenOver(p);
     if (excluded !== undefined) jobOf(p, excluded, null);
   });
@@ -64,7 +64,7 @@ test('a standby that was excluded is dropped from the exclusions once it has tak
 });
 
 test('a standby that has taken over is not reported as an unprotected guest', async () => {
-  const { diagnosis } = await visit(takenOver);
+  const { diagnosis } = await runDoctor(takenOver);
   assert.deepEqual(
     diagnosis.findings.filter(({ id }) => id === 'bystanders').map(({ text }) => text),
     [],
@@ -78,7 +78,7 @@ for (const [what, backupAgeHours, lagHours, isHeld, alerts] of [
   ['from 02:00 until midnight, because of its limit', 10, 14, true, true],
 ] as const)
   test(`a standby that is outdated ${what} ${alerts ? 'alerts' : 'does not alert'}`, async () => {
-    const { diagnosis, facts } = await visit((p) => {
+    const { diagnosis, facts } = await runDoctor((p) => {
       entry(p, 'ct1', 'standby: { node: pve2, maxDailyWrites: 1GiB }');
       const backups = (p.world.backups ?? []).map((each) => ({ ...each, ageSeconds: backupAgeHours * 3600 }));
       p.world = { ...p.world, backups };
@@ -95,7 +95,7 @@ for (const [what, backupAgeHours, lagHours, isHeld, alerts] of [
   });
 
 test('doctor advises only a standby that can be created, and against one that cannot', async () => {
-  const { diagnosis } = await visit((p) => {
+  const { diagnosis } = await runDoctor((p) => {
     p.journals.push(restored('other', 0.1));
     for (const vmid of [101, 102]) container(p, vmid, { raw: ['lxc.cgroup2.devices.allow: c 10:200 rwm'] });
     withShell(p);

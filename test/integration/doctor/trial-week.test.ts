@@ -17,8 +17,8 @@ import { appendEvents } from '../../../lib/state/events.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { InputError } from '../../../lib/util/errors.ts';
 import { formatStamp } from '../../../lib/util/units.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { setting } from '../cli/init-person.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
 
 const DAY_MS = 86_400_000;
 const PASSED: DrillResult = {

@@ -9,15 +9,15 @@ import { decide } from '../../../lib/decide/decide.ts';
 import type { FailureScenario } from '../../../lib/features/doctor/decide/predictions/consequence.ts';
 import { simulateNodeFailure } from '../../../lib/features/doctor/decide/predictions/simulate.ts';
 import type { Decision } from '../../../lib/model/decision.ts';
-import { healthyInventory, healthyWorld, visit, type Aftermath, type Patient } from './clinic.ts';
-import { unplugged, yaml } from './plants.ts';
+import { unplugged, yaml } from './inject.ts';
+import { healthyInventory, healthyWorld, runDoctor, type Aftermath, type DoctorSetup } from './run-doctor.ts';
 
-function nodes(p: Patient, which: readonly number[]): void {
+function nodes(p: DoctorSetup, which: readonly number[]): void {
   p.world = healthyWorld(which);
   p.files['home.yaml'] = healthyInventory(which);
 }
 
-const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
+const SETUPS: readonly (readonly [string, (setup: DoctorSetup) => void])[] = [
   ['three nodes with plugs', (p) => nodes(p, [1, 2, 3])],
   [
     'three nodes without plugs',
@@ -96,7 +96,7 @@ describe('doctor’s predictions match the real decisions', () => {
     for (const [index, [event, fate]] of EVENTS.slice(0, number < 2 ? EVENTS.length : 1).entries())
       test(`${name}: ${event} (${index})`, async () => {
         let real: Decision | undefined;
-        const { diagnosis } = await visit(plant, async (after) => {
+        const { diagnosis } = await runDoctor(plant, async (after) => {
           fate(after);
           await after.clock.sleep(20_000);
           const { state } = simulateNodeFailure(after.inventory, after.facts, 'home', 'pve1');
@@ -120,7 +120,7 @@ describe('doctor’s predictions match the real decisions', () => {
       });
 
   test('a fence from an hour ago, before any run, does not affect the prediction', async () => {
-    const { diagnosis } = await visit((p) => {
+    const { diagnosis } = await runDoctor((p) => {
       nodes(p, [1, 2, 3]);
       p.state.fenced['home/pve3'] = { at: Date.UTC(2026, 10, 22, 11), othersOnline: ['pve1', 'pve2'] };
     });

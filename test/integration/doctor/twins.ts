@@ -1,14 +1,14 @@
 /** Two stand-alone nodes in one inventory. */
 
 import type { StorageSpec } from '../../../lib/lab/spec.ts';
-import { healthyInventory, healthyWorld, type Patient } from './clinic.ts';
-import { unplugged } from './plants.ts';
+import { unplugged } from './inject.ts';
+import { healthyInventory, healthyWorld, type DoctorSetup } from './run-doctor.ts';
 
 const SHARE = { export: 'nas' };
 
 /** `storages`: each node's `nas`. `vmid`: that of the guest on pve2; the one on pve1 has 101. */
 export function twins(
-  patient: Patient,
+  setup: DoctorSetup,
   storages: readonly [Partial<StorageSpec>, Partial<StorageSpec>] = [SHARE, SHARE],
   vmid = 101,
 ): void {
@@ -25,9 +25,9 @@ export function twins(
       })),
       storages: healthy.storages.map((storage) => (storage.id === 'nas' ? { ...storage, ...nas } : storage)),
     };
-    if (index === 0) patient.world = world;
-    else patient.others.push(world);
-    patient.files[index === 0 ? 'home.yaml' : 'other.yaml'] = unplugged(healthyInventory([n]))
+    if (index === 0) setup.world = world;
+    else setup.others.push(world);
+    setup.files[index === 0 ? 'home.yaml' : 'other.yaml'] = unplugged(healthyInventory([n]))
       .replace('cluster: home', `cluster: pve${n}`)
       .replace(`vmid: 10${n}`, `vmid: ${own}`)
       .replace(`nodes: [pve${n}]`, `nodes: [pve${3 - n}/pve${3 - n}]`)

@@ -1,7 +1,7 @@
 /** Clusters with watchdog fencing. */
 
 import { sentinelComment, sentinelName } from '../../../lib/model/cluster/sentinel.ts';
-import { small, withShell, yaml, type Fault } from './plants.ts';
+import { small, withShell, yaml, type Fault } from './inject.ts';
 
 type Plant = Fault[1];
 

@@ -1,6 +1,5 @@
 import type { StorageSpec } from '../../../lib/lab/spec.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
-import { healthyInventory, healthyWorld } from './clinic.ts';
 import { onBackupServer, withFrequentJob } from './frequent.ts';
 import { GUESTS } from './guests.ts';
 import {
@@ -19,7 +18,8 @@ import {
   withShell,
   yaml,
   type Fault,
-} from './plants.ts';
+} from './inject.ts';
+import { healthyInventory, healthyWorld } from './run-doctor.ts';
 import { twins } from './twins.ts';
 import { WATCHDOGS } from './watchdogs.ts';
 

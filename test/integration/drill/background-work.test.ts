@@ -7,9 +7,9 @@ import {
   type BackgroundWorkInput,
 } from '../../../lib/features/drill/decide/background-work.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
-import { NOW } from '../../unit/decide/parts.ts';
-import { operation } from '../../unit/decide/times/journals.ts';
-import { world, type World } from '../../unit/decide/world.ts';
+import { NOW } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
+import { operation } from '../../support/times/journals.ts';
 
 const BRAKE = { since: NOW, until: null, by: 'anna', reason: '' };
 

@@ -6,7 +6,7 @@ import { createHttpFence } from '../../../lib/fence/http.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { password } from '../../secrets.ts';
-import { closedPort, listen } from '../observe/probe-helpers.ts';
+import { closedPort, listen } from '../../support/observe/probe-helpers.ts';
 
 type HttpFence = Extract<FenceConfig, { driver: 'http' }>;
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;

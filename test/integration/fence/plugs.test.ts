@@ -14,8 +14,8 @@ import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import { execFile } from '../../../lib/system/exec.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { password } from '../../secrets.ts';
-import { container, folder, HEAD } from '../../unit/inventory/folder.ts';
-import { closedPort, listen } from '../observe/probe-helpers.ts';
+import { container, folder, HEAD } from '../../support/inventory/folder.ts';
+import { closedPort, listen } from '../../support/observe/probe-helpers.ts';
 
 /** Loads an inventory with `fence: [ … ]` for pve1, and returns the resolved fences. */
 function configs(t: TestContext, yaml: string): readonly FenceConfig[] {

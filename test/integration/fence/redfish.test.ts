@@ -11,7 +11,7 @@ import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
 import { execFile } from '../../../lib/system/exec.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { FailedError } from '../../../lib/util/errors.ts';
-import { identity, listen } from '../observe/probe-helpers.ts';
+import { identity, listen } from '../../support/observe/probe-helpers.ts';
 
 type RedfishFence = Extract<FenceConfig, { driver: 'redfish' }>;
 

@@ -12,11 +12,11 @@ import type { Situation } from '../../../lib/model/situation.ts';
 import { withGuestProbes } from '../../../lib/observe/checks/guest-probes.ts';
 import { withFacts } from '../../../lib/observe/facts.ts';
 import { observe } from '../../../lib/observe/observe.ts';
-import type { Start } from '../../scenarios/harness/programs.ts';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { world } from '../../unit/decide/world.ts';
+import { world } from '../../support/decide/world.ts';
+import type { Start } from '../../support/harness/programs.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 
 const DELAY_MS = 8_000;
 const FAILURE = ['cron', 'wait 20s', 'kill pve1', 'wait 10m', 'cron 2'];

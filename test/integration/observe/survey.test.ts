@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { surveyCluster, type SurveyDeps } from '../../../lib/features/setup/observe/survey.ts';
-import { detailOf, guestOf, probeOf } from '../../unit/decide/parts.ts';
-import { ActBench } from '../act/bench.ts';
+import { detailOf, guestOf, probeOf } from '../../support/decide/parts.ts';
+import { ActEnvironment } from '../act/environment.ts';
 
 test('does not propose a guest as a canary', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { api } = bench;
   const deps: SurveyDeps = {
     api: {

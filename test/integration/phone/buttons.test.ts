@@ -9,10 +9,10 @@ import { offerAlertTarget } from '../../../lib/features/setup/cli/init/devices/a
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
-import { SimulatedNtfy } from '../../scenarios/harness/ntfy.ts';
+import { SimulatedNtfy } from '../../support/harness/ntfy.ts';
+import { listen } from '../../support/observe/probe-helpers.ts';
 import { person } from '../cli/init-person.ts';
 import { rootStage } from '../cli/init-stage-root.ts';
-import { listen } from '../observe/probe-helpers.ts';
 
 /** Answers the offer for a topic whose name can be guessed. */
 async function offer(t: TestContext, isPressed: boolean, lastAnswers: (guest: string) => string[]) {
@@ -24,8 +24,8 @@ async function offer(t: TestContext, isPressed: boolean, lastAnswers: (guest: st
     );
   });
   const url = `http://127.0.0.1:${await listen(t, server)}/guessable`;
-  const { sit, passwordFile } = await rootStage(t);
-  const context = sit('new', { passwordFile });
+  const { initContext, passwordFile } = await rootStage(t);
+  const context = initContext('new', { passwordFile });
   const result = await init(context);
   const [guest = ''] = Object.keys(loadInventory(context.dir, { env: {} }).guests);
   const { invocation } = context;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { adviceViolations } from '../../scenarios/harness/advice-rule.ts';
+import { adviceViolations } from '../../support/harness/advice-rule.ts';
 
 const CASES: readonly (readonly [advice: string, fault: RegExp])[] = [
   ['run `proxwarden failback web --despite-pause`', /does not parse/],

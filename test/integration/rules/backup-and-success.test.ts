@@ -4,16 +4,16 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { beginOperation, executeOperation } from '../../../lib/act/failover/execute.ts';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
-import { archivedOf, backupOf, lineOf, MINUTE, NOW } from '../../unit/decide/parts.ts';
-import { dueWorld, world, type World } from '../../unit/decide/world.ts';
-import { ActBench } from '../act/bench.ts';
+import { archivedOf, backupOf, lineOf, MINUTE, NOW } from '../../support/decide/parts.ts';
+import { dueWorld, world, type World } from '../../support/decide/world.ts';
 import { refusal } from '../act/cluster.ts';
+import { ActEnvironment } from '../act/environment.ts';
 
 const PLANNED = { mode: 'planned' } as const;
 
 test('rule 7, the right backup: an online source is restored from the backup made after its stop', async (t) => {
   const backups = [3600, 60].map((ageSeconds) => ({ vmid: 101, storage: 'nas', ageSeconds }));
-  const bench = new ActBench(t, {}, undefined, { backups });
+  const bench = new ActEnvironment(t, {}, undefined, { backups });
   await bench.look();
   const { op, outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'done', outcome.text);
@@ -22,7 +22,7 @@ test('rule 7, the right backup: an online source is restored from the backup mad
 });
 
 test('rule 7, the right backup: if the fresh backup fails, the original is restarted and no older backup is used', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.pve.onWrite = (call) => void (call.startsWith('vzdump') && bench.pve.fill('nas'));
   await bench.look();
   const { outcome } = await bench.act(PLANNED);
@@ -32,7 +32,7 @@ test('rule 7, the right backup: if the fresh backup fails, the original is resta
 });
 
 test('rule 7, the right backup: an older backup of an online source needs an operator, who is given the command', async (t) => {
-  const bench = new ActBench(t, { failover: { restart: 0 } });
+  const bench = new ActEnvironment(t, { failover: { restart: 0 } });
   bench.pve.onWrite = (call) => void (call.startsWith('vzdump') && bench.pve.fill('nas'));
   await bench.look();
   bench.pve.breakService('dns');
@@ -89,7 +89,7 @@ test('rule 7, the right backup: the data loss is stated, with one command to acc
 });
 
 test('rule 8, success means passing checks: a copy that runs but does not respond is a failure', async (t) => {
-  const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
+  const bench = new ActEnvironment(t, { failover: { maxAttempts: 1 } });
   bench.pve.onWrite = (call) => void (call.startsWith('vzstart') && bench.pve.breakService('dns'));
   await bench.look();
   const { outcome } = await bench.act(PLANNED);
@@ -98,7 +98,7 @@ test('rule 8, success means passing checks: a copy that runs but does not respon
 });
 
 test('rule 8, success means passing checks: PVE must also report the copy running', async (t) => {
-  const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
+  const bench = new ActEnvironment(t, { failover: { maxAttempts: 1 } });
   await bench.look();
   // The copy stops at once, and something else responds at its address.
   bench.pve.onChange(() => {
@@ -113,7 +113,7 @@ const okProbe = { probe: 'tcp', ok: true, answered: true, latencyMs: 1, reason: 
 
 test('rule 8, success means passing checks: nothing is rolled back once they pass', async (t) => {
   for (const call of ['config pve2/1000101 onboot', 'vzdump pve2/1000101']) {
-    const bench = new ActBench(t);
+    const bench = new ActEnvironment(t);
     await bench.look();
     bench.pve.onWrite = (write) => (write === call ? refusal('it broke') : undefined);
     const { outcome } = await bench.act(PLANNED);
@@ -125,7 +125,7 @@ test('rule 8, success means passing checks: nothing is rolled back once they pas
 
 /** A planned move of dns that is interrupted when it requests `write`; returns what is needed to resume it. */
 async function interruptedAt(t: TestContext, write: string) {
-  const bench = new ActBench(t, {
+  const bench = new ActEnvironment(t, {
     hooks: { after: [{ path: '/etc/hooks/dns.sh', args: [], timeoutMs: 30_000 }] },
   });
   await bench.look();

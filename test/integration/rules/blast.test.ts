@@ -8,9 +8,9 @@ import * as operate from '../../../lib/act/failover/execute.ts';
 import { applyObservation } from '../../../lib/act/run/update-state.ts';
 import { whyNotFence } from '../../../lib/decide/nodes/may-fence.ts';
 import { DeferredError, StateError } from '../../../lib/util/errors.ts';
-import { MINUTE, NOW, probeOf } from '../../unit/decide/parts.ts';
-import { dueWorld, world, type World } from '../../unit/decide/world.ts';
-import { ActBench, SPEC } from '../act/bench.ts';
+import { MINUTE, NOW, probeOf } from '../../support/decide/parts.ts';
+import { dueWorld, world, type World } from '../../support/decide/world.ts';
+import { ActEnvironment, SPEC } from '../act/environment.ts';
 import { Plug, PLUG_CONFIG } from '../act/plug.ts';
 import { PLANNED, restored, step, start, stoppedOriginal } from './stage.ts';
 
@@ -18,8 +18,8 @@ import { PLANNED, restored, step, start, stoppedOriginal } from './stage.ts';
 async function threeRuns(
   t: TestContext,
   change: (w: World) => unknown,
-): Promise<{ bench: ActBench; w: World }> {
-  const bench = new ActBench(t);
+): Promise<{ bench: ActEnvironment; w: World }> {
+  const bench = new ActEnvironment(t);
   const w = world().answers('dns', 'refused');
   change(w);
   Object.assign(bench.context, { inventory: w.inventory });
@@ -66,9 +66,9 @@ test('rule 3, an observer fault is not an outage: the same failures count withou
 const SLOW_TO_STOP = { shutdownSeconds: 15 };
 
 /** dns runs on pve2, and may go to pve3: what happens to pve1 concerns neither. */
-function besidePve1(t: TestContext): ActBench {
+function besidePve1(t: TestContext): ActEnvironment {
   const containers = SPEC.containers.map((guest) => ({ ...guest, ...SLOW_TO_STOP, node: 'pve2' }));
-  return new ActBench(t, { nodes: [{ cluster: 'home', node: 'pve3' }] }, undefined, { containers });
+  return new ActEnvironment(t, { nodes: [{ cluster: 'home', node: 'pve3' }] }, undefined, { containers });
 }
 
 test('rule 4, no change without quorum: writes go only through an endpoint whose own view is quorate', async (t) => {
@@ -82,7 +82,7 @@ test('rule 4, no change without quorum: writes go only through an endpoint whose
 });
 
 test('rule 4, no change without quorum: nothing is written if no view is quorate', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const decision = await bench.decide(PLANNED);
   for (const node of ['pve2', 'pve3']) bench.pve.link(node, false);
@@ -111,7 +111,7 @@ test('rule 4, no change without quorum: an endpoint that loses quorum during an 
 
 test('rule 4, no change without quorum: losing quorum during an operation stops the next write', async (t) => {
   const containers = SPEC.containers.map((guest) => ({ ...guest, ...SLOW_TO_STOP }));
-  const bench = new ActBench(t, {}, undefined, { containers });
+  const bench = new ActEnvironment(t, {}, undefined, { containers });
   await bench.look();
   bench.pve.onWrite = (call) => {
     if (call.startsWith('vzshutdown')) for (const node of ['pve2', 'pve3']) bench.pve.link(node, false);
@@ -142,7 +142,7 @@ test('rule 5, limited damage: at most N failovers in a run and in an hour, unles
 
 test('rule 5, limited damage: concurrent runs share the hourly limit', async (t) => {
   const hook = { path: '/hooks/notify', args: [], timeoutMs: 1000 };
-  const bench = new ActBench(
+  const bench = new ActEnvironment(
     t,
     { hooks: { before: [hook], after: [] }, failover: { proof: 'offline-accepted' } },
     (w) => Object.assign(w.limits, { failoversPerHour: 1 }),
@@ -163,7 +163,7 @@ test('rule 5, limited damage: concurrent runs share the hourly limit', async (t)
 
 for (const confirmed of [true, false])
   test(`rule 5, limited damage: where the proof unreachable would do, guests count as one ${confirmed ? 'once' : 'only when'} their node is proven off`, async (t) => {
-    const bench = new ActBench(t, { failover: { proof: 'offline-accepted' } }, (w) => {
+    const bench = new ActEnvironment(t, { failover: { proof: 'offline-accepted' } }, (w) => {
       w.fences['pve1'] = [{ driver: 'manual', validMs: 3_600_000 }];
       Object.assign(w.limits, { failoversPerHour: 1 });
     });
@@ -187,7 +187,7 @@ for (const confirmed of [true, false])
   });
 
 test('rule 5, limited damage: a failover that is killed right after it was counted is not counted twice or blocked by itself', async (t) => {
-  const bench = new ActBench(t, { failover: { proof: 'offline-accepted', maxPerDay: 1 } }, (w) =>
+  const bench = new ActEnvironment(t, { failover: { proof: 'offline-accepted', maxPerDay: 1 } }, (w) =>
     Object.assign(w.limits, { failoversPerHour: 1 }),
   );
   await bench.look();
@@ -216,7 +216,7 @@ test('rule 5, limited damage: with more than half of the nodes down nothing is a
   assert.equal(dueWorld().dies('pve3').decides().kind, 'blocked');
 });
 
-const living: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
+const living: readonly (readonly [string, (bench: ActEnvironment) => unknown])[] = [
   ['a quorate view lists it as online', () => undefined],
   [
     'a guest on it responds',
@@ -239,7 +239,7 @@ const living: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
 ];
 for (const [what, change] of living)
   test(`rule 5, limited damage: a node is not powered off while ${what}`, async (t) => {
-    const bench = new ActBench(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]));
+    const bench = new ActEnvironment(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]));
     const plug = new Plug(bench);
     await bench.look();
     change(bench);
@@ -294,7 +294,7 @@ function sourcesWith(word: string): string[] {
 }
 
 // The drivers of automatic code can't switch on (test/integration/fence/plugs.test.ts). A scenario fails when a plug is switched on by
-// anything but these commands (test/scenarios/harness/rules.ts). And only these commands can reach the other functions.
+// anything but these commands (test/support/harness/rules.ts). And only these commands can reach the other functions.
 test('rule 5, limited damage: only the operator commands `fence on NODE` and `rehearse NODE`, and a button on the phone, power a node on', () => {
   const cycle = 'lib/features/phone/act/power-cycle.ts';
   const rehearsal = 'lib/features/rehearsal/act/steps.ts';

@@ -9,9 +9,9 @@ import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../../lib/model/
 import type { Runtime } from '../../../lib/model/runtime.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { PveError } from '../../../lib/util/errors.ts';
-import { lineOf, MINUTE, probeOf } from '../../unit/decide/parts.ts';
-import { ActBench, SPEC } from '../act/bench.ts';
+import { lineOf, MINUTE, probeOf } from '../../support/decide/parts.ts';
 import { BACKUP, refusal } from '../act/cluster.ts';
+import { ActEnvironment, SPEC } from '../act/environment.ts';
 import { COPY, PLANNED, actionOf, restored, step, start, destroy, stoppedOriginal } from './stage.ts';
 
 test('rule 1, no split-brain: the copy is started when every proof is present', async (t) => {
@@ -20,7 +20,7 @@ test('rule 1, no split-brain: the copy is started when every proof is present', 
   assert.deepEqual(bench.pve.copies(), ['pve2/1000101']);
 });
 
-const forbidden: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
+const forbidden: readonly (readonly [string, (bench: ActEnvironment) => unknown])[] = [
   ['the original runs', (b) => b.run(b.pve.startByHand(101))],
   ['the original has onboot=1', (b) => b.pve.edit(101, { onboot: '1' })],
   ['the original’s node has failed without a proof', (b) => b.pve.kill('pve1')],
@@ -142,7 +142,7 @@ test('rule 1, no split-brain: not started if a hanging disk makes the proof stal
 test('rule 1, no split-brain: not started if another guest responds on the node that is reported offline', async (t) => {
   const label = 'tcp 10.0.0.102:5432';
   const db = { vmid: 102, node: 'pve1', hostname: 'db', running: true, ip: '10.0.0.102/24' };
-  const bench = new ActBench(
+  const bench = new ActEnvironment(
     t,
     { failover: { proof: 'offline-accepted', returnRisk: 'accepted' } },
     (w) =>
@@ -180,7 +180,7 @@ test('rule 1, no split-brain: a restore fails unless it leaves a stopped copy wi
 });
 
 test('rule 1, no split-brain: an operation older than two hours is not resumed', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { op } = bench.operation();
   op.action = actionOf();
   bench.context.operations.save(op);
@@ -192,7 +192,7 @@ test('rule 1, no split-brain: an operation older than two hours is not resumed',
 
 test('rule 2, no deletion of unique data: a failover that fails at any write leaves the original running', async (t) => {
   for (let fault = 0, count = 1; count > fault; fault += 1) {
-    const bench = new ActBench(t);
+    const bench = new ActEnvironment(t);
     await bench.look();
     count = 0;
     bench.pve.onWrite = (call) => {

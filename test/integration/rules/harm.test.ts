@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
-import { ActBench } from '../act/bench.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
+import { ActEnvironment } from '../act/environment.ts';
 
 const WORLD = {
   containers: [{ vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] }],
@@ -55,7 +55,7 @@ test('rule 11, nothing that works is harmed: a manual stop or a node failure is 
   died.rules.harm();
 });
 
-const MEANWHILE: readonly (readonly [string, (bench: ActBench) => unknown, RegExp])[] = [
+const MEANWHILE: readonly (readonly [string, (bench: ActEnvironment) => unknown, RegExp])[] = [
   [
     'it could not be started again',
     ({ pve }) => pve.admin('POST', '/cluster/ha/resources', { sid: 'ct:101', state: 'started' }),
@@ -70,7 +70,7 @@ const MEANWHILE: readonly (readonly [string, (bench: ActBench) => unknown, RegEx
 for (const [what, happens, why] of MEANWHILE)
   test(`rule 11, nothing that works is harmed: a move does not stop the guest if ${what}`, async (t) => {
     const hook = { path: '/etc/hooks/dns.sh', args: [], timeoutMs: 30_000 };
-    const bench = new ActBench(t, { hooks: { before: [hook] } });
+    const bench = new ActEnvironment(t, { hooks: { before: [hook] } });
     const exec = async (): Promise<typeof bench.execResult> => {
       await happens(bench);
       return bench.execResult;

@@ -9,12 +9,12 @@ import { LabUnreachable } from '../../../lib/lab/types.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { PveError } from '../../../lib/util/errors.ts';
-import { ActBench } from '../act/bench.ts';
+import { ActEnvironment } from '../act/environment.ts';
 
 const PLANNED = { mode: 'planned' } as const;
 
 /** The journals as they are on disk at this moment. */
-function journals(bench: ActBench): Map<string, string> {
+function journals(bench: ActEnvironment): Map<string, string> {
   const folder = join(bench.dir, 'operations');
   return new Map(
     readdirSync(folder)
@@ -24,7 +24,7 @@ function journals(bench: ActBench): Map<string, string> {
 }
 
 test('rule 6, journal first: a step is on disk before it is requested, and its UPID as soon as it is known', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const looked: string[] = [];
   bench.pve.onWrite = (call) => {
@@ -57,8 +57,8 @@ test('rule 6, journal first: a step is on disk before it is requested, and its U
 });
 
 /** Runs a planned failover, and kills the process at its n-th journaled write. The journal is as it was on disk then. */
-async function killedAt(t: TestContext, call: string, when: 'before' | 'after'): Promise<ActBench> {
-  const bench = new ActBench(t);
+async function killedAt(t: TestContext, call: string, when: 'before' | 'after'): Promise<ActEnvironment> {
+  const bench = new ActEnvironment(t);
   await bench.look();
   const decision = await bench.decide(PLANNED);
   const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
@@ -106,7 +106,7 @@ for (const call of calls)
     });
 
 test('rule 6, journal first: a lost response leads to a read, not to a second request', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const { api } = bench;
   const plain = { ...api };
@@ -130,7 +130,7 @@ const KNOWN: Readonly<Record<string, (data: Operation['data']) => boolean>> = {
 
 test('rule 6, journal first: the data for a rollback is on disk before the change is requested', async (t) => {
   const seen = new Set<string>();
-  const look = (bench: ActBench): void => {
+  const look = (bench: ActEnvironment): void => {
     bench.pve.onWrite = (call) => {
       const [op] = bench.context.operations.list().operations;
       const name = call.replace(/ nas:\S+$/, ' BACKUP');
@@ -141,7 +141,7 @@ test('rule 6, journal first: the data for a rollback is on disk before the chang
     };
   };
   // The guest is moved, and then rolled back, because no copy passes its checks.
-  const moved = new ActBench(t);
+  const moved = new ActEnvironment(t);
   await moved.look();
   look(moved);
   let broken = false;
@@ -151,7 +151,7 @@ test('rule 6, journal first: the data for a rollback is on disk before the chang
     moved.pve.breakService('dns');
   });
   await moved.act(PLANNED);
-  const dead = new ActBench(t, { failover: { proof: 'offline-accepted' } });
+  const dead = new ActEnvironment(t, { failover: { proof: 'offline-accepted' } });
   await dead.look();
   dead.pve.kill('pve1');
   await dead.fail();
@@ -161,7 +161,7 @@ test('rule 6, journal first: the data for a rollback is on disk before the chang
 });
 
 test('rule 6, journal first: a step is in the journal before it is reported', async (t) => {
-  const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
+  const bench = new ActEnvironment(t, { failover: { maxAttempts: 1 } });
   await bench.look();
   bench.pve.onWrite = (call) => void (call.startsWith('vzrestore') && bench.pve.fill('local'));
   const told: string[] = [];
@@ -177,7 +177,7 @@ test('rule 6, journal first: a step is in the journal before it is reported', as
 });
 
 test('rule 6, journal first: an operation ends in the state before it ends in its journal', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const { state } = bench.context;
   const before: string[] = [];
@@ -192,7 +192,7 @@ test('rule 6, journal first: an operation ends in the state before it ends in it
 });
 
 test('rule 6, journal first: a rollback that is killed is resumed as a rollback', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const op = await bench.run(
     beginOperation(bench.context, { guest: bench.guest, decision: await bench.decide(PLANNED) }),
@@ -214,7 +214,7 @@ test('rule 6, journal first: a rollback that is killed is resumed as a rollback'
 
 test('rule 6, journal first: an operation that was interrupted before any change checks whether it is still needed', async (t) => {
   const hook = { path: '/etc/hooks/dns.sh', args: [], timeoutMs: 30_000 };
-  const bench = new ActBench(t, { hooks: { before: [hook] }, failover: { proof: 'offline-accepted' } });
+  const bench = new ActEnvironment(t, { hooks: { before: [hook] }, failover: { proof: 'offline-accepted' } });
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { playOn } from '../../faults/staged.ts';
-import { assertRecovers } from '../../scenarios/harness/recovery.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { assertRecovers } from '../../support/harness/recovery.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const WORLD = {
   containers: [{ vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'] }],

@@ -8,10 +8,10 @@ import { runStep, type OperationContext, type Step } from '../../../lib/act/oper
 import type { AttemptCopy } from '../../../lib/model/copies/attempt-copy.ts';
 import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
 import type { FailoverAction } from '../../../lib/model/decision.ts';
-import { lineOf } from '../../unit/decide/parts.ts';
-import { dueWorld } from '../../unit/decide/world.ts';
-import { ActBench } from '../act/bench.ts';
+import { lineOf } from '../../support/decide/parts.ts';
+import { dueWorld } from '../../support/decide/world.ts';
 import { BACKUP } from '../act/cluster.ts';
+import { ActEnvironment } from '../act/environment.ts';
 
 export const COPY: AttemptCopy = { cluster: 'home', node: 'pve2', vmid: 1_000_101, epoch: 1 };
 export const PLANNED = { mode: 'planned' } as const;
@@ -23,7 +23,10 @@ export function actionOf(): FailoverAction {
 }
 
 /** An operation that has restored its copy on pve2; `line` is the lineage line in its description. */
-export async function restored(bench: ActBench, line: Partial<Lineage> = {}): Promise<OperationContext> {
+export async function restored(
+  bench: ActEnvironment,
+  line: Partial<Lineage> = {},
+): Promise<OperationContext> {
   const context = bench.operation({ volid: BACKUP, restored: true });
   const full = lineOf({ phase: 'restored', operation: context.op.id, ...line });
   await bench.run(
@@ -32,7 +35,7 @@ export async function restored(bench: ActBench, line: Partial<Lineage> = {}): Pr
   return context;
 }
 
-export function step(bench: ActBench, context: OperationContext, run: Step['run']): Promise<void> {
+export function step(bench: ActEnvironment, context: OperationContext, run: Step['run']): Promise<void> {
   return bench.run(runStep(context, { name: 'a step', run }));
 }
 
@@ -44,9 +47,9 @@ export const destroy: Step['run'] = (c, record) => removeUnstarted(c, record, CO
 /** The original is stopped on an online node, with onboot=0, so nothing blocks the start. */
 export function stoppedOriginal(
   t: TestContext,
-  ...given: ConstructorParameters<typeof ActBench> extends [unknown, ...infer Rest] ? Rest : never
-): ActBench {
-  const bench = new ActBench(t, ...given);
+  ...given: ConstructorParameters<typeof ActEnvironment> extends [unknown, ...infer Rest] ? Rest : never
+): ActEnvironment {
+  const bench = new ActEnvironment(t, ...given);
   bench.pve.crash(101);
   bench.pve.edit(101, { onboot: '0' });
   return bench;

@@ -17,10 +17,10 @@ import { createReporter } from '../../../lib/tell/progress/reporter.ts';
 import { EXIT, FailedError } from '../../../lib/util/errors.ts';
 import { registerSecret } from '../../../lib/util/redact.ts';
 import { password } from '../../secrets.ts';
-import { at, HOUR, NOW } from '../../unit/decide/parts.ts';
-import { dueWorld, world, type World } from '../../unit/decide/world.ts';
-import { ActBench } from '../act/bench.ts';
+import { at, HOUR, NOW } from '../../support/decide/parts.ts';
+import { dueWorld, world, type World } from '../../support/decide/world.ts';
 import { refusal } from '../act/cluster.ts';
+import { ActEnvironment } from '../act/environment.ts';
 import { PLUG_CONFIG } from '../act/plug.ts';
 import { sampleReport } from '../tell/report/sample.ts';
 
@@ -85,7 +85,7 @@ test('rule 10, no secrets: in the state, journal, events, errors or a child’s 
   const secret = password('plug');
   const encoded = Buffer.from(`admin:${secret}`).toString('base64');
   const hook = { path: '/hooks/x', args: [], timeoutMs: 1000 };
-  const bench = new ActBench(t, { hooks: { before: [hook], after: [hook] } }, (w) => {
+  const bench = new ActEnvironment(t, { hooks: { before: [hook], after: [hook] } }, (w) => {
     w.fences['pve1'] = [PLUG_CONFIG];
   });
   // The plug echoes the request, and fails.
@@ -129,7 +129,7 @@ test('rule 10, no secrets: in the state, journal, events, errors or a child’s 
 test('rule 10, no secrets: in the echo of a server or fence agent, or in the metrics', async (t) => {
   const secret = password('repeated');
   registerSecret(secret);
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.pve.onWrite = () => refusal(`bad login: ${secret}`);
   const change = bench.api.setConfig('pve1', 101, { onboot: true });
   await assert.rejects(bench.run(change), (error: Error) => {

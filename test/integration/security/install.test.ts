@@ -27,9 +27,9 @@ import {
   type ServiceConfig,
 } from '../../../lib/features/setup/install/service-files.ts';
 import { InputError } from '../../../lib/util/errors.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { told, until } from '../../e2e/stage.ts';
-import { script, tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { told, until } from '../../support/e2e/stage.ts';
+import { script, tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const JOB: ServiceConfig = {
   user: 'proxwarden',

@@ -8,7 +8,7 @@ import { loadInventory } from '../../../lib/inventory/load.ts';
 import { findWorldWritable } from '../../../lib/inventory/read/files.ts';
 import { whyUnsafeToRun } from '../../../lib/inventory/resolve/programs.ts';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
-import { folder, HEAD, linesIn, linesOf } from '../../unit/inventory/folder.ts';
+import { folder, HEAD, linesIn, linesOf } from '../../support/inventory/folder.ts';
 
 test('a huge number of unknown keys is refused quickly, and the inventory files have a total size limit', (t) => {
   const before = process.cpuUsage();

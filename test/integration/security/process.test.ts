@@ -5,9 +5,9 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, chmodSync, chownSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { inProcess } from '../../e2e/in-process.ts';
-import { COMMAND, proxwarden, told } from '../../e2e/stage.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { COMMAND, proxwarden, told } from '../../support/e2e/stage.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const VALIDATE = [COMMAND, 'validate', '--inventory', resolve('inventory/example')];
 const has = (program: string): boolean => spawnSync(program, ['-V']).status === 0;

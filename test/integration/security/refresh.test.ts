@@ -9,7 +9,7 @@ import { refreshFiles, RELEASED_HOLDS } from '../../../lib/features/setup/instal
 import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/install/service-files.ts';
 import { fileDigest } from '../../../lib/inventory/read/clone.ts';
 import { HOLD_FILE, HOLD_TEXT } from '../../../lib/model/cluster/boot-hold.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const JOB: ServiceConfig = {
   user: 'warden',

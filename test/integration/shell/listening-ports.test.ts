@@ -7,7 +7,7 @@ import { hostname } from 'node:os';
 import { test } from 'node:test';
 import { parseListeningPorts } from '../../../lib/shell/listening-ports.ts';
 import { scriptOf } from '../../../lib/shell/scripts.ts';
-import { listen, script } from '../observe/probe-helpers.ts';
+import { listen, script } from '../../support/observe/probe-helpers.ts';
 
 test('the script reads the kernel’s list, in which a port on loopback does not count', async (t) => {
   const port = await listen(t, createServer());

@@ -11,7 +11,7 @@ import type { QuickOrder } from '../../../lib/lab/guests/shell.ts';
 import { formatOnbootNote, parseOnbootNote } from '../../../lib/model/copies/onboot-note.ts';
 import { configFacts, configFromText } from '../../../lib/pve/replies/parse.ts';
 import { scriptOf } from '../../../lib/shell/scripts.ts';
-import { Bench } from '../../unit/lab/world.ts';
+import { Bench } from '../../support/lab/world.ts';
 
 const PATH = 'nodes/pve1/lxc/101.conf';
 const NOTE = formatOnbootNote({ was: true, by: ['op-20261122T120411-072cec', 'op-2'] });

@@ -9,7 +9,7 @@ import { volumeCommands } from '../../../lib/features/keeper/tell/layout-text.ts
 import { scriptOf } from '../../../lib/shell/scripts.ts';
 import { parseThinPool } from '../../../lib/shell/thin-pool.ts';
 import { parseVolumeUse } from '../../../lib/shell/volume-use.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 function shellWith(t: TestContext, programs: Readonly<Record<string, string>>) {
   const bin = tempFolder(t);

@@ -6,16 +6,19 @@ import { runStep } from '../../../lib/act/operation/steps.ts';
 import { standbyRemovalStep } from '../../../lib/features/standby/act/remove.ts';
 import { formatStandby } from '../../../lib/model/copies/standby.ts';
 import { seenStandby } from '../../unit/decide/standby-parts.ts';
-import { ActBench, MAY_ALL, SPEC } from '../act/bench.ts';
+import { ActEnvironment, MAY_ALL, SPEC } from '../act/environment.ts';
 
 const STANDBY = seenStandby();
 const { node, vmid } = STANDBY;
 const NET = `${STANDBY.nets['net0'] ?? ''},link_down=1`;
 
 /** Restores a standby, lets `change` happen to it, and runs its removal. Returns whether it still exists. */
-async function survives(t: TestContext, change: (bench: ActBench) => Promise<unknown>): Promise<boolean> {
+async function survives(
+  t: TestContext,
+  change: (bench: ActEnvironment) => Promise<unknown>,
+): Promise<boolean> {
   const containers = SPEC.containers.map((guest) => ({ ...guest, onboot: false }));
-  const bench = new ActBench(t, {}, undefined, { ...MAY_ALL, containers });
+  const bench = new ActEnvironment(t, {}, undefined, { ...MAY_ALL, containers });
   await bench.run(bench.pve.restore(node, vmid, { description: formatStandby(STANDBY) }));
   await bench.run(set('net0', NET)(bench));
   await bench.clock.advance(60_000);
@@ -24,14 +27,14 @@ async function survives(t: TestContext, change: (bench: ActBench) => Promise<unk
   return bench.pve.status().containers.some((guest) => guest.vmid === vmid);
 }
 
-const set = (key: string, value: string) => (bench: ActBench) =>
+const set = (key: string, value: string) => (bench: ActEnvironment) =>
   bench.pve.admin('PUT', `/nodes/${node}/lxc/${vmid}/config`, { [key]: value });
 
 test('an unchanged standby is deleted', async (t) => {
   assert.equal(await survives(t, () => Promise.resolve()), false);
 });
 
-const CHANGES: Record<string, (bench: ActBench) => Promise<unknown>> = {
+const CHANGES: Record<string, (bench: ActEnvironment) => Promise<unknown>> = {
   'has taken over': set('description', 'no standby line'),
   'belongs to another refresh': set('description', formatStandby({ ...STANDBY, operation: 'op-2' })),
   'is protected': set('protection', '1'),

@@ -7,7 +7,7 @@ import { loadPlan, savePlan } from '../../../lib/state/plans.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { messageOf, ProxwardenError } from '../../../lib/util/errors.ts';
-import { draftOperation } from './fixtures.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 
 export const ID = 'op-20260101T000000-000001';
 const ID2 = 'op-20260101T000000-000002';

@@ -7,9 +7,9 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { haveTerminal, talk } from '../../e2e/pty.ts';
-import { assertRefused, COMMAND, proxwarden } from '../../e2e/stage.ts';
 import { tokenSecret } from '../../secrets.ts';
+import { haveTerminal, talk } from '../../support/e2e/pty.ts';
+import { assertRefused, COMMAND, proxwarden } from '../../support/e2e/stage.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();

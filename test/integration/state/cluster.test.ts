@@ -1,4 +1,4 @@
-/** Tests the state on a simulated pmxcfs that behaves as measured (test/scenarios/harness/cluster-fs.ts). */
+/** Tests the state on a simulated pmxcfs that behaves as measured (test/support/harness/cluster-fs.ts). */
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -36,12 +36,12 @@ import { createDirectory } from '../../../lib/util/directory.ts';
 import { LockedError, ReadOnlyStateError } from '../../../lib/util/errors.ts';
 import { readRegularText } from '../../../lib/util/read-file.ts';
 import { rewriteFile } from '../../../lib/util/write-file.ts';
-import { CLUSTER_MOUNT, ClusterFs, mountLine, type Membership } from '../../scenarios/harness/cluster-fs.ts';
-import { watchFiles } from '../../scenarios/harness/files.ts';
-import { Runner, runners } from '../../scenarios/harness/runner.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
+import { CLUSTER_MOUNT, ClusterFs, mountLine, type Membership } from '../../support/harness/cluster-fs.ts';
+import { watchFiles } from '../../support/harness/files.ts';
+import { Runner, runners } from '../../support/harness/runner.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 import { bundleWorker, scratch, startChild } from './children.ts';
-import { draftOperation } from './fixtures.ts';
 
 const root = scratch();
 watchFiles();

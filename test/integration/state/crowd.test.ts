@@ -10,7 +10,7 @@ import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
 import { bundleWorker, killChild, scratch, startChild, type Child } from './children.ts';
 
 /** Processes of each of the five kinds. */

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { copyOf } from '../../unit/decide/parts.ts';
+import { copyOf } from '../../support/decide/parts.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();

@@ -8,7 +8,7 @@ import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-stat
 import { StoredState } from '../../../lib/model/state/state.ts';
 import { StoredGuestState } from '../../../lib/model/state/stored-guest-state.ts';
 import { openState, type StateStore } from '../../../lib/state/store.ts';
-import { copyOf } from '../../unit/decide/parts.ts';
+import { copyOf } from '../../support/decide/parts.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();

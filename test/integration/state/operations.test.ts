@@ -6,8 +6,8 @@ import type { Operation } from '../../../lib/model/operation.ts';
 import { thisProcess, type Liveness, type Owner } from '../../../lib/state/lock/owner.ts';
 import { newOperationId, openOperations, type OperationStore } from '../../../lib/state/operations.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
+import { draftOperation, elsewhere } from '../../support/state/fixtures.ts';
 import { bundleWorker, killChild, scratch, startChild } from './children.ts';
-import { draftOperation, elsewhere } from './fixtures.ts';
 
 const root = scratch();
 let worker = '';

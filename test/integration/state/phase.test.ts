@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Operation } from '../../../lib/model/operation.ts';
 import * as phase from '../../../lib/model/phase.ts';
-import { draftOperation, elsewhere } from './fixtures.ts';
+import { draftOperation, elsewhere } from '../../support/state/fixtures.ts';
 
 const CAUSE = { kind: 'failed', cause: 'no response' } as const;
 const COPY = { node: 'pve2', vmid: 1_000_101, epoch: 1 };

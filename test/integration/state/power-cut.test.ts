@@ -14,8 +14,8 @@ import { loadPlan, savePlan } from '../../../lib/state/plans.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { scratchFolder } from '../../scratch.ts';
-import { count } from '../contract/count.ts';
-import { draftOperation } from './fixtures.ts';
+import { count } from '../../support/contract/count.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 import { PowerCut, REMAINS } from './power-cut.ts';
 
 const deps = { clock: systemClock };

@@ -33,8 +33,8 @@ import { formatStandby, parseStandby, STANDBY_TAG, standbyVmids } from '../../..
 import { Plan } from '../../../lib/model/decision.ts';
 import { EventRecord, Operation } from '../../../lib/model/operation.ts';
 import { StoredState } from '../../../lib/model/state/state.ts';
-import { scenarioPath } from '../../scenarios/harness/names.ts';
-import { readList } from '../../scenarios/harness/written.ts';
+import { scenarioPath } from '../../support/harness/names.ts';
+import { readList } from '../../support/harness/written.ts';
 
 const KEYS = join('test', 'integration', 'state', 'read-back', 'keys.txt');
 

@@ -17,7 +17,7 @@ import { describe, test } from 'node:test';
 import * as z from 'zod';
 import { errnoOf } from '../../../lib/util/errors.ts';
 import { mountTmpfs } from '../../scratch.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
 import { attemptAll, fillState } from './attempts.ts';
 import { bundleWorker, scratch, startChild } from './children.ts';
 

@@ -1,7 +1,7 @@
 /** Standbys for tests. */
 
 import type { KnownStandby } from '../../../lib/state/standbys.ts';
-import { NOW } from '../../unit/decide/parts.ts';
+import { NOW } from '../../support/decide/parts.ts';
 
 export function standbyOf(container: string, more: Partial<KnownStandby> = {}): KnownStandby {
   return {

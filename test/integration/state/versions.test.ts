@@ -29,7 +29,7 @@ import { openState } from '../../../lib/state/store.ts';
 import { updateWitnessQuery } from '../../../lib/state/witness-queries.ts';
 import { openOutbox } from '../../../lib/tell/notify/outbox.ts';
 import { StateError } from '../../../lib/util/errors.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
 import { scratch } from './children.ts';
 
 const VERSIONS = join('test', 'integration', 'state', 'versions');

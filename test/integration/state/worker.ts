@@ -11,8 +11,8 @@ import { newOperationId, openOperations } from '../../../lib/state/operations.ts
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { BlockedError, LockedError, messageOf, ProxwardenError } from '../../../lib/util/errors.ts';
+import { draftOperation } from '../../support/state/fixtures.ts';
 import { attemptAll } from './attempts.ts';
-import { draftOperation } from './fixtures.ts';
 
 const [mode = '', dir = '', third = ''] = process.argv.slice(2);
 const randomHex = (bytes: number): string => randomBytes(bytes).toString('hex');

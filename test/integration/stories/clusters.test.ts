@@ -16,10 +16,10 @@ import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../../lib/lab/types.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { probeLab } from '../../scenarios/harness/prober.ts';
-import { worldOf, WorldFile } from '../../scenarios/harness/world.ts';
 import { password, tokenSecret } from '../../secrets.ts';
-import { countingHex } from '../../unit/lab/world.ts';
+import { probeLab } from '../../support/harness/prober.ts';
+import { worldOf, WorldFile } from '../../support/harness/world.ts';
+import { countingHex } from '../../support/lab/world.ts';
 
 /** A lab that records how its callers authenticated. */
 class HeardLab extends Lab {

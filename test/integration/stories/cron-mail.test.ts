@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withBlocks } from '../../scenarios/harness/inventory.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { withBlocks } from '../../support/harness/inventory.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 import { playSteps, type StoryStep } from './one-guest.ts';
 
 interface Outage {

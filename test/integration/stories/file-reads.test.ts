@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test, type TestContext } from 'node:test';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 /** `size` containers with a check of their service, and as many VMs with a check through the API. */
 function fleetOf(size: number): Stage {

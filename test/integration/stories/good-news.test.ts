@@ -6,9 +6,9 @@ import { failoverCost } from '../../../lib/decide/times/cost.ts';
 import { readDays } from '../../../lib/state/availability.ts';
 import { readEvents } from '../../../lib/state/events.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 
 /** Plays the steps in a world with mail, plugs, and a guest whose restore takes five minutes. */
 async function play(t: TestContext, steps: readonly string[]): Promise<Stage> {

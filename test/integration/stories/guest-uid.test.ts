@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { allScenarios, logPath } from '../../scenarios/harness/names.ts';
-import { play } from '../../scenarios/harness/play.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import type { WorldFile } from '../../scenarios/harness/world.ts';
+import { allScenarios, logPath } from '../../support/harness/names.ts';
+import { play } from '../../support/harness/play.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import type { WorldFile } from '../../support/harness/world.ts';
 import { KINDS, playHome, type Home } from './one-guest.ts';
 
 const NEW = { version: '9.3.1' };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openState } from '../../../lib/state/store.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import { playHome, type Home } from './one-guest.ts';
 
 /** Small guests on pve1 beside web, which is restored first and takes `minutes`. */

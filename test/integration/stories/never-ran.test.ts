@@ -1,8 +1,8 @@
 /** A copy that is proven never to have run supersedes nothing. Without that proof it stays the current one. */
 
 import { test } from 'node:test';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
 import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep, playSteps } from './one-guest.ts';
 
 /** Each copy gets a bridge that its node lacks just before its start, so that the start's task fails. */

@@ -3,9 +3,9 @@
 import type * as z from 'zod';
 import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
 import { playOn } from '../../faults/staged.ts';
-import { withBlocks } from '../../scenarios/harness/inventory.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { withBlocks } from '../../support/harness/inventory.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 export interface Home {
   readonly kind?: GuestKind;

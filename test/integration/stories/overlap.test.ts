@@ -9,10 +9,10 @@ import { syncBuiltinESMExports } from 'node:module';
 import { test, type TestContext } from 'node:test';
 import { parse } from 'yaml';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 /** `npm run soak` continues to the end of the restore. */
 const RUNS = process.env['SOAK'] === undefined ? 10 : 30;

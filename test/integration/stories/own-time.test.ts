@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 import { playHome } from './one-guest.ts';
 
 const GOAL_MS = 5_000;

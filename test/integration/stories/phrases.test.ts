@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { allScenarios } from '../../scenarios/harness/names.ts';
-import { Recordings } from '../../scenarios/harness/recording.ts';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { readerOf } from '../../scenarios/harness/sentences.ts';
 import { scratchFolder } from '../../scratch.ts';
+import { allScenarios } from '../../support/harness/names.ts';
+import { Recordings } from '../../support/harness/recording.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { readerOf } from '../../support/harness/sentences.ts';
 
 const BOOK = 'quite-well                     {container} is quite well\n';
 

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lastPollAt } from '../../../lib/state/last-poll.ts';
 import { SERVICE_FLAGS } from '../../bench/measure.ts';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
 import { AUTOMATIC, playHome, playSteps } from './one-guest.ts';
 
 const SERVICE = `run check-and-failover ${SERVICE_FLAGS} &`;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Stage } from '../../scenarios/harness/stage.ts';
+import type { Stage } from '../../support/harness/stage.ts';
 import { playHome, type Home } from './one-guest.ts';
 
 /** Two restores run at a time and two failovers are prepared, so two of these are queued. */

@@ -6,9 +6,9 @@ import type { Operation } from '../../../lib/model/operation.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { genuineStage, inventoryOf, type Setup } from '../../bench/genuine.ts';
 import { SERVICE_FLAGS } from '../../bench/measure.ts';
-import { here } from '../../scenarios/harness/programs.ts';
-import type { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { here } from '../../support/harness/programs.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
 
 const GUESTS = 7;
 const SETUP: Setup = { sizeMiB: 2048, guests: GUESTS };

@@ -8,11 +8,11 @@ import { test } from 'node:test';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { guards } from '../../faults/end.ts';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import type { WorldFile } from '../../scenarios/harness/world.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import type { WorldFile } from '../../support/harness/world.ts';
 
 const SCENARIO = loadScenario('rehearse');
 /** Stories of a rehearsal, and the guests that run before and after it. */

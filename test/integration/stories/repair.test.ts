@@ -11,11 +11,11 @@ import { withHostKeys } from '../../../lib/features/setup/install/ssh-key.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import type { Runtime, ShellRequest, ShellResult } from '../../../lib/model/runtime.ts';
 import { FingerprintError } from '../../../lib/util/errors.ts';
-import { ON_CLUSTER } from '../../scenarios/harness/runner-machines.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { ON_CLUSTER } from '../../support/harness/runner-machines.ts';
+import { runners } from '../../support/harness/runner.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const Rows = z.object({ data: z.array(z.looseObject({})) });
 const NEW_DISK = ['new data disk in pve1', 'revive pve1', 'wait 40s', 'cron'];

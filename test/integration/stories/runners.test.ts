@@ -8,12 +8,12 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const SCENARIO = loadScenario('runner-node-dies');
 const ACTING = 'pve2';

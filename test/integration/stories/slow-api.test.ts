@@ -8,11 +8,11 @@ import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import * as z from 'zod';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { assertRecovers } from '../../scenarios/harness/recovery.ts';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { inWorker, serve, Workers } from '../../scenarios/harness/workers.ts';
+import { assertRecovers } from '../../support/harness/recovery.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 
 interface Story {
   /** The scenario whose world and inventory are used. */

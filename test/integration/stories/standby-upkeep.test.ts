@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 
 const inventory = (standby: string): string => `
 cluster: home

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reactionMs } from '../../../lib/features/doctor/decide/guests/split-brain-exposure.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
-import { WorldFile } from '../../scenarios/harness/world.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { carryOut } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 import { playHome } from './one-guest.ts';
 
 const INTERVAL_MS = 60_000;

@@ -1,8 +1,8 @@
 /** An outage that began in a maintenance, or between two runs, is not stated as shorter than it was. */
 
 import { test } from 'node:test';
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
+import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
 import { AUTOMATIC, playHome, playSteps } from './one-guest.ts';
 
 const UP_TO = /up to 3\d min/.source;

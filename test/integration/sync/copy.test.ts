@@ -5,9 +5,9 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { inProcess } from '../../e2e/in-process.ts';
-import { told } from '../../e2e/stage.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { told } from '../../support/e2e/stage.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 import { write } from './repository.ts';
 
 async function copy(from: string, to: string, code = 0): Promise<void> {

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
-import { inProcess } from '../../e2e/in-process.ts';
-import { told, type Ends } from '../../e2e/stage.ts';
 import { tokenSecret } from '../../secrets.ts';
+import { inProcess } from '../../support/e2e/in-process.ts';
+import { told, type Ends } from '../../support/e2e/stage.ts';
 
 /** By path; null deletes the file. */
 export type Files = Readonly<Record<string, string | null>>;

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { remoteOf } from '../../../lib/features/setup/install/git.ts';
 import { partialDownloads } from '../../../lib/features/sync/act/leftovers.ts';
 import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
-import { listen } from '../observe/probe-helpers.ts';
+import { listen } from '../../support/observe/probe-helpers.ts';
 import { follow, git, guest, repository, write } from './repository.ts';
 
 const DB = { 'db.yaml': guest('db', 102) };

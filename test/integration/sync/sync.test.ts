@@ -16,7 +16,7 @@ import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
 import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { password } from '../../secrets.ts';
-import { listen } from '../observe/probe-helpers.ts';
+import { listen } from '../../support/observe/probe-helpers.ts';
 import { cluster, follow, git, guest, repository, write } from './repository.ts';
 
 const REFUSED = 'an inventory change was not applied';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { buildSync } from 'esbuild';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 /** Starts itself detached, and ends after that second process. */
 const PROGRAM = `

@@ -4,7 +4,14 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { ExecRequest } from '../../../lib/model/runtime.ts';
 import { execFile } from '../../../lib/system/exec.ts';
-import { HANG_MS, isWritten, eventually, lives, script, tempFolder } from '../observe/probe-helpers.ts';
+import {
+  HANG_MS,
+  isWritten,
+  eventually,
+  lives,
+  script,
+  tempFolder,
+} from '../../support/observe/probe-helpers.ts';
 
 const PATH = '/usr/local/bin:/usr/bin:/bin';
 

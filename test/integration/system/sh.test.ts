@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { sh } from '../../../lib/system/sh.ts';
-import { eventually, lives, tempFolder } from '../observe/probe-helpers.ts';
+import { eventually, lives, tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const AROUND = { env: { PATH: '/usr/bin:/bin', ONLY: 'this' }, timeoutMs: 60_000 };
 const SLEEPS = 'sleep 60 & echo $! >"$1"; wait';

@@ -1,5 +1,5 @@
 import type { Event } from '../../../lib/model/events.ts';
-import { dueWorld, world } from '../../unit/decide/world.ts';
+import { dueWorld, world } from '../../support/decide/world.ts';
 
 const at = { operation: 'op-1', container: 'dns' };
 

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Home } from '../../faults/random/default-setup/home.ts';
-import { NTFY_HOST } from '../../scenarios/harness/ntfy.ts';
+import { NTFY_HOST } from '../../support/harness/ntfy.ts';
 
 process.umask(0o077);
 

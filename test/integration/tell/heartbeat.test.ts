@@ -13,7 +13,7 @@ import { EXIT, type ExitCode } from '../../../lib/util/errors.ts';
 import { registerSecret } from '../../../lib/util/redact.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { tokenSecret } from '../../secrets.ts';
-import { closedPort, identity, listen, rawServer } from '../observe/probe-helpers.ts';
+import { closedPort, identity, listen, rawServer } from '../../support/observe/probe-helpers.ts';
 
 type Request = { readonly method: string; readonly url: string; readonly body: string };
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STEP_LABELS, stepLabel } from '../../../lib/model/step-names.ts';
 import { formatEvent } from '../../../lib/tell/progress/format.ts';
-import { readList } from '../../scenarios/harness/written.ts';
+import { readList } from '../../support/harness/written.ts';
 import { EVENTS } from './events.ts';
 
 test('a step is displayed with its subject and its attempt', () => {

@@ -21,7 +21,7 @@ import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { ProxwardenError } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { tempFolder } from '../observe/probe-helpers.ts';
+import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 /** A pipe, and an endless device. */
 const STRANGE: Readonly<Record<string, (path: string) => void>> = {

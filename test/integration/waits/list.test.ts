@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
 import { DRIVES } from '../contract/drives.ts';
 
 /** Patterns that show that a file waits for something. */

@@ -33,10 +33,10 @@ import { deliver } from '../../../lib/tell/notify/deliver.ts';
 import { sendMail } from '../../../lib/tell/notify/mail.ts';
 import { systemClock, type Clock } from '../../../lib/util/clock.ts';
 import { password } from '../../secrets.ts';
-import { temporaryFolder } from '../../unit/lab/sockets.ts';
-import { client } from '../../unit/pve/harness.ts';
-import { ActBench } from '../act/bench.ts';
-import { HANG_MS, eventually, probe, script, silentPort } from '../observe/probe-helpers.ts';
+import { temporaryFolder } from '../../support/lab/sockets.ts';
+import { HANG_MS, eventually, probe, script, silentPort } from '../../support/observe/probe-helpers.ts';
+import { client } from '../../support/pve/harness.ts';
+import { ActEnvironment } from '../act/environment.ts';
 
 /** The limit for peers that never finish, so no test depends on anything happening within it. */
 const LIMIT_MS = 400;
@@ -242,7 +242,7 @@ const WAITS: readonly Wait[] = [
     name: 'a hook',
     says: /hook .* timed out after 400 ms/,
     ask: ({ program, limitMs, signal }, t) => {
-      const operation = new ActBench(t).operation();
+      const operation = new ActEnvironment(t).operation();
       const runtime = { ...operation.runtime, exec: execFile };
       const hook = { path: program, args: [], timeoutMs: limitMs };
       return runHooks({ ...operation, runtime, signal }, 'before', [hook]);

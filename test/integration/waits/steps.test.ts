@@ -16,10 +16,10 @@ import { COMMANDS } from '../../../scripts/commands.ts';
 import { assertSameEnd, hooksUnderWay, onStage, tellWhole, type Told } from '../../faults/staged.ts';
 import { STORIES } from '../../faults/stories.ts';
 import type { Story } from '../../faults/story.ts';
-import { plain, type Program } from '../../scenarios/harness/programs.ts';
-import { runners } from '../../scenarios/harness/runner.ts';
-import { type Stage } from '../../scenarios/harness/stage.ts';
-import { count } from '../contract/count.ts';
+import { count } from '../../support/contract/count.ts';
+import { plain, type Program } from '../../support/harness/programs.ts';
+import { runners } from '../../support/harness/runner.ts';
+import { type Stage } from '../../support/harness/stage.ts';
 
 const ALL = process.env['SOAK'] !== undefined;
 const WORD = process.env['STEPS_STORY'];

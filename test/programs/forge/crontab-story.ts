@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { examplePorts } from '../../../lib/lab/control/example.ts';
-import { openStage } from '../../e2e/stage.ts';
+import { openStage } from '../../support/e2e/stage.ts';
 import { REPOSITORY, SERVER, startGitea } from './gitea.ts';
 import { as, eventually } from './host.ts';
 import { assertJob, inputsOf, registerRunner, type JobResult } from './runner.ts';

@@ -8,8 +8,18 @@ import { identifyBackup } from '../../../lib/decide/backups/identity.ts';
 import { formatBackupNotes, parseBackupNotes, type BackupNotes } from '../../../lib/decide/backups/notes.ts';
 import { backupMode, type BackupModeInput } from '../../../lib/decide/backups/vzdump-mode.ts';
 import { isPbsSnapshot } from '../../../lib/model/cluster/volid.ts';
-import { archivedOf, at, backupOf, containerOf, GIB, guestOf, copyOf, lineOf, MAC } from './parts.ts';
-import { world } from './world.ts';
+import {
+  archivedOf,
+  at,
+  backupOf,
+  containerOf,
+  GIB,
+  guestOf,
+  copyOf,
+  lineOf,
+  MAC,
+} from '../../support/decide/parts.ts';
+import { world } from '../../support/decide/world.ts';
 
 const NOTES: BackupNotes = {
   container: 'dns',

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { decideBatch, guestsDownOn } from '../../../lib/decide/batch-request.ts';
 import { assess } from '../../../lib/decide/decide.ts';
 import type { Decision, FailoverRequest } from '../../../lib/model/decision.ts';
-import { deepFreeze, GIB } from './parts.ts';
-import { world, type World } from './world.ts';
+import { deepFreeze, GIB } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 const NAMES = ['app-1', 'app-2', 'app-3', 'app-4', 'app-5'];
 

@@ -6,8 +6,8 @@ import { canaryShortfall, internetCanaryNames } from '../../../lib/decide/canari
 import { assess } from '../../../lib/decide/decide.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { isPublic } from '../../../lib/util/address.ts';
-import { HOUR, identityOf, NOW, probeOf } from './parts.ts';
-import { world, type World } from './world.ts';
+import { HOUR, identityOf, NOW, probeOf } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 /** Canaries at these addresses; those with a `!` do not respond. */
 function canaries(w: World, ...hosts: readonly string[]): Inventory {

@@ -8,8 +8,8 @@ import { proofOf } from '../../../lib/decide/proof/proof.ts';
 import type { Decision } from '../../../lib/model/decision.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { fc } from '../../seeded.ts';
-import { deepFreeze, GIB, HOUR, MINUTE, NOW, probeOf } from './parts.ts';
-import { world, type World } from './world.ts';
+import { deepFreeze, GIB, HOUR, MINUTE, NOW, probeOf } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 interface Facts {
   readonly dead: boolean;

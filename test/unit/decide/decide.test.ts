@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../../lib/model/decision.ts';
-import { HOUR, MINUTE, NOW, probeOf } from './parts.ts';
-import { dueWorld, failedGates, world, type World } from './world.ts';
+import { HOUR, MINUTE, NOW, probeOf } from '../../support/decide/parts.ts';
+import { dueWorld, failedGates, world, type World } from '../../support/decide/world.ts';
 
 const stopTask = { type: 'vzstop', user: 'root@pam', endedAt: NOW - MINUTE, ok: true };
 

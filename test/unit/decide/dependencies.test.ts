@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { dependsOn } from '../../../lib/decide/dependencies.ts';
 import type { Decision } from '../../../lib/model/decision.ts';
 import type { ProtectedGuest } from '../../../lib/model/inventory/inventory.ts';
-import { containerOf, MINUTE, NOW } from './parts.ts';
-import { world, type World } from './world.ts';
+import { containerOf, MINUTE, NOW } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 /** cloud has failed on pve2 for three minutes, and has been restarted; dns runs on pve1. */
 function failing(needs?: readonly string[]): World {

@@ -19,8 +19,8 @@ import {
 } from '../../../lib/model/copies/drill.ts';
 import { parseLineage } from '../../../lib/model/copies/lineage.ts';
 import { derivedIndex } from '../../../lib/model/inventory/vmid-pool.ts';
-import { configOf, GIB, HOUR, NOW, TESTED } from './parts.ts';
-import { world } from './world.ts';
+import { configOf, GIB, HOUR, NOW, TESTED } from '../../support/decide/parts.ts';
+import { world } from '../../support/decide/world.ts';
 
 const guest = world().container();
 

@@ -7,8 +7,8 @@ import { fence } from '../../../lib/inventory/schema/fence.ts';
 import { fenceName, type SwitchConfig } from '../../../lib/model/inventory/fence.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 import { StoredGuest, toStoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
-import { containerOf } from './parts.ts';
-import { world } from './world.ts';
+import { containerOf } from '../../support/decide/parts.ts';
+import { world } from '../../support/decide/world.ts';
 
 /** As the inventory writes them. Only a canary can be a UPS. */
 const CHECKS: Record<Exclude<ProbeSpec['kind'], 'ups'>, unknown> = {

@@ -1,8 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../../lib/model/decision.ts';
-import { archivedOf, at, backupOf, detailOf, GIB, HOUR, lineOf, MINUTE, NOW } from './parts.ts';
-import { dueWorld, failedGates, world, World } from './world.ts';
+import {
+  archivedOf,
+  at,
+  backupOf,
+  detailOf,
+  GIB,
+  HOUR,
+  lineOf,
+  MINUTE,
+  NOW,
+} from '../../support/decide/parts.ts';
+import { dueWorld, failedGates, world, World } from '../../support/decide/world.ts';
 
 function blockedBy(decision: Decision, gate: string, evidence: RegExp): void {
   assert.equal(decision.kind, 'blocked', decision.why);

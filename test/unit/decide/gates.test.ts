@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HOUR, lineOf, MINUTE, NOW } from './parts.ts';
-import { dueWorld, failedGates, world, type World } from './world.ts';
+import { HOUR, lineOf, MINUTE, NOW } from '../../support/decide/parts.ts';
+import { dueWorld, failedGates, world, type World } from '../../support/decide/world.ts';
 
 test('a failover that is due passes every gate', () => {
   const decision = dueWorld().decides();

@@ -5,8 +5,8 @@ import { identifyGuest, whyLeftAlone, whyOtherGuest } from '../../../lib/decide/
 import { copyKey } from '../../../lib/decide/copies/names.ts';
 import { RETIRED_TAG } from '../../../lib/model/copies/lineage.ts';
 import { standbyVmids } from '../../../lib/model/copies/standby.ts';
-import { copyOf, detailOf, MAC } from './parts.ts';
-import { world, type World } from './world.ts';
+import { copyOf, detailOf, MAC } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 const OTHER = { macs: ['BC:24:11:66:66:66'], ips: ['10.0.0.77'] };
 const UUID = '0f0f0f0f-0000-4000-8000-000000000001';

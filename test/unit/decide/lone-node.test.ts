@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { loneRefusal, needsAttestation } from '../../../lib/decide/lone-node.ts';
 import type { Cluster } from '../../../lib/model/inventory/inventory.ts';
 import { emptyState } from '../../../lib/model/state/empty-state.ts';
-import { at, HOUR, NOW, probeOf } from './parts.ts';
-import { World } from './world.ts';
+import { at, HOUR, NOW, probeOf } from '../../support/decide/parts.ts';
+import { World } from '../../support/decide/world.ts';
 
 const NODES = { cluster: 'home', node: 'pve2', other: 'pve1' };
 const ROWS: [name: string, outcome: string, change: ((w: World) => unknown) | Partial<Cluster>][] = [

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { copiesOf } from '../../../lib/decide/copies/find-copies.ts';
 import { nodesThatMissedFailover, findOutdatedEntries } from '../../../lib/decide/copies/outdated-view.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
-import { HOUR, copyOf, NOW } from './parts.ts';
-import { World } from './world.ts';
+import { HOUR, copyOf, NOW } from '../../support/decide/parts.ts';
+import { World } from '../../support/decide/world.ts';
 
 const COPY = copyOf({ node: 'pve2', vmid: 1_000_101, epoch: 1, phase: 'live', since: NOW - HOUR });
 

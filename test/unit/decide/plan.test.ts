@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { makePlan, planHasActions, isSameAction } from '../../../lib/decide/plan.ts';
 import type { Decision, FailoverAction } from '../../../lib/model/decision.ts';
 import { fc } from '../../seeded.ts';
-import { HOUR, MINUTE, NOW } from './parts.ts';
-import { dueWorld, world } from './world.ts';
+import { HOUR, MINUTE, NOW } from '../../support/decide/parts.ts';
+import { dueWorld, world } from '../../support/decide/world.ts';
 
 const inventory = dueWorld().inventory;
 const due = dueWorld().decides();

@@ -15,9 +15,9 @@ import {
 } from '../../../lib/decide/regain-quorum.ts';
 import type { BootedAlone, OffSince } from '../../../lib/model/cluster/two-node.ts';
 import type { Draft } from '../../draft.ts';
-import { HTTP_FENCE } from './node-parts.ts';
-import { HOUR, identityOf, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
-import { World } from './world.ts';
+import { HTTP_FENCE } from '../../support/decide/node-parts.ts';
+import { HOUR, identityOf, copyOf, MINUTE, NOW, probeOf } from '../../support/decide/parts.ts';
+import { World } from '../../support/decide/world.ts';
 
 const ALONE: Draft<BootedAlone> = {
   node: 'pve2',

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MINUTE, NOW, probeOf } from './parts.ts';
-import { world, type World } from './world.ts';
+import { MINUTE, NOW, probeOf } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 const NAMES = ['cloud', 'db', 'dns', 'wiki'];
 

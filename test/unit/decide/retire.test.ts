@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isGuardInPlace, isGuardTestedOn, guardObstacle } from '../../../lib/decide/copies/ha-guard.ts';
 import { decideRetirement } from '../../../lib/decide/proof/autostart-block.ts';
-import { copyOf, MINUTE, NOW } from './parts.ts';
-import { world, type World } from './world.ts';
+import { copyOf, MINUTE, NOW } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 interface Expected {
   readonly retire: ReturnType<typeof decideRetirement>['retire'];

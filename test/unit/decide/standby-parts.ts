@@ -1,7 +1,7 @@
 /** A standby as its node describes it. */
 
 import type { ObservedStandby } from '../../../lib/model/copies/standby.ts';
-import { HOUR, MAC, MINUTE, NOW } from './parts.ts';
+import { HOUR, MAC, MINUTE, NOW } from '../../support/decide/parts.ts';
 
 /** A standby of `dns` on pve3: stopped, disconnected, and never started. */
 export function seenStandby(patch: Partial<ObservedStandby> = {}): ObservedStandby {

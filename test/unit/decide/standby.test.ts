@@ -24,8 +24,8 @@ import { derivedIndex } from '../../../lib/model/inventory/vmid-pool.ts';
 import type { KnownStandby } from '../../../lib/state/standbys.ts';
 import type { Draft } from '../../draft.ts';
 import { standbyOf } from '../../integration/state/standby-parts.ts';
-import { configOf, guestOf, lineOf, NOW } from './parts.ts';
-import { world, type World } from './world.ts';
+import { configOf, guestOf, lineOf, NOW } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
 
 const LINE: Standby = {
   container: 'dns',

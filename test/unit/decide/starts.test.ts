@@ -9,7 +9,7 @@ import {
 } from '../../../lib/decide/health/start-times.ts';
 import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import type { GuestState } from '../../../lib/model/state/state.ts';
-import { MINUTE, NOW } from './parts.ts';
+import { MINUTE, NOW } from '../../support/decide/parts.ts';
 
 const PATIENT = { rebootGraceMs: 15 * MINUTE };
 

@@ -5,8 +5,8 @@ import { endExpiredSuspensions, endPause, fenceMaintenanceGate } from '../../../
 import type { Operation } from '../../../lib/model/operation.ts';
 import { isPastSafeRollback } from '../../../lib/model/phase.ts';
 import type { Suspension } from '../../../lib/model/state/state.ts';
-import { HOUR, MINUTE, NOW } from './parts.ts';
-import { dueWorld, failedGates, world, type World } from './world.ts';
+import { HOUR, MINUTE, NOW } from '../../support/decide/parts.ts';
+import { dueWorld, failedGates, world, type World } from '../../support/decide/world.ts';
 
 const brake = (patch: Partial<Suspension> = {}): Suspension => ({
   since: NOW - MINUTE,

@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import { mayFailOverUnattended } from '../../../lib/features/doctor/decide/unattended.ts';
 import { trialReport, type Trial } from '../../../lib/features/doctor/tell/trial-week.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
-import { HTTP_FENCE } from './node-parts.ts';
-import { containerOf, MINUTE, NOW } from './parts.ts';
-import { operation } from './times/journals.ts';
-import { World } from './world.ts';
+import { HTTP_FENCE } from '../../support/decide/node-parts.ts';
+import { containerOf, MINUTE, NOW } from '../../support/decide/parts.ts';
+import { World } from '../../support/decide/world.ts';
+import { operation } from '../../support/times/journals.ts';
 
 const QUIET: Trial = {
   events: [],

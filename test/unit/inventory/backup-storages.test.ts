@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { volidInCluster } from '../../../lib/decide/copies/clusters-and-vmids.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
-import { folder, HEAD, linesIn } from './folder.ts';
+import { folder, HEAD, linesIn } from '../../support/inventory/folder.ts';
 
 function files(settings: string): Record<string, string> {
   return {

@@ -17,7 +17,7 @@ import { test, type TestContext } from 'node:test';
 import { openCachedInventory, type InventoryCacheOptions } from '../../../lib/inventory/cache.ts';
 import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
-import { folder } from './folder.ts';
+import { folder } from '../../support/inventory/folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';
 
 interface Kept {

@@ -6,7 +6,7 @@ import { protectionChanges, type InventoryChange } from '../../../lib/inventory/
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { programDigests } from '../../../lib/inventory/program-digests.ts';
 import { changesMarkdown, changesSummary, changesText } from '../../../lib/tell/views/inventory-changes.ts';
-import { folder } from './folder.ts';
+import { folder } from '../../support/inventory/folder.ts';
 
 const HOME = `
 cluster: home

@@ -6,7 +6,7 @@ import { withMovedGuests } from '../../../lib/features/setup/decide/moved-guests
 import { exclusionReason } from '../../../lib/features/setup/inventory/draft/build.ts';
 import type { SurveyedGuest } from '../../../lib/features/setup/inventory/draft/draft.ts';
 import { PROXWARDEN_TAG, type Lineage } from '../../../lib/model/copies/lineage.ts';
-import { lineOf, MAC } from '../decide/parts.ts';
+import { lineOf, MAC } from '../../support/decide/parts.ts';
 
 const UNREAD: SurveyedGuest = {
   vmid: 101,

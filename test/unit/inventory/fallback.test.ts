@@ -12,7 +12,7 @@ import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
 import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { storeInventory, readStoredInventory } from '../../../lib/state/last-valid.ts';
-import { container, folder, HEAD } from './folder.ts';
+import { container, folder, HEAD } from '../../support/inventory/folder.ts';
 
 const FENCE = (node: string, port: number): string =>
   `  ${node}: { fence: [{ shelly: { host: 10.0.0.${port}, gen: 2 } }, manual] }\n`;

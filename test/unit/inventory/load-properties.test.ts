@@ -9,7 +9,7 @@ import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
 import type { ProtectedGuest } from '../../../lib/model/inventory/inventory.ts';
 import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
 import { fc } from '../../seeded.ts';
-import { folder } from './folder.ts';
+import { folder } from '../../support/inventory/folder.ts';
 
 const PROGRAM = '#!/bin/sh\n';
 const VALID = {

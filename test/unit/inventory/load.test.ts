@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { nodeTypoWarnings } from '../../../lib/inventory/resolve/node-typos.ts';
-import { container, folder, HEAD, linesIn, linesOf } from './folder.ts';
+import { container, folder, HEAD, linesIn, linesOf } from '../../support/inventory/folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';
 
 test('several certificates may be pinned, one for each node', (t) => {

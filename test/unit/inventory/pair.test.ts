@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { onHost, ownMember, peerOf } from '../../../lib/model/inventory/mutual.ts';
-import { folder, problemsIn } from './folder.ts';
+import { folder, problemsIn } from '../../support/inventory/folder.ts';
 
 const PLUG = (n: number): string => `{ shelly: { host: 10.0.0.${20 + n}, gen: 2 } }`;
 

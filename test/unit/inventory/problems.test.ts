@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InventoryError, loadInventory } from '../../../lib/inventory/load.ts';
-import { container, folder, HEAD, linesIn, linesOf } from './folder.ts';
+import { container, folder, HEAD, linesIn, linesOf } from '../../support/inventory/folder.ts';
 
 const UUID = '01234567-89ab-cdef-0123-456789abcdef';
 

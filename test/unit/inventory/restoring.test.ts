@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { guestForTarget } from '../../../lib/decide/copies/clusters-and-vmids.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
-import { container, folder, HEAD, linesOf } from './folder.ts';
+import { container, folder, HEAD, linesOf } from '../../support/inventory/folder.ts';
 
 const SHELL = 'shell: { ssh: { port: 2222, key: file:/etc/pw/key, knownHosts: /etc/pw/known } }\n';
 

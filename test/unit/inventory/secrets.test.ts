@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
 import { InputError } from '../../../lib/util/errors.ts';
 import { redact } from '../../../lib/util/redact.ts';
-import { folder } from './folder.ts';
+import { folder } from '../../support/inventory/folder.ts';
 
 /** The error text of reading a secret: one sentence, then the next step. */
 function refusal(read: () => string): string {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import { container, folder, HEAD, linesOf } from './folder.ts';
+import { container, folder, HEAD, linesOf } from '../../support/inventory/folder.ts';
 
 const SHELL = 'shell: local\n';
 const INHERITED = HEAD.replace('defaults:\n', 'defaults:\n  standby: { node: pve2 }\n');

@@ -4,7 +4,7 @@ import { floorOf, freeingAdvice, spareArchives } from '../../../lib/decide/backu
 import { bestBudget, budget, type BudgetGuest, type BudgetNode } from '../../../lib/decide/backups/budget.ts';
 import { nightAround, nightlyStep } from '../../../lib/decide/backups/nightly.ts';
 import type { NightlyRecord } from '../../../lib/model/state/nightly.ts';
-import { backupOf, containerOf, GIB, HOUR, NOW } from '../decide/parts.ts';
+import { backupOf, containerOf, GIB, HOUR, NOW } from '../../support/decide/parts.ts';
 
 function node(name: string, free: number, patch: Partial<BudgetNode> = {}): BudgetNode {
   return { name, free, pool: 1000, isOneDisk: false, hasJobs: true, memoryFree: 100, ...patch };

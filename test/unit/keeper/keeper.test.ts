@@ -8,7 +8,17 @@ import { surplusArchives } from '../../../lib/features/keeper/decide/surplus.ts'
 import type { BackupView, StorageDefinition, StorageView } from '../../../lib/model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../lib/model/inventory/inventory.ts';
 import type { TransferProblem } from '../../../lib/model/state/copying.ts';
-import { archivedOf, backupOf, containerOf, copyOf, GIB, HOUR, MAC, MINUTE, NOW } from '../decide/parts.ts';
+import {
+  archivedOf,
+  backupOf,
+  containerOf,
+  copyOf,
+  GIB,
+  HOUR,
+  MAC,
+  MINUTE,
+  NOW,
+} from '../../support/decide/parts.ts';
 
 const guest = containerOf({
   backup: { storage: 'own', storages: ['own', 'keeper', 'pbs'], copy: DEFAULT_COPY },

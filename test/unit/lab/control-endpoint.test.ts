@@ -5,8 +5,8 @@ import { startControl, type Control } from '../../../lib/lab/control/endpoint.ts
 import { LAB_VERBS } from '../../../lib/lab/control/protocol.ts';
 import { claimRunFile, createLabDirectory, releaseRunFile } from '../../../lib/lab/control/runfile.ts';
 import { FailedError, InputError } from '../../../lib/util/errors.ts';
+import { tcp, temporaryFolder } from '../../support/lab/sockets.ts';
 import { FakeLab } from './fake-lab.ts';
-import { tcp, temporaryFolder } from './sockets.ts';
 
 const TOKEN = 'a'.repeat(64);
 

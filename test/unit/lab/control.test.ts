@@ -10,7 +10,7 @@ import { exampleInventory } from '../../../lib/lab/control/example-inventory.ts'
 import { examplePorts } from '../../../lib/lab/control/example.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';
 import { FailedError, InputError, LockedError } from '../../../lib/util/errors.ts';
-import { callHttps, freeBase, occupy, tcp, temporaryFolder, type Answer } from './sockets.ts';
+import { callHttps, freeBase, occupy, tcp, temporaryFolder, type Answer } from '../../support/lab/sockets.ts';
 
 const SPEED = 100;
 /** Ends a wait for the lab that would otherwise never finish. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import { scratchFolder } from '../../scratch.ts';
-import { Bench, WORLD } from './world.ts';
+import { Bench, WORLD } from '../../support/lab/world.ts';
 
 const MINUTE_MS = 60_000;
 const WITH_QDEVICE: WorldSpec = {

@@ -4,7 +4,7 @@ import { Agent, request } from 'undici';
 import type { Dispatcher } from 'undici';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import { DeadlineError, withDeadline } from '../../../lib/util/clock.ts';
-import { Bench, TOKEN, record } from './world.ts';
+import { Bench, TOKEN, record } from '../../support/lab/world.ts';
 
 const ORIGIN = 'https://10.88.0.1:8006';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, list, record, WORLD } from './world.ts';
+import { Bench, list, record, WORLD } from '../../support/lab/world.ts';
 
 async function configNode(bench: Bench, vmid: number): Promise<unknown> {
   const guests = list(await bench.data('pve2', 'GET', '/cluster/resources', { type: 'vm' }));

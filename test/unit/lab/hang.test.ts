@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
-import { Bench, list, record } from './world.ts';
+import { Bench, list, record } from '../../support/lab/world.ts';
 
 async function statusInList(bench: Bench, viewer: string, vmid: number): Promise<unknown> {
   const entries = list(await bench.data(viewer, 'GET', '/cluster/resources', { type: 'vm' }));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Bench, list } from '../../support/lab/world.ts';
 import { backupOf, vmWorld } from './vm-world.ts';
-import { Bench, list } from './world.ts';
 
 const UID = 'a'.repeat(20);
 

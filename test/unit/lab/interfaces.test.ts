@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, list, WORLD } from './world.ts';
+import { Bench, list, WORLD } from '../../support/lab/world.ts';
 
 const LO = {
   name: 'lo',

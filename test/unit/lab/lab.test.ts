@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
-import { Bench, WORLD, list, record } from './world.ts';
+import { Bench, WORLD, list, record } from '../../support/lab/world.ts';
 
 const ARCHIVE = /vzdump-lxc-101-\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d\.tar\.zst/;
 

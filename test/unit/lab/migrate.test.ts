@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Bench, list, record } from '../../support/lab/world.ts';
 import { VM, vmWorld } from './vm-world.ts';
-import { Bench, list, record } from './world.ts';
 
 const CT = '/nodes/pve1/lxc/101';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import { createdArchive } from '../../../lib/pve/task.ts';
-import { Bench, list, record, TOKEN, WORLD } from './world.ts';
+import { Bench, list, record, TOKEN, WORLD } from '../../support/lab/world.ts';
 
 const KEY = '11:22:33:44:55:66:77:88';
 const PBS: WorldSpec = {

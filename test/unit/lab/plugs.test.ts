@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { startPlugs, type LabPlugs } from '../../../lib/lab/sockets/plugs.ts';
+import { occupy, tcp } from '../../support/lab/sockets.ts';
 import { FakeLab } from './fake-lab.ts';
-import { occupy, tcp } from './sockets.ts';
 
 async function start(t: TestContext, lab: FakeLab): Promise<LabPlugs> {
   const plugs = await startPlugs({ lab, nodes: ['pve1', 'pve2'], port: 0 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WorldSpec } from '../../../lib/lab/spec.ts';
-import { Bench, WORLD } from './world.ts';
+import { Bench, WORLD } from '../../support/lab/world.ts';
 
 const NODES = ['pve1', 'pve2', 'pve3'];
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, list, record, WORLD } from './world.ts';
+import { Bench, list, record, WORLD } from '../../support/lab/world.ts';
 
 async function tasksOf(bench: Bench, node: string): Promise<string[]> {
   const entries = list(await bench.data('pve2', 'GET', `/nodes/${node}/tasks`, { source: 'all' }));

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, list, record, WORLD } from './world.ts';
+import { Bench, list, record, WORLD } from '../../support/lab/world.ts';
 
 for (const [pve, removed] of [
   [8, false],

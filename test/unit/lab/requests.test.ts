@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Lab } from '../../../lib/lab/lab.ts';
 import { systemClock, type Clock } from '../../../lib/util/clock.ts';
-import { Bench, WORLD, countingHex, list, record } from './world.ts';
+import { Bench, WORLD, countingHex, list, record } from '../../support/lab/world.ts';
 
 async function errors(
   bench: Bench,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, WORLD, dataOf, list, record } from './world.ts';
+import { Bench, WORLD, dataOf, list, record } from '../../support/lab/world.ts';
 
 async function archiveOf(bench: Bench, vmid: number): Promise<string> {
   const entries = list(

@@ -14,7 +14,7 @@ import {
 } from '../../../lib/lab/control/runfile.ts';
 import { labCertificate } from '../../../lib/lab/sockets/certificate.ts';
 import { InputError, LockedError } from '../../../lib/util/errors.ts';
-import { freePort, occupy, temporaryFolder } from './sockets.ts';
+import { freePort, occupy, temporaryFolder } from '../../support/lab/sockets.ts';
 
 const DAY_MS = 86_400_000;
 /** Larger than any pid that Linux assigns. */

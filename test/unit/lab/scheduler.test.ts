@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { BackupJobSpec, WorldSpec } from '../../../lib/lab/spec.ts';
 import { isScheduled, localTime } from '../../../lib/lab/storage/calendar.ts';
 import { expired, parseRetention } from '../../../lib/lab/storage/retention.ts';
-import { Bench, list, WORLD } from './world.ts';
+import { Bench, list, WORLD } from '../../support/lab/world.ts';
 
 const MINUTE = 60_000;
 const JOB: BackupJobSpec = { id: 'frequent', storage: 'pbs', schedule: '*/5', vmids: [101] };

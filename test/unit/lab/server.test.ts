@@ -6,8 +6,8 @@ import { test, type TestContext } from 'node:test';
 import { labCertificate, type LabCertificate } from '../../../lib/lab/sockets/certificate.ts';
 import { startLabServer, type LabServer } from '../../../lib/lab/sockets/server.ts';
 import type { LabResponse } from '../../../lib/lab/types.ts';
+import { callHttps, dial, freePort, occupy, tcp, temporaryFolder } from '../../support/lab/sockets.ts';
 import { FakeLab } from './fake-lab.ts';
-import { callHttps, dial, freePort, occupy, tcp, temporaryFolder } from './sockets.ts';
 
 /** Turns an endless wait into a failure. */
 const timeout = 20_000;

@@ -6,8 +6,8 @@ import * as dnsPacket from 'dns-packet';
 import { startNas, startServices, type LabServices } from '../../../lib/lab/sockets/services.ts';
 import type { ServiceSpec } from '../../../lib/lab/spec.ts';
 import type { RunningCopy } from '../../../lib/lab/types.ts';
+import { dial, freePort, occupy, tcp } from '../../support/lab/sockets.ts';
 import { FakeLab } from './fake-lab.ts';
-import { dial, freePort, occupy, tcp } from './sockets.ts';
 
 /** Turns an endless wait into a failure. */
 const timeout = 20_000;

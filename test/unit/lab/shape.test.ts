@@ -20,8 +20,8 @@ import { openLabs } from '../../../lib/lab/multi-lab.ts';
 import { guestsOf } from '../../../lib/lab/spec.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { InputError } from '../../../lib/util/errors.ts';
-import { temporaryFolder } from './sockets.ts';
-import { countingHex } from './world.ts';
+import { temporaryFolder } from '../../support/lab/sockets.ts';
+import { countingHex } from '../../support/lab/world.ts';
 
 const typed = (given: Partial<Topology>): Topology | null =>
   topologyFromFlags({

@@ -11,7 +11,7 @@ import { readOrder } from '../../../lib/lab/control/root-shell.ts';
 import type { ShellCommand } from '../../../lib/model/runtime.ts';
 import { scriptOf } from '../../../lib/shell/scripts.ts';
 import { rootShell } from '../../../lib/shell/ssh.ts';
-import { freeBase, temporaryFolder } from './sockets.ts';
+import { freeBase, temporaryFolder } from '../../support/lab/sockets.ts';
 
 const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, { kind: Kind }> } = {
   pct: { kind: 'pct', paths: ['/mnt/a b'], args: ['restore', '1101', "it's", '', '--description', 'a\nb'] },

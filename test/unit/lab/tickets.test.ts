@@ -7,7 +7,7 @@ import { Lab } from '../../../lib/lab/lab.ts';
 import type { LabResponse } from '../../../lib/lab/types.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { password } from '../../secrets.ts';
-import { countingHex, dataOf, WORLD } from './world.ts';
+import { countingHex, dataOf, WORLD } from '../../support/lab/world.ts';
 
 const PASSWORD = password('lab');
 const ALL = { '/': ['*'] };

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TokenSpec } from '../../../lib/lab/spec.ts';
+import { Bench, record, TOKEN } from '../../support/lab/world.ts';
 import { VM, vmWorld } from './vm-world.ts';
-import { Bench, record, TOKEN } from './world.ts';
 
 const AGENT = `${VM}/agent`;
 const SERVICE = { kind: 'http', host: '10.0.1.201', port: 8123, body: 'Home' } as const;

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { VmSpec, WorldSpec } from '../../../lib/lab/spec.ts';
+import { Bench, list, WORLD } from '../../support/lab/world.ts';
 import { backupOf, vmWorld } from './vm-world.ts';
-import { Bench, list, WORLD } from './world.ts';
 
 const CLOUD_INIT = 'local:201/vm-201-cloudinit.qcow2,media=cdrom';
 const HARDWARE: Partial<WorldSpec> = {

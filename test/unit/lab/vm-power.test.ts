@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Bench, list, record } from '../../support/lab/world.ts';
 import { VM, vmWorld } from './vm-world.ts';
-import { Bench, list, record } from './world.ts';
 
 async function statusOf(bench: Bench): Promise<Record<string, unknown>> {
   return record(await bench.data('pve1', 'GET', `${VM}/status/current`));

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TokenSpec, VmSpec } from '../../../lib/lab/spec.ts';
+import { Bench, record, TOKEN } from '../../support/lab/world.ts';
 import { backupOf, vmWorld } from './vm-world.ts';
-import { Bench, record, TOKEN } from './world.ts';
 
 const COPY = '/nodes/pve2/qemu/1201';
 

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import type { ShellCommand } from '../../../lib/model/runtime.ts';
+import { Bench, record } from '../../support/lab/world.ts';
 import { backupOf, VM, vmWorld } from './vm-world.ts';
-import { Bench, record } from './world.ts';
 
 const CONFIG = 'nodes/pve1/qemu-server/201.conf';
 type Quick = Exclude<ShellCommand, { kind: 'pct' }>;

@@ -1,5 +1,5 @@
 import type { VmSpec, WorldSpec } from '../../../lib/lab/spec.ts';
-import { type Bench, list, WORLD } from './world.ts';
+import { type Bench, list, WORLD } from '../../support/lab/world.ts';
 
 /** On 9, three nodes and two VMs beside a container. */
 export function vmWorld(more: Partial<VmSpec> = {}, rest: Partial<WorldSpec> = {}): WorldSpec {

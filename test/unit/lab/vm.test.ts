@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Bench, list, record } from '../../support/lab/world.ts';
 import { backupOf, VM, vmWorld } from './vm-world.ts';
-import { Bench, list, record } from './world.ts';
 
 test('a VM appears in lists, and has a status and a config', async () => {
   const bench = new Bench({ world: vmWorld({ agent: true }) });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, list, record } from './world.ts';
+import { Bench, list, record } from '../../support/lab/world.ts';
 
 const NAS = { storage: 'nas', mode: 'stop', compress: 'zstd' } as const;
 

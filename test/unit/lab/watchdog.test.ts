@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, record, WORLD } from './world.ts';
+import { Bench, record, WORLD } from '../../support/lab/world.ts';
 
 async function enrol(bench: Bench, vmid: number): Promise<void> {
   await bench.data('pve2', 'POST', '/cluster/ha/resources', { sid: `ct:${vmid}`, state: 'started' });

@@ -5,7 +5,7 @@ import { parseGuestNotes, roleOf, type GuestRole } from '../../../lib/model/copi
 import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
 import { formatStandby, STANDBY_TAG } from '../../../lib/model/copies/standby.ts';
 import { REHEARSAL_GUEST_NAME } from '../../../lib/model/rehearsal.ts';
-import { lineOf } from '../decide/parts.ts';
+import { lineOf } from '../../support/decide/parts.ts';
 import { seenStandby } from '../decide/standby-parts.ts';
 
 const RESERVED = 999_100_101;

@@ -11,7 +11,7 @@ import {
 } from '../../../lib/model/copies/lineage.ts';
 import { hasUnprintable, isReserved } from '../../../lib/util/text.ts';
 import { fc } from '../../seeded.ts';
-import { lineOf } from '../decide/parts.ts';
+import { lineOf } from '../../support/decide/parts.ts';
 
 const volid = fc
   .string({ unit: 'grapheme', maxLength: 20 })

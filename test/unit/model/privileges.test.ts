@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { heldAt } from '../../../lib/model/cluster/privileges.ts';
 import { mappingPath } from '../../../lib/model/cluster/resource-mappings.ts';
-import { visit, type Patient } from '../../integration/doctor/clinic.ts';
+import { runDoctor, type DoctorSetup } from '../../integration/doctor/run-doctor.ts';
 
 /** Recorded responses: 14-misc-client-facts, "scoped ACLs: permissions". */
 const SCOPED = {
@@ -35,12 +35,12 @@ test('a path has the privileges listed for it, or inherits those of the nearest 
 });
 
 async function missing(
-  rights: (patient: Patient) => Record<string, readonly string[]>,
+  rights: (setup: DoctorSetup) => Record<string, readonly string[]>,
 ): Promise<[string, string[]][]> {
-  const { diagnosis } = await visit((patient) => {
-    patient.world = {
-      ...patient.world,
-      tokens: patient.world.tokens.map((token) => ({ ...token, privileges: rights(patient) })),
+  const { diagnosis } = await runDoctor((setup) => {
+    setup.world = {
+      ...setup.world,
+      tokens: setup.world.tokens.map((token) => ({ ...token, privileges: rights(setup) })),
     };
   });
   return diagnosis.findings.filter((f) => f.id === 'privilege-missing').map((f) => [f.text, [...f.commands]]);
@@ -80,9 +80,9 @@ test('reports exactly the missing privileges, with the command that grants them'
 });
 
 /** The first container also has a check by its guest agent. */
-function withAgent(patient: Patient): typeof FULL {
-  patient.files = Object.fromEntries(
-    Object.entries(patient.files).map(([name, text]) => [
+function withAgent(setup: DoctorSetup): typeof FULL {
+  setup.files = Object.fromEntries(
+    Object.entries(setup.files).map(([name, text]) => [
       name,
       text.replace("checks: [http: 'http://10.0.0.101/'", "checks: [agent: ping, http: 'http://10.0.0.101/'"),
     ]),
@@ -100,13 +100,13 @@ test('an agent check requires the guest agent privilege', async () => {
 });
 
 test('on 8.x an agent check requires VM.Monitor, which is granted manually and is not reported as excess', async () => {
-  const onEight = (patient: Patient, more: readonly string[]): void => {
-    const privileges = { ...withAgent(patient), '/vms': [...ALL, ...more] };
-    const tokens = patient.world.tokens.map((token) => ({ ...token, privileges }));
-    patient.world = { ...patient.world, pve: 8, tokens };
+  const onEight = (setup: DoctorSetup, more: readonly string[]): void => {
+    const privileges = { ...withAgent(setup), '/vms': [...ALL, ...more] };
+    const tokens = setup.world.tokens.map((token) => ({ ...token, privileges }));
+    setup.world = { ...setup.world, pve: 8, tokens };
   };
   const rightsIn = async (more: readonly string[]): Promise<string[]> => {
-    const { diagnosis } = await visit((patient) => onEight(patient, more));
+    const { diagnosis } = await runDoctor((setup) => onEight(setup, more));
     return diagnosis.findings.flatMap(({ id, text, commands }) =>
       id.startsWith('privilege-') ? [text, ...commands] : [],
     );
@@ -151,12 +151,12 @@ test('a VM with node-local devices requires additional privileges', async () => 
     nodes: [pve2]
     checks: [http: 'http://10.0.0.191:8123/']
 `;
-  const { diagnosis } = await visit((patient) => {
-    const { world, files } = patient;
-    patient.files = Object.fromEntries(
+  const { diagnosis } = await runDoctor((setup) => {
+    const { world, files } = setup;
+    setup.files = Object.fromEntries(
       Object.entries(files).map(([name, text]) => [name, text.replace('\ncontainers:\n', `$&${hub}`)]),
     );
-    patient.world = {
+    setup.world = {
       ...world,
       vms: [...(world.vms ?? []), { vmid: 291, node: 'pve1', hostname: 'hub', running: true, config }],
       backups: [...(world.backups ?? []), { vmid: 291, storage: 'nas', ageSeconds: 3600 }],

@@ -14,9 +14,9 @@ import { createPveClient } from '../../../lib/pve/client.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
 import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { identity, tempFolder, type Identity } from '../../integration/observe/probe-helpers.ts';
 import { password } from '../../secrets.ts';
-import { UPID } from './harness.ts';
+import { identity, tempFolder, type Identity } from '../../support/observe/probe-helpers.ts';
+import { UPID } from '../../support/pve/harness.ts';
 
 const NAMES = ['localhost', '127.0.0.1', '::1'] as const;
 const TICKET = {

@@ -14,7 +14,7 @@ import {
   UPID,
   type Handler,
   type TestServer,
-} from './harness.ts';
+} from '../../support/pve/harness.ts';
 
 async function started(t: TestContext, handler: Handler): Promise<TestServer> {
   const made = await serve(handler);

@@ -10,7 +10,7 @@ import { unknownQuorumAt } from '../../../lib/model/cluster/node-online.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { isUnknownNode } from '../../../lib/pve/http/failure.ts';
 import { readQuorum } from '../../../lib/pve/quorate.ts';
-import { countingHex, TOKEN, WORLD } from '../lab/world.ts';
+import { countingHex, TOKEN, WORLD } from '../../support/lab/world.ts';
 
 const [PVE1, PVE2] = ['https://10.88.0.1', 'https://10.88.0.2'];
 const BOOT_MS = 120_000;

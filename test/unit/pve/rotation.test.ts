@@ -9,7 +9,7 @@ import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { isUnknownNode } from '../../../lib/pve/http/failure.ts';
-import { countingHex, TOKEN, WORLD } from '../lab/world.ts';
+import { countingHex, TOKEN, WORLD } from '../../support/lab/world.ts';
 
 const ENDPOINTS = ['https://10.88.0.1', 'https://10.88.0.2', 'https://10.88.0.3'];
 

@@ -4,7 +4,7 @@ import type { PveApi } from '../../../lib/pve/api.ts';
 import { failureLine } from '../../../lib/pve/replies/task-log.ts';
 import { createdArchive, waitForTask } from '../../../lib/pve/task.ts';
 import { PveError } from '../../../lib/util/errors.ts';
-import { jumpingClock, UPID } from './harness.ts';
+import { jumpingClock, UPID } from '../../support/pve/harness.ts';
 
 /** A task that runs for `runs` polls and then ends with this status and log. */
 function fakeApi(

@@ -5,7 +5,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import { Pool } from 'undici';
 import { limitConnections } from '../../../lib/system/limit-connections.ts';
-import { listen } from '../../integration/observe/probe-helpers.ts';
+import { listen } from '../../support/observe/probe-helpers.ts';
 
 interface Api {
   readonly get: (path: string) => Promise<string>;

@@ -13,8 +13,8 @@ import { composeMessage } from '../../../lib/tell/notify/compose.ts';
 import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
 import type { Message } from '../../../lib/tell/notify/message.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
-import { draftOperation, elsewhere } from '../../integration/state/fixtures.ts';
-import { dueWorld, world, type World } from '../decide/world.ts';
+import { dueWorld, world, type World } from '../../support/decide/world.ts';
+import { draftOperation, elsewhere } from '../../support/state/fixtures.ts';
 
 function resultOf(w: World): RunResult {
   const { observation, state } = w;

@@ -14,7 +14,7 @@ import { dailyCheckAlerts } from '../../../lib/tell/notify/protection-alerts.ts'
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 import { InputError, StateError } from '../../../lib/util/errors.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/util/units.ts';
-import { world } from '../decide/world.ts';
+import { world } from '../../support/decide/world.ts';
 
 const { now: NOW } = world();
 const FOLD = { now: NOW, repeatMs: null, unsettled: new Set<string>() };

@@ -17,8 +17,8 @@ import type { Notice } from '../../../lib/tell/notify/notices.ts';
 import { unlessAllClearFollows } from '../../../lib/tell/notify/pause-alerts.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
-import { draftOperation, elsewhere } from '../../integration/state/fixtures.ts';
-import { dueWorld, world } from '../decide/world.ts';
+import { dueWorld, world } from '../../support/decide/world.ts';
+import { draftOperation, elsewhere } from '../../support/state/fixtures.ts';
 
 const PHONE: NotifyTarget = {
   name: 'phone',

@@ -1,7 +1,7 @@
 /** Gives the calls and checks of a home the durations that they have on real nodes. */
 
 import { createHash } from 'node:crypto';
-import type { Stage } from '../../../scenarios/harness/stage.ts';
+import type { Stage } from '../../../support/harness/stage.ts';
 
 const FASTEST_MS = 20;
 const SLOWEST_CALL_MS = 4000;

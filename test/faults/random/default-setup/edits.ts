@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Stage } from '../../../scenarios/harness/stage.ts';
+import type { Stage } from '../../../support/harness/stage.ts';
 import { NAMES } from './setups.ts';
 
 export interface Edit {

@@ -1,7 +1,7 @@
 /** What happens in a home. Each episode starts and ends with all nodes and guests running. */
 
 import assert from 'node:assert/strict';
-import { names } from '../../../scenarios/harness/silence-rule.ts';
+import { names } from '../../../support/harness/silence-rule.ts';
 import type { Owner } from './advice.ts';
 import type { Home } from './home.ts';
 import { GUESTS, NAMES } from './setups.ts';

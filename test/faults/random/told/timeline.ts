@@ -1,6 +1,6 @@
 /** Prints a trace for the reader of a failed test. */
 
-import { since } from '../../../scenarios/harness/log.ts';
+import { since } from '../../../support/harness/log.ts';
 import { labelOf } from './conditions.ts';
 import { judge } from './rules.ts';
 import type { Trace } from './trace.ts';

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { protectPreOutageBackups } from '../../../../lib/act/backup/pre-outage.ts';
 import { observeGuestFresh } from '../../../../lib/act/operation/observe-fresh.ts';
-import { ActBench } from '../bench.ts';
 import { BACKUP } from '../cluster.ts';
+import { ActEnvironment } from '../environment.ts';
 
 test('a backup in an unreachable cluster does not prevent protecting another', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { context, guest, pve } = bench;
   await bench.look();
   const volid = 'old:backup/vzdump-lxc-101-2026_01_01-00_00_00.tar.zst';

@@ -9,8 +9,8 @@ import { disableOnbootByShell } from '../../../../lib/act/copy/onboot-by-shell.t
 import type { OperationContext } from '../../../../lib/act/operation/steps.ts';
 import { restoreOnbootByShell } from '../../../../lib/act/original/restore-onboot.ts';
 import type { StepRecord } from '../../../../lib/model/operation.ts';
-import { at, MINUTE } from '../../../unit/decide/parts.ts';
-import { ActBench } from '../bench.ts';
+import { at, MINUTE } from '../../../support/decide/parts.ts';
+import { ActEnvironment } from '../environment.ts';
 
 const ORIGINAL = at('pve1/101@0');
 const RECORD: StepRecord = {
@@ -23,8 +23,8 @@ const RECORD: StepRecord = {
 };
 
 /** pve1 has lost power, and an operator has confirmed that. The other nodes have a root shell. */
-async function dead(t: TestContext): Promise<ActBench> {
-  const bench = new ActBench(t, {}, (world) => {
+async function dead(t: TestContext): Promise<ActEnvironment> {
+  const bench = new ActEnvironment(t, {}, (world) => {
     world.fences['pve1'] = [{ driver: 'manual', validMs: 60 * MINUTE }];
   });
   bench.openShells();
@@ -36,11 +36,11 @@ async function dead(t: TestContext): Promise<ActBench> {
   return bench;
 }
 
-function operationOf(bench: ActBench): OperationContext {
+function operationOf(bench: ActEnvironment): OperationContext {
   return bench.operation({ guard: { sid: 'ct:101', group: '' } });
 }
 
-const off = (bench: ActBench, context = operationOf(bench)): Promise<string | null> =>
+const off = (bench: ActEnvironment, context = operationOf(bench)): Promise<string | null> =>
   bench.run(disableOnbootByShell(context, bench.api, ORIGINAL));
 
 test('the note lists every operation that relies on onboot=0, and the last one restores the old value', async (t) => {
@@ -66,7 +66,7 @@ test('the note lists every operation that relies on onboot=0, and the last one r
   }
 });
 
-const NOT: readonly (readonly [string, (bench: ActBench) => unknown])[] = [
+const NOT: readonly (readonly [string, (bench: ActEnvironment) => unknown])[] = [
   [
     'the node may still be running',
     (b) => b.context.state.update((state) => void (state.fenceConfirmed = {})),

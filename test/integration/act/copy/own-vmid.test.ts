@@ -6,9 +6,9 @@ import { replacesRetiredCopy } from '../../../../lib/act/copy/overwrite-check.ts
 import { decideOwnVmid } from '../../../../lib/act/copy/own-vmid.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
 import type { TaskListEntry } from '../../../../lib/pve/replies/guest.ts';
-import { at, configOf, guestOf, HOUR, lineOf, NOW } from '../../../unit/decide/parts.ts';
-import { world, type World } from '../../../unit/decide/world.ts';
-import { ActBench } from '../bench.ts';
+import { at, configOf, guestOf, HOUR, lineOf, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
+import { ActEnvironment } from '../environment.ts';
 
 const MOVED_AT = NOW - 2 * HOUR;
 
@@ -27,10 +27,10 @@ const DUMP: TaskListEntry = {
 /** dns was moved to pve2 two hours ago. Its original was backed up right before, and has been stopped on pve1 since. */
 async function homeward(
   t: TestContext,
-  change: (w: World, bench: ActBench) => unknown = () => undefined,
+  change: (w: World, bench: ActEnvironment) => unknown = () => undefined,
   home = 'pve1',
 ) {
-  const bench = new ActBench(t, { home });
+  const bench = new ActEnvironment(t, { home });
   bench.api.tasks = () => Promise.resolve([DUMP]);
   const w = world().entry('dns', { home }).stops('pve1', 101).copy({ at: MOVED_AT, whole: 'yes' });
   const mounts = configOf().mounts.map((mount) => ({ ...mount, source: 'local:vm-1000101-disk-0' }));
@@ -63,7 +63,7 @@ test('a failback reuses the original vmid if it is free', async (t) => {
   assert.deepEqual(own, { over: null });
 });
 
-const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActBench) => unknown])[] = [
+const ANOTHER: readonly (readonly [string, RegExp, (w: World, bench: ActEnvironment) => unknown])[] = [
   [
     'the old one has an HA entry',
     /the HA entry ct:101 \(started\) exists/,
@@ -108,7 +108,7 @@ test('a failback uses a new vmid if the home node has changed', async (t) => {
 });
 
 test('rechecks the original right before the restore', async (t) => {
-  const bench = new ActBench(t, { home: 'pve1' });
+  const bench = new ActEnvironment(t, { home: 'pve1' });
   const operation = bench.operation();
   const asked = (over = at('pve1/101@0')) => bench.run(replacesRetiredCopy(operation, { over }));
   assert.equal(await asked(), false, 'no copy supersedes it, so Proxmox VE refuses to overwrite it');

@@ -16,17 +16,17 @@ import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import { notedAs } from '../../../../lib/model/step-note.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { PveError } from '../../../../lib/util/errors.ts';
-import { lineOf, MAC, NOW } from '../../../unit/decide/parts.ts';
+import { lineOf, MAC, NOW } from '../../../support/decide/parts.ts';
+import { dueWorld } from '../../../support/decide/world.ts';
 import { seenStandby } from '../../../unit/decide/standby-parts.ts';
-import { dueWorld } from '../../../unit/decide/world.ts';
-import { ActBench, MAY_ALL, SPEC } from '../bench.ts';
 import { BACKUP, refusal } from '../cluster.ts';
+import { ActEnvironment, MAY_ALL, SPEC } from '../environment.ts';
 
 const { cluster, node, vmid, nets: NETS } = seenStandby();
 const COPY = { cluster, node, vmid, epoch: 2 };
 
 interface Taking {
-  readonly bench: ActBench;
+  readonly bench: ActEnvironment;
   readonly context: OperationContext;
   readonly action: FailoverAction;
   readonly api: PveApi;
@@ -41,7 +41,7 @@ async function taking(
   seen: Partial<ObservedStandby> = {},
   killsTar = false,
 ): Promise<Taking> {
-  const bench = new ActBench(t, { macs: [MAC] }, undefined, {
+  const bench = new ActEnvironment(t, { macs: [MAC] }, undefined, {
     ...MAY_ALL,
     containers: SPEC.containers.map((guest) => ({ ...guest, onboot: false })),
   });

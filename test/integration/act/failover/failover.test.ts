@@ -4,9 +4,9 @@ import { beginOperation, executeOperation } from '../../../../lib/act/failover/e
 import { createOperation } from '../../../../lib/act/operation/create.ts';
 import { parseLineage, RETIRED_TAG } from '../../../../lib/model/copies/lineage.ts';
 import { PveError } from '../../../../lib/util/errors.ts';
-import { MAC, MINUTE } from '../../../unit/decide/parts.ts';
-import { ActBench, SPEC } from '../bench.ts';
+import { MAC, MINUTE } from '../../../support/decide/parts.ts';
 import { BACKUP, refusal } from '../cluster.ts';
+import { ActEnvironment, SPEC } from '../environment.ts';
 
 const P1 = { failover: { proof: 'offline-accepted' } } as const;
 const PLANNED = { mode: 'planned' } as const;
@@ -14,7 +14,7 @@ const PLANNED = { mode: 'planned' } as const;
 const SLOWLY = { throughputMiB: 5 };
 
 test('a failover from a failed node blocks autostart, then restores, starts, verifies and backs up the copy', async (t) => {
-  const bench = new ActBench(t, P1);
+  const bench = new ActEnvironment(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
@@ -47,7 +47,7 @@ test('a failover from a failed node blocks autostart, then restores, starts, ver
 });
 
 test("records the copy's MACs at once, because its node may fail before its config is read", async (t) => {
-  const bench = new ActBench(t, P1);
+  const bench = new ActEnvironment(t, P1);
   await bench.look();
   const before = bench.context.state.read().containers['dns']?.identity;
   bench.pve.kill('pve1');
@@ -60,7 +60,7 @@ test("records the copy's MACs at once, because its node may fail before its conf
 });
 
 test('a successful move clears the error state', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   await bench.context.state.update((s) => {
     const dns = s.containers['dns'];
@@ -72,7 +72,7 @@ test('a successful move clears the error state', async (t) => {
 });
 
 test('the autostart block keeps the original stopped when its node returns', async (t) => {
-  const bench = new ActBench(t, P1);
+  const bench = new ActEnvironment(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
@@ -83,7 +83,7 @@ test('the autostart block keeps the original stopped when its node returns', asy
 });
 
 test('a planned move stops the source, backs it up, and restores that backup', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const { op, outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'done', outcome.text);
@@ -103,12 +103,12 @@ test('a planned move stops the source, backs it up, and restores that backup', a
 });
 
 /** Makes the target's disk full when a restore begins. */
-function full({ pve }: ActBench): void {
+function full({ pve }: ActEnvironment): void {
   pve.onWrite = (call) => void (call.startsWith('vzrestore') && pve.fill('local'));
 }
 
 test('a rollback restarts the source, and restores its onboot, tags and notes', async (t) => {
-  const bench = new ActBench(t, { failover: { maxAttempts: 1 } });
+  const bench = new ActEnvironment(t, { failover: { maxAttempts: 1 } });
   full(bench);
   await bench.look();
   const { op, outcome } = await bench.act(PLANNED);
@@ -127,7 +127,7 @@ test('a rollback restarts the source, and restores its onboot, tags and notes', 
 });
 
 test('a rollback leaves a crashed source stopped, and keeps its onboot', async (t) => {
-  const bench = new ActBench(t, { failover: { restart: 0 } });
+  const bench = new ActEnvironment(t, { failover: { restart: 0 } });
   await bench.look();
   bench.pve.crash(101);
   full(bench);
@@ -139,7 +139,7 @@ test('a rollback leaves a crashed source stopped, and keeps its onboot', async (
 });
 
 test('tries the next target node if the first fails, and leaves nothing behind', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.pve.storages.misread('pve2', true);
   await bench.look();
   const { outcome } = await bench.act(PLANNED);
@@ -148,7 +148,7 @@ test('tries the next target node if the first fails, and leaves nothing behind',
 });
 
 test('rechecks the next target node, because a guest of the same keepApart group may have moved there', async (t) => {
-  const bench = new ActBench(t, {}, (w) => {
+  const bench = new ActEnvironment(t, {}, (w) => {
     w.has({ name: 'web', vmid: 102 }, null);
     w.keepApart['pair'] = ['dns', 'web'];
   });
@@ -177,7 +177,7 @@ test('rechecks the next target node, because a guest of the same keepApart group
 });
 
 test('stops and keeps a copy that fails its checks, and gives the next copy the next generation', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.pve.onWrite = (call) => {
     if (call === 'vzstart pve2/1000101') bench.pve.breakService('dns');
     if (call === 'vzstart pve3/2000101') bench.pve.mendService('dns');
@@ -192,7 +192,7 @@ test('stops and keeps a copy that fails its checks, and gives the next copy the 
 });
 
 test('a resumed failover tries the next target node, and does not repeat a finished attempt', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const decision = await bench.decide(PLANNED);
   const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
@@ -220,7 +220,7 @@ test('a resumed failover tries the next target node, and does not repeat a finis
 });
 
 test('the next run starts a returned original if the rollback was killed after removing the autostart block', async (t) => {
-  const bench = new ActBench(t, P1, undefined, SLOWLY);
+  const bench = new ActEnvironment(t, P1, undefined, SLOWLY);
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
@@ -242,7 +242,7 @@ test('the next run starts a returned original if the rollback was killed after r
 });
 
 test('a failover that was killed before its restore and is no longer needed does not count toward the limits', async (t) => {
-  const bench = new ActBench(t, P1);
+  const bench = new ActEnvironment(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
@@ -267,7 +267,7 @@ test('does not stop or move a guest that recovers during its first backup', asyn
   const storages = SPEC.storages.map((storage) =>
     storage.id === 'nas' ? { ...storage, type: 'pbs' } : storage,
   );
-  const bench = new ActBench(t, { failover: { restart: 0 } }, undefined, { storages, backups: [] });
+  const bench = new ActEnvironment(t, { failover: { restart: 0 } }, undefined, { storages, backups: [] });
   await bench.look();
   bench.pve.breakService('dns');
   await bench.fail(5);
@@ -281,7 +281,7 @@ test('does not stop or move a guest that recovers during its first backup', asyn
 });
 
 test('a retired copy keeps its lineage line, and is still recognized as a copy', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   await bench.act(PLANNED);
   await bench.look();
@@ -299,10 +299,10 @@ test('a retired copy keeps its lineage line, and is still recognized as a copy',
 
 /** `dns` was moved to pve2 and its original was retired. Now pve1 has failed, and there is no autostart block. */
 async function deadAgain(
-  t: ConstructorParameters<typeof ActBench>[0],
+  t: ConstructorParameters<typeof ActEnvironment>[0],
   failover: { proof?: 'stopped' } = {},
-): Promise<ActBench> {
-  const bench = new ActBench(t, { failover: { ...P1.failover, cooldownMs: 0, ...failover } });
+): Promise<ActEnvironment> {
+  const bench = new ActEnvironment(t, { failover: { ...P1.failover, cooldownMs: 0, ...failover } });
   await bench.look();
   await bench.act(PLANNED);
   await bench.look();
@@ -347,7 +347,7 @@ test('a hanging copy is not stopped for a restart if it could not be started aga
 });
 
 test('a restart in place stops, starts and verifies the guest', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   bench.pve.breakService('dns');
   bench.pve.onWrite = (call) => void (call.startsWith('vzstart') && bench.pve.mendService('dns'));
@@ -359,7 +359,7 @@ test('a restart in place stops, starts and verifies the guest', async (t) => {
 });
 
 test('does not start the copy if the original responds again after the restore', async (t) => {
-  const bench = new ActBench(t, P1, undefined, SLOWLY);
+  const bench = new ActEnvironment(t, P1, undefined, SLOWLY);
   // With a root shell, the restore would be stopped before its end.
   Object.assign(bench.context.inventory.clusters['home'] ?? {}, { shell: null });
   await bench.look();
@@ -382,7 +382,7 @@ test('does not start the copy if the original responds again after the restore',
 });
 
 test('leaves another guest that took the vmid untouched, and restarts the source', async (t) => {
-  const bench = new ActBench(t, { nodes: [{ cluster: 'home', node: 'pve2' }] });
+  const bench = new ActEnvironment(t, { nodes: [{ cluster: 'home', node: 'pve2' }] });
   await bench.look();
   bench.pve.onWrite = (call) =>
     call.startsWith('vzdump') ? bench.pve.restore('pve3', 1_000_101, { unique: true }) : undefined;
@@ -393,7 +393,7 @@ test('leaves another guest that took the vmid untouched, and restarts the source
 
 test('a failing hook cancels the failover before anything is changed', async (t) => {
   const hook = { path: '/hooks/notify', args: [], timeoutMs: 1000 };
-  const bench = new ActBench(t, { hooks: { before: [hook] } });
+  const bench = new ActEnvironment(t, { hooks: { before: [hook] } });
   bench.execResult = { exitCode: 3, stdout: '', stderr: 'not now\n' };
   await bench.look();
   const { outcome } = await bench.act(PLANNED);
@@ -404,7 +404,7 @@ test('a failing hook cancels the failover before anything is changed', async (t)
 
 test('cancels a failover without changes if its plan is no longer valid', async (t) => {
   const backups = [3600, 7200].map((ageSeconds) => ({ vmid: 101, storage: 'nas', ageSeconds }));
-  const bench = new ActBench(t, P1, undefined, { backups });
+  const bench = new ActEnvironment(t, P1, undefined, { backups });
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
@@ -419,7 +419,7 @@ test('cancels a failover without changes if its plan is no longer valid', async 
 });
 
 test('reverts the live mark and keeps the generation if the original starts just before the copy would', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const { api } = bench;
   const plain = { ...api };
@@ -442,7 +442,7 @@ test('reverts the live mark and keeps the generation if the original starts just
 });
 
 test('treats the start as requested if the live mark cannot be reverted', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   bench.pve.onWrite = (call) => {
     if (call !== 'config pve2/1000101 description') return undefined;
@@ -466,7 +466,7 @@ test('treats the start as requested if the live mark cannot be reverted', async 
 });
 
 test('leaves alone the restore of another host with the same token, found after a lost response', async (t) => {
-  const bench = new ActBench(t, P1);
+  const bench = new ActEnvironment(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
@@ -491,7 +491,7 @@ test('leaves alone the restore of another host with the same token, found after 
 });
 
 test('a planned move of a stopped guest restores a stopped copy, which becomes the current one', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.run(bench.pve.stopByHand(101));
   await bench.look();
   const { op, outcome } = await bench.act(PLANNED);
@@ -517,7 +517,7 @@ test('a planned move of a stopped guest restores a stopped copy, which becomes t
 });
 
 test('a planned move of a stopped guest is rolled back if the original is started meanwhile', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.pve.crash(101);
   await bench.look();
   bench.pve.onWrite = (call) => (call.startsWith('vzrestore') ? bench.pve.startByHand(101) : undefined);
@@ -530,7 +530,7 @@ test('a planned move of a stopped guest is rolled back if the original is starte
 });
 
 test('tries no other node after two lost responses to a start, which may still arrive', async (t) => {
-  const bench = new ActBench(t, P1);
+  const bench = new ActEnvironment(t, P1);
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();

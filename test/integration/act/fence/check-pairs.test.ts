@@ -9,15 +9,15 @@ import type { FenceConfig } from '../../../../lib/model/inventory/fence.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { BlockedError } from '../../../../lib/util/errors.ts';
+import { copyOf, HOUR } from '../../../support/decide/parts.ts';
+import { World } from '../../../support/decide/world.ts';
 import { NODE, paired, passedCheck, PEER } from '../../../unit/decide/pair-world.ts';
-import { copyOf, HOUR } from '../../../unit/decide/parts.ts';
-import { World } from '../../../unit/decide/world.ts';
-import { ActBench } from '../bench.ts';
+import { ActEnvironment } from '../environment.ts';
 import { Plug, PLUG_CONFIG } from '../plug.ts';
 
 /** Tries to claim the fence of `place`. Like invariant 5, it refuses if the witness was already fenced when it was queried. */
 function claim(
-  b: ActBench,
+  b: ActEnvironment,
   place: string,
   witness: string,
   meanwhile?: () => Promise<void>,
@@ -37,7 +37,7 @@ function claim(
 }
 
 test('no fence is claimed while the fence of the witness is in progress', async (t) => {
-  const b = new ActBench(t);
+  const b = new ActEnvironment(t);
   await b.run(claim(b, PEER, NODE));
   await b.clock.advance(5_000);
   let asked = 0;
@@ -56,7 +56,7 @@ test('no fence is claimed while the fence of the witness is in progress', async 
 });
 
 test('no fence is claimed if the fence of the witness began and ended since invariant 5 was checked', async (t) => {
-  const b = new ActBench(t);
+  const b = new ActEnvironment(t);
   const attempt = claim(b, NODE, PEER, async () => {
     await claim(b, PEER, NODE);
     await endFenceAttempt(b.context, b.guest, PEER);
@@ -66,7 +66,7 @@ test('no fence is claimed if the fence of the witness began and ended since inva
 });
 
 test('a node of a pair that has joined a cluster is fenced with the cluster’s nodes as observers', async (t) => {
-  const b = new ActBench(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]));
+  const b = new ActEnvironment(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]));
   const plug = new Plug(b);
   await b.look();
   b.pve.cut('pve1');
@@ -78,7 +78,7 @@ test('a node of a pair that has joined a cluster is fenced with the cluster’s 
 });
 
 test('the daily check is repeated at once when the address of the node changes', async (t) => {
-  const b = new ActBench(t);
+  const b = new ActEnvironment(t);
   const { inventory, cluster } = paired(b.context.inventory);
   const asked: string[] = [];
   const witness: PveApi = {
@@ -116,7 +116,7 @@ async function mayCut(t: TestContext, readings: readonly string[]): Promise<bool
       timeoutMs: 1000,
     };
   });
-  const b = new ActBench(t, {}, (w) => (w.fences['pve1'] = fences));
+  const b = new ActEnvironment(t, {}, (w) => (w.fences['pve1'] = fences));
   b.plugs = agent;
   const current = copyOf({ cluster: 'cellar', node: 'pve2', vmid: 1_000_101, epoch: 1 });
   await b.run(b.context.state.update((s) => void (s.containers['dns'] = { ...emptyGuestState(), current })));

@@ -4,12 +4,14 @@ import { fenceNode } from '../../../../lib/act/fence/fence.ts';
 import { reconcileFindings } from '../../../../lib/act/run/reconcile.ts';
 import type { FenceStatus } from '../../../../lib/model/cluster/fence-status.ts';
 import { observe } from '../../../../lib/observe/observe.ts';
-import { HOUR, MINUTE } from '../../../unit/decide/parts.ts';
-import { ActBench } from '../bench.ts';
+import { HOUR, MINUTE } from '../../../support/decide/parts.ts';
+import { ActEnvironment } from '../environment.ts';
 import { Plug, PLUG_CONFIG } from '../plug.ts';
 
-async function bench(t: TestContext): Promise<{ bench: ActBench; plug: Plug; fence: () => Promise<string> }> {
-  const made = new ActBench(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]));
+async function bench(
+  t: TestContext,
+): Promise<{ bench: ActEnvironment; plug: Plug; fence: () => Promise<string> }> {
+  const made = new ActEnvironment(t, {}, (w) => (w.fences['pve1'] = [PLUG_CONFIG]));
   const plug = new Plug(made);
   plug.onOff = () => {
     plug.power = 'off';
@@ -24,7 +26,7 @@ async function bench(t: TestContext): Promise<{ bench: ActBench; plug: Plug; fen
 }
 
 /** Cuts pve1 off, and waits until the others have noticed. */
-async function cutOff(b: ActBench): Promise<void> {
+async function cutOff(b: ActEnvironment): Promise<void> {
   b.pve.cut('pve1');
   await b.clock.advance(20_000);
 }
@@ -67,7 +69,7 @@ test('is blocked after 30 s if the plug accepts the command but still reports on
 });
 
 /** Starts another failover from the same node, in this process or another. */
-function another(b: ActBench): Promise<string> {
+function another(b: ActEnvironment): Promise<string> {
   return fenceNode(b.context, { ...b.guest, name: 'web' }, { cluster: 'home', node: 'pve1' });
 }
 
@@ -149,24 +151,24 @@ test('stops the failover if the plug powers off the wrong node', async (t) => {
   assert.deepEqual(reconcileFindings(b.context, await seen(b), new Map()), []);
 });
 
-function seen(b: ActBench) {
+function seen(b: ActEnvironment) {
   const { inventory, apis, runtime, state } = b.context;
   const focus = new Set(['dns']);
   return b.run(observe({ inventory, apis, runtime, state: state.read(), focus }));
 }
 
 /** Does the same as `fence confirm`. */
-async function confirm(b: ActBench): Promise<void> {
+async function confirm(b: ActEnvironment): Promise<void> {
   const at = b.clock.now();
   await b.run(b.context.state.update((s) => void (s.fenceConfirmed['home/pve1'] = { at, by: 'me' })));
 }
 
-async function confirmations(b: ActBench): Promise<FenceStatus[]> {
+async function confirmations(b: ActEnvironment): Promise<FenceStatus[]> {
   return [...((await seen(b)).clusters['home']?.fences ?? [])];
 }
 
-function manual(t: TestContext): ActBench {
-  return new ActBench(t, {}, (w) => (w.fences['pve1'] = [{ driver: 'manual', validMs: HOUR }]));
+function manual(t: TestContext): ActEnvironment {
+  return new ActEnvironment(t, {}, (w) => (w.fences['pve1'] = [{ driver: 'manual', validMs: HOUR }]));
 }
 
 test('a confirmation expires after its validity period', async (t) => {
@@ -220,7 +222,7 @@ test('a confirmation with a future timestamp is void', async (t) => {
 });
 
 test('reads every guest in the vmid range of copies, even without the tag', async (t) => {
-  const b = new ActBench(t);
+  const b = new ActEnvironment(t);
   await b.run(b.pve.restore('pve2', 1_000_101, { description: 'mine', unique: true }));
   const view = (await seen(b)).clusters['home'];
   assert.ok(view?.details.some((d) => d.vmid === 1_000_101));

@@ -7,23 +7,23 @@ import { powerOffManually, powerOnManually } from '../../../../lib/act/fence/man
 import { createSshFence } from '../../../../lib/act/fence/ssh.ts';
 import type { FenceConfig } from '../../../../lib/model/inventory/fence.ts';
 import type { ShellResult } from '../../../../lib/model/runtime.ts';
-import { HOUR, MINUTE } from '../../../unit/decide/parts.ts';
-import { ActBench, MAY_ALL } from '../bench.ts';
+import { HOUR, MINUTE } from '../../../support/decide/parts.ts';
+import { ActEnvironment, MAY_ALL } from '../environment.ts';
 import { Plug, PLUG_CONFIG } from '../plug.ts';
 
 const PLACE = { cluster: 'home', node: 'pve1' };
 
-function bench(t: TestContext): { b: ActBench; plug: Plug } {
+function bench(t: TestContext): { b: ActEnvironment; plug: Plug } {
   const fences: FenceConfig[] = [PLUG_CONFIG, { driver: 'pve' }, { driver: 'manual', validMs: HOUR }];
-  const b = new ActBench(t, {}, (w) => (w.fences['pve1'] = fences), MAY_ALL);
+  const b = new ActEnvironment(t, {}, (w) => (w.fences['pve1'] = fences), MAY_ALL);
   return { b, plug: new Plug(b) };
 }
 
-function confirm(b: ActBench, despitePower = false): Promise<{ readonly notes: readonly string[] }> {
+function confirm(b: ActEnvironment, despitePower = false): Promise<{ readonly notes: readonly string[] }> {
   return b.run(confirmNodeOff(b.context, PLACE, { by: 'me', despitePower }));
 }
 
-const noted = (b: ActBench): unknown => b.context.state.read().fenceConfirmed['home/pve1'];
+const noted = (b: ActEnvironment): unknown => b.context.state.read().fenceConfirmed['home/pve1'];
 
 test('refuses to confirm that a responding node is off', async (t) => {
   const { b } = bench(t);
@@ -103,7 +103,7 @@ test('records a power-off before sending it, so that a wrong plug is detected', 
   assert.deepEqual(before, ['pve2', 'pve3']);
 });
 
-const known = (b: ActBench): number =>
+const known = (b: ActEnvironment): number =>
   Object.keys(b.context.state.read().takesDown['home/pve1'] ?? {}).length;
 
 test('records a plug as tested if its node stops responding', async (t) => {

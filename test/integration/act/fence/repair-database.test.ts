@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { repairDatabase } from '../../../../lib/act/fence/repair-database.ts';
 import type { LocalNode } from '../../../../lib/model/cluster/local-node.ts';
 import { formatLineage } from '../../../../lib/model/copies/lineage.ts';
-import { ActBench } from '../bench.ts';
+import { ActEnvironment } from '../environment.ts';
 
 const [ORIGINAL, COPY] = ['nodes/pve1/lxc/101.conf', 'nodes/pve2/lxc/1000101.conf'];
 const CONFIG = 'net0: hwaddr=BC:24:11:00:00:01\nonboot: 1\nrootfs: local-lvm:vm-101-disk-0\n';
@@ -24,7 +24,7 @@ const last = { ...first, [COPY]: `#${LINEAGE}\n${CONFIG.replace('vm-101', 'vm-10
 
 for (const edited of [ORIGINAL, COPY])
   test(`a repair writes nothing if ${edited} has changed meanwhile, and the next one repairs`, async (t) => {
-    const bench = new ActBench(t);
+    const bench = new ActEnvironment(t);
     const files: Record<string, string> = { ...first };
     const edit = `memory: 4096\n${last[edited]}`;
     const local: LocalNode = {

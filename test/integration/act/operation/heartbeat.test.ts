@@ -7,17 +7,17 @@ import { operationAgeMs } from '../../../../lib/act/operation/age.ts';
 import { runStep } from '../../../../lib/act/operation/steps.ts';
 import type { Owner } from '../../../../lib/state/lock/owner.ts';
 import { openOperations, type OperationStore } from '../../../../lib/state/operations.ts';
-import { MINUTE } from '../../../unit/decide/parts.ts';
-import { ActBench } from '../bench.ts';
+import { MINUTE } from '../../../support/decide/parts.ts';
+import { ActEnvironment } from '../environment.ts';
 
 /** The journals as opened by another ProxWarden host, whose processes are not visible from here. */
-function elsewhere(bench: ActBench): OperationStore {
+function elsewhere(bench: ActEnvironment): OperationStore {
   const self: Owner = { host: 'elsewhere.example', pid: 7, started: null };
   return openOperations(bench.dir, { clock: bench.clock, self });
 }
 
 test('a wait of hours does not make an operation too old to be resumed', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const own = bench.operation();
   let ageMs = Infinity;
   await bench.run(
@@ -34,7 +34,7 @@ test('a wait of hours does not make an operation too old to be resumed', async (
 });
 
 test('renews the lease every 30 s while a step runs', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const own = bench.operation();
   const seen: number[] = [];
   await bench.run(
@@ -56,7 +56,7 @@ test('renews the lease every 30 s while a step runs', async (t) => {
 });
 
 test('a failed heartbeat write does not end the step', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const own = bench.operation();
   const path = join(bench.dir, 'operations', `${own.op.id}.json`);
   const step = runStep(own, {
@@ -76,7 +76,7 @@ test('a failed heartbeat write does not end the step', async (t) => {
 });
 
 test('takes over from another host only if its heartbeat stops, regardless of clock skew', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const theirs = elsewhere(bench);
   const draft = bench.operation();
   const { lease: _, ...rest } = draft.op;

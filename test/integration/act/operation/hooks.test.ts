@@ -6,20 +6,20 @@ import type { Operation } from '../../../../lib/model/operation.ts';
 import { execFile } from '../../../../lib/system/exec.ts';
 import { registerSecret } from '../../../../lib/util/redact.ts';
 import { password } from '../../../secrets.ts';
-import { dueWorld } from '../../../unit/decide/world.ts';
-import { script } from '../../observe/probe-helpers.ts';
-import { ActBench } from '../bench.ts';
+import { dueWorld } from '../../../support/decide/world.ts';
+import { script } from '../../../support/observe/probe-helpers.ts';
+import { ActEnvironment } from '../environment.ts';
 
 const HOOK = { path: '/hooks/notify', args: ['--loud', '$(id)'], timeoutMs: 1000 };
 
-function operation(bench: ActBench, data: Partial<Operation['data']> = {}): OperationContext {
+function operation(bench: ActEnvironment, data: Partial<Operation['data']> = {}): OperationContext {
   const context = bench.operation(data);
   context.op.action = dueWorld().decides().action;
   return context;
 }
 
 test('a hook gets its arguments unchanged, and only the hook variables in its environment and on stdin', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const context = operation(bench);
   assert.equal(await runHooks(context, 'before', [HOOK]), '1 of 1 succeeded');
   const [request] = bench.execs;
@@ -45,7 +45,7 @@ test('a hook gets its arguments unchanged, and only the hook variables in its en
 });
 
 test('hook variables name the actual target after a second attempt', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const target = { cluster: 'home', node: 'pve3' };
   await runHooks(operation(bench, { target, live: { vmid: 2_000_101, epoch: 2 } }), 'after', [HOOK]);
   assert.equal(bench.execs[0]?.env['PROXWARDEN_TO_NODE'], 'pve3');
@@ -53,7 +53,7 @@ test('hook variables name the actual target after a second attempt', async (t) =
 });
 
 test('stops at the first failing hook, and reports its first line', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.execResult = { exitCode: 7, stdout: 'ignored', stderr: 'not now\nbecause' };
   await assert.rejects(
     runHooks(operation(bench), 'before', [HOOK, HOOK]),
@@ -65,7 +65,7 @@ test('stops at the first failing hook, and reports its first line', async (t) =>
 test('masks a secret in a hook’s output, even where the output is truncated', async (t) => {
   const secret = password('hook');
   registerSecret(secret);
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const context = operation(bench);
   for (const before of ['login with ', 'x'.repeat(190)]) {
     bench.execResult = { exitCode: 1, stdout: '', stderr: `${before}${secret}` };
@@ -76,13 +76,13 @@ test('masks a secret in a hook’s output, even where the output is truncated', 
 });
 
 test('a hook that times out has failed', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.execResult = { exitCode: null, stdout: '', stderr: '', failure: 'timed out after 1 s' };
   await assert.rejects(runHooks(operation(bench), 'before', [HOOK]), /notify timed out after 1 s$/);
 });
 
 test('the step is skipped if there are no hooks', async (t) => {
-  assert.deepEqual(await runHooks(operation(new ActBench(t)), 'after', []), {
+  assert.deepEqual(await runHooks(operation(new ActEnvironment(t)), 'after', []), {
     note: 'no hooks configured',
     result: 'skipped',
   });
@@ -94,7 +94,7 @@ test('a real hook inherits no environment, and no shell expands its arguments', 
     'hook',
     'cat >/dev/null; echo "$1|$PROXWARDEN_CONTAINER|$SECRET|$HOME" >&2; exit 1',
   );
-  const context = operation(new ActBench(t));
+  const context = operation(new ActEnvironment(t));
   const real: OperationContext = { ...context, runtime: { ...context.runtime, exec: execFile } };
   process.env['SECRET'] = password('hook');
   t.after(() => delete process.env['SECRET']);

@@ -7,14 +7,14 @@ import { restoreManually } from '../../../../lib/act/copy/restore/manual-restore
 import { executeOperation, takeOverOperation } from '../../../../lib/act/failover/execute.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { FailedError, PveError } from '../../../../lib/util/errors.ts';
-import { backupOf } from '../../../unit/decide/parts.ts';
-import { ActBench } from '../bench.ts';
+import { backupOf } from '../../../support/decide/parts.ts';
 import { BACKUP } from '../cluster.ts';
+import { ActEnvironment } from '../environment.ts';
 
 /** Interrupts `work` a second after its first task was requested. */
 async function interrupted(
-  bench: ActBench,
-  work: (context: ActBench['context']) => Promise<unknown>,
+  bench: ActEnvironment,
+  work: (context: ActEnvironment['context']) => Promise<unknown>,
 ): Promise<{ error: unknown; op: Operation }> {
   const controller = new AbortController();
   bench.pve.onWrite = () => {
@@ -34,22 +34,26 @@ async function interrupted(
   return { error, op };
 }
 
-const backUp = (bench: ActBench) => (context: ActBench['context']) => backUpNow(context, bench.guest);
+const backUp = (bench: ActEnvironment) => (context: ActEnvironment['context']) =>
+  backUpNow(context, bench.guest);
 
 /** Lets the next run resume the operation. */
-async function resumed(bench: ActBench, op: Operation): Promise<Operation> {
+async function resumed(bench: ActEnvironment, op: Operation): Promise<Operation> {
   await bench.run(takeOverOperation(bench.context, op));
   await bench.run(executeOperation(bench.context, op));
   return bench.journal(op.id);
 }
 
-function told(bench: ActBench): string {
+function told(bench: ActEnvironment): string {
   return bench.events.map((event) => ('text' in event ? event.text : '')).join('\n');
 }
 
-async function looked(t: TestContext, entry?: ConstructorParameters<typeof ActBench>[1]): Promise<ActBench> {
+async function looked(
+  t: TestContext,
+  entry?: ConstructorParameters<typeof ActEnvironment>[1],
+): Promise<ActEnvironment> {
   // The interrupted task takes half a minute.
-  const bench = new ActBench(t, entry, undefined, { throughputMiB: 3 });
+  const bench = new ActEnvironment(t, entry, undefined, { throughputMiB: 3 });
   await bench.look();
   return bench;
 }

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { acquiresSlotLater, whyQueued } from '../../../../lib/act/operation/restore-slot.ts';
-import { dueWorld } from '../../../unit/decide/world.ts';
-import { ActBench } from '../bench.ts';
+import { dueWorld } from '../../../support/decide/world.ts';
+import { ActEnvironment } from '../environment.ts';
 
 for (const [what, patch, queues] of [
   ['an automatic failover', { mode: 'automatic' }, true],
@@ -16,7 +16,7 @@ for (const [what, patch, queues] of [
   test(`${what} ${queues ? 'queues' : 'does not queue'} behind other restores`, (t) => {
     const action = dueWorld().decisions()[0]?.action;
     assert.ok(action);
-    const bench = new ActBench(t);
+    const bench = new ActEnvironment(t);
     const { op } = bench.operation({ turn: true });
     const running = ['a', 'b'].map((container) => ({ ...op, container, action }));
     const own = { ...action, ...patch };

@@ -7,11 +7,11 @@ import { runTask } from '../../../../lib/act/operation/task.ts';
 import type { StepRecord } from '../../../../lib/model/operation.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { PveError } from '../../../../lib/util/errors.ts';
-import { HOUR } from '../../../unit/decide/parts.ts';
-import { ActBench } from '../bench.ts';
+import { HOUR } from '../../../support/decide/parts.ts';
+import { ActEnvironment } from '../environment.ts';
 
 interface Staged {
-  readonly bench: ActBench;
+  readonly bench: ActEnvironment;
   readonly context: OperationContext;
   readonly record: StepRecord;
   readonly api: PveApi;
@@ -22,7 +22,7 @@ interface Staged {
 }
 
 function staged(t: TestContext): Staged {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const context = bench.operation();
   const record: StepRecord = {
     name: 'stop',

@@ -5,22 +5,22 @@ import { test } from 'node:test';
 import { removeGuard, setGuard } from '../../../../lib/act/original/ha-guard.ts';
 import { isStrictRule } from '../../../../lib/decide/copies/ha-guard.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../../../lib/model/cluster/ha.ts';
-import { ActBench, SPEC } from '../bench.ts';
+import { ActEnvironment, SPEC } from '../environment.ts';
 
 const ORIGINAL = { node: 'pve1', vmid: 101 };
 const ANOTHER = { node: 'pve1', vmid: 102 };
 
-type Context = ConstructorParameters<typeof ActBench>[0];
+type Context = ConstructorParameters<typeof ActEnvironment>[0];
 
 /** A cluster of 8.4, or of 9.1, with another container on pve1. */
-function cluster(t: Context, pve: 8 | 9): ActBench {
+function cluster(t: Context, pve: 8 | 9): ActEnvironment {
   const another = { ...ANOTHER, hostname: 'web', running: true };
-  return new ActBench(t, {}, undefined, { pve, containers: [...SPEC.containers, another] });
+  return new ActEnvironment(t, {}, undefined, { pve, containers: [...SPEC.containers, another] });
 }
-const eight = (t: Context): Promise<ActBench> => Promise.resolve(cluster(t, 8));
-const nine = (t: Context): Promise<ActBench> => Promise.resolve(cluster(t, 9));
+const eight = (t: Context): Promise<ActEnvironment> => Promise.resolve(cluster(t, 8));
+const nine = (t: Context): Promise<ActEnvironment> => Promise.resolve(cluster(t, 9));
 
-function admin(bench: ActBench, ...call: Parameters<ActBench['pve']['admin']>): Promise<unknown> {
+function admin(bench: ActEnvironment, ...call: Parameters<ActEnvironment['pve']['admin']>): Promise<unknown> {
   return bench.run(bench.pve.admin(...call));
 }
 
@@ -33,7 +33,7 @@ const RULE = {
 };
 
 /** Adds a rule, and then removes the resources that it had to name. */
-async function addRule(bench: ActBench, rule: Readonly<Record<string, string>>): Promise<void> {
+async function addRule(bench: ActEnvironment, rule: Readonly<Record<string, string>>): Promise<void> {
   const sids = (rule['resources'] ?? '').split(',');
   for (const sid of sids) await admin(bench, 'POST', '/cluster/ha/resources', { sid, state: 'ignored' });
   await admin(bench, 'POST', '/cluster/ha/rules', rule);
@@ -47,7 +47,7 @@ interface HaSettings {
 }
 
 /** Reads all settings of the HA manager. 8.x has no rules, and 9.x no groups once they are migrated. */
-async function read({ api }: ActBench): Promise<HaSettings> {
+async function read({ api }: ActEnvironment): Promise<HaSettings> {
   const none = (): never[] => [];
   return {
     ha: await api.haResources(),
@@ -56,10 +56,10 @@ async function read({ api }: ActBench): Promise<HaSettings> {
   };
 }
 
-const settings = (bench: ActBench): Promise<HaSettings> => bench.run(read(bench));
-const set = (bench: ActBench, by = 'op-1', which = ORIGINAL): Promise<string> =>
+const settings = (bench: ActEnvironment): Promise<HaSettings> => bench.run(read(bench));
+const set = (bench: ActEnvironment, by = 'op-1', which = ORIGINAL): Promise<string> =>
   bench.run(setGuard(bench.context, bench.api, which, by));
-const remove = (bench: ActBench, which = ORIGINAL, by?: string): Promise<boolean> =>
+const remove = (bench: ActEnvironment, which = ORIGINAL, by?: string): Promise<boolean> =>
   bench.run(removeGuard(bench.context, bench.api, which, by));
 
 /**
@@ -145,7 +145,7 @@ test('on 9.x the entry is created as ignored, and disabled once its strict rule 
 const THEIRS = { group: 'theirs', nodes: ['pve2', 'pve3'], restricted: false };
 
 /** A cluster that was upgraded to 9.x and has a foreign group. No group is migrated while a node is offline. */
-async function upgraded(t: Context): Promise<ActBench> {
+async function upgraded(t: Context): Promise<ActEnvironment> {
   const bench = await eight(t);
   await admin(bench, 'POST', '/cluster/ha/groups', { group: 'theirs', nodes: 'pve2,pve3' });
   Object.assign(bench.spec, { pve: 9 });
@@ -192,7 +192,7 @@ for (const [what, made, left] of [
   });
 
 /** Migrates groups as Proxmox does once all nodes run 9.x and are online: comments and states stay as they are. */
-async function migrateGroups(bench: ActBench): Promise<void> {
+async function migrateGroups(bench: ActEnvironment): Promise<void> {
   const { ha, groups } = await settings(bench);
   for (const { sid } of ha) await admin(bench, 'DELETE', `/cluster/ha/resources/${sid}`);
   for (const { group } of groups) await admin(bench, 'DELETE', `/cluster/ha/groups/${group}`);

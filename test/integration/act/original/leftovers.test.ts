@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { reconcile, reconcileFindings } from '../../../../lib/act/run/reconcile.ts';
 import { RETIRED_TAG } from '../../../../lib/model/copies/lineage.ts';
 import { observe } from '../../../../lib/observe/observe.ts';
-import { dueWorld } from '../../../unit/decide/world.ts';
-import { ActBench } from '../bench.ts';
+import { dueWorld } from '../../../support/decide/world.ts';
+import { ActEnvironment } from '../environment.ts';
 
 for (const [status, isReverted] of [
   ['failed', true],
@@ -15,7 +15,7 @@ for (const [status, isReverted] of [
   ['done', false],
 ] as const)
   test(`after a failover with the result ${status}, the mark ${isReverted ? 'is reverted' : 'stays'}`, async (t) => {
-    const bench = new ActBench(t);
+    const bench = new ActEnvironment(t);
     const { context, pve } = bench;
     const action = dueWorld().decisions()[0]?.action;
     assert.ok(action);

@@ -9,8 +9,8 @@ import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import type { ShellResult } from '../../../../lib/model/runtime.ts';
 import { notedAs } from '../../../../lib/model/step-note.ts';
 import { openOperations } from '../../../../lib/state/operations.ts';
-import { at, lineOf, MAC, MINUTE } from '../../../unit/decide/parts.ts';
-import { ActBench } from '../bench.ts';
+import { at, lineOf, MAC, MINUTE } from '../../../support/decide/parts.ts';
+import { ActEnvironment } from '../environment.ts';
 
 const ACTION: FailoverAction = {
   container: 'dns',
@@ -28,7 +28,7 @@ const ACTION: FailoverAction = {
 };
 
 class Shelf {
-  readonly bench: ActBench;
+  readonly bench: ActEnvironment;
   readonly context: OperationContext;
   readonly orders: string[] = [];
   /** Whether the shell executes a move. `answer` overrides the node's response. */
@@ -36,7 +36,7 @@ class Shelf {
   answer: ShellResult | null = null;
 
   constructor(t: TestContext) {
-    this.bench = new ActBench(t, { macs: [MAC], failover: { identity: 'same-vmid' } });
+    this.bench = new ActEnvironment(t, { macs: [MAC], failover: { identity: 'same-vmid' } });
     const { pve } = this.bench;
     pve.crash(101);
     pve.edit(101, { onboot: '0' });

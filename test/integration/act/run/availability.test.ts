@@ -6,8 +6,8 @@ import { recordAvailability } from '../../../../lib/act/run/availability.ts';
 import type { Event } from '../../../../lib/model/events.ts';
 import { readDays, type GuestDay } from '../../../../lib/state/availability.ts';
 import { scratchFolder } from '../../../scratch.ts';
-import { MINUTE, NOW, probeOf } from '../../../unit/decide/parts.ts';
-import { world, type World } from '../../../unit/decide/world.ts';
+import { MINUTE, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** Records a run at each of these times, with the given world. */
 function runs(

@@ -10,8 +10,8 @@ import type { Decision } from '../../../../lib/model/decision.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { openOperations } from '../../../../lib/state/operations.ts';
 import { FailedError } from '../../../../lib/util/errors.ts';
-import { dueWorld, type World } from '../../../unit/decide/world.ts';
-import { ActBench } from '../bench.ts';
+import { dueWorld, type World } from '../../../support/decide/world.ts';
+import { ActEnvironment } from '../environment.ts';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e'] as const;
 
@@ -34,7 +34,7 @@ function fleet(): World {
 }
 
 interface Batch {
-  readonly bench: ActBench;
+  readonly bench: ActEnvironment;
   readonly decisions: readonly Decision[];
   /** The events in order: `+a` started, `a?` rechecked, `a:` restoring, `a.` restored, `-a` ended. */
   readonly log: string[];
@@ -46,7 +46,7 @@ interface Batch {
 function batch(t: TestContext, change: (w: World) => unknown = () => undefined): Batch {
   const w = fleet();
   change(w);
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   Object.assign(bench.context, { inventory: w.inventory });
   const { clock, context } = bench;
   const log: string[] = [];

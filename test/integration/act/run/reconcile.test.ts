@@ -10,10 +10,10 @@ import {
   type Lineage,
 } from '../../../../lib/model/copies/lineage.ts';
 import { observe } from '../../../../lib/observe/observe.ts';
-import { lineOf } from '../../../unit/decide/parts.ts';
-import { ActBench } from '../bench.ts';
+import { lineOf } from '../../../support/decide/parts.ts';
+import { ActEnvironment } from '../environment.ts';
 
-async function look(bench: ActBench, busy = new Map<string, string>()): Promise<ReconcileFinding[]> {
+async function look(bench: ActEnvironment, busy = new Map<string, string>()): Promise<ReconcileFinding[]> {
   const { context } = bench;
   const { inventory, apis, runtime, state } = context;
   const observation = await bench.run(observe({ inventory, apis, runtime, state: state.read() }));
@@ -21,7 +21,7 @@ async function look(bench: ActBench, busy = new Map<string, string>()): Promise<
 }
 
 /** Reads all settings of the HA manager. */
-async function guards(bench: ActBench, pve: 8 | 9 = 8): Promise<unknown[]> {
+async function guards(bench: ActEnvironment, pve: 8 | 9 = 8): Promise<unknown[]> {
   const { api } = bench;
   return [
     ...(await bench.run<unknown[]>(api.haResources())),
@@ -29,14 +29,14 @@ async function guards(bench: ActBench, pve: 8 | 9 = 8): Promise<unknown[]> {
   ];
 }
 
-async function settle(bench: ActBench): Promise<string[]> {
+async function settle(bench: ActEnvironment): Promise<string[]> {
   const left = await bench.run(reconcile(bench.context, await look(bench)));
   return left.map((f) => f.text);
 }
 
 /** `on`: the copy's present node, if that is not the one in its line. */
 async function addCopy(
-  bench: ActBench,
+  bench: ActEnvironment,
   line: Partial<Lineage> = {},
   running = true,
   on?: string,
@@ -52,12 +52,12 @@ async function addCopy(
 
 /** The copy is live on pve2; the original is on pve1, as given. */
 async function returned(
-  t: ConstructorParameters<typeof ActBench>[0],
+  t: ConstructorParameters<typeof ActEnvironment>[0],
   running: boolean,
   onboot: boolean,
   { pve = 8, line, on }: { pve?: 8 | 9; line?: Partial<Lineage>; on?: string } = {},
-): Promise<ActBench> {
-  const bench = new ActBench(t, {}, undefined, { pve });
+): Promise<ActEnvironment> {
+  const bench = new ActEnvironment(t, {}, undefined, { pve });
   bench.pve.crash(101);
   bench.pve.edit(101, { onboot: onboot ? '1' : '0' });
   await addCopy(bench, line, true, on);
@@ -65,7 +65,8 @@ async function returned(
   return bench;
 }
 
-test('finds nothing in a consistent cluster', async (t) => assert.deepEqual(await look(new ActBench(t)), []));
+test('finds nothing in a consistent cluster', async (t) =>
+  assert.deepEqual(await look(new ActEnvironment(t)), []));
 
 test('stops an original that runs beside its copy, and disables its onboot', async (t) => {
   const bench = await returned(t, true, true);
@@ -151,7 +152,7 @@ test('never stops the copy with the higher generation', async (t) => {
 });
 
 test('reports two copies of the same generation, and touches neither', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   bench.pve.crash(101);
   await bench.run(bench.pve.task('DELETE', '/nodes/pve1/lxc/101'));
   await addCopy(bench, { supersedes: 'pve1/101@0' });
@@ -162,7 +163,7 @@ test('reports two copies of the same generation, and touches neither', async (t)
 });
 
 test('does not touch another guest whose vmid was put in the inventory after a failover', async (t) => {
-  const bench = new ActBench(t, { vmid: 150 });
+  const bench = new ActEnvironment(t, { vmid: 150 });
   bench.pve.crash(101);
   await addCopy(bench);
   await bench.run(bench.pve.restore('pve3', 150, { unique: true }));
@@ -174,7 +175,7 @@ test('does not touch another guest whose vmid was put in the inventory after a f
 });
 
 test('reports and keeps an unstarted copy of an unknown operation', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await addCopy(bench, { phase: 'restored' }, false);
   assert.match(
     (await settle(bench)).join(),
@@ -184,7 +185,7 @@ test('reports and keeps an unstarted copy of an unknown operation', async (t) =>
 });
 
 test('deletes an unstarted copy that an ended operation left behind', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { op } = bench.operation();
   Object.assign(op, { status: 'failed', endedAt: 1 });
   bench.context.operations.save(op);
@@ -194,7 +195,7 @@ test('deletes an unstarted copy that an ended operation left behind', async (t) 
 });
 
 test('does not delete a leftover copy that an operator has started', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { op } = bench.operation();
   Object.assign(op, { status: 'failed', endedAt: 1 });
   bench.context.operations.save(op);
@@ -205,7 +206,7 @@ test('does not delete a leftover copy that an operator has started', async (t) =
 });
 
 test('does not delete a leftover copy that an operator used after the poll', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { op } = bench.operation();
   Object.assign(op, { status: 'failed', endedAt: 1 });
   bench.context.operations.save(op);
@@ -220,7 +221,7 @@ test('does not delete a leftover copy that an operator used after the poll', asy
 });
 
 test('reports a container that runs without a config', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { api } = bench;
   const netstat: typeof api.netstat = (node, options) => plain.netstat(node, options);
   const plain = { ...api };
@@ -235,7 +236,7 @@ test('reports a container that runs without a config', async (t) => {
 
 test('skips a guest with a running operation, and only reports a guest in observe mode', async (t) => {
   assert.deepEqual(await look(await returned(t, true, true), new Map([['dns', 'op-1']])), []);
-  const observed = new ActBench(t, { mode: 'observe' });
+  const observed = new ActEnvironment(t, { mode: 'observe' });
   await addCopy(observed);
   const [told, ...more] = await look(observed);
   assert.deepEqual([told?.act, more], [null, []]);
@@ -254,9 +255,9 @@ test('recognizes a copy that lost its tag', async (t) => {
 
 /** An operator has migrated the live copy from pve2, where it was created, to pve3. */
 async function migrated(
-  t: ConstructorParameters<typeof ActBench>[0],
+  t: ConstructorParameters<typeof ActEnvironment>[0],
   line: Partial<Lineage> = {},
-): Promise<ActBench> {
+): Promise<ActEnvironment> {
   const bench = await returned(t, false, false, { line, on: 'pve3' });
   bench.pve.edit(101, { tags: `${PROXWARDEN_TAG};${RETIRED_TAG}` });
   return bench;

@@ -5,11 +5,11 @@ import { test, type TestContext } from 'node:test';
 import { continueRecoveries } from '../../../../lib/act/run/recoveries.ts';
 import { observe } from '../../../../lib/observe/observe.ts';
 import { FailedError, LockedError } from '../../../../lib/util/errors.ts';
-import { ActBench } from '../bench.ts';
+import { ActEnvironment } from '../environment.ts';
 
 /** Continues the recovery of `dns`, while taking it over throws `error`. */
-async function continueWith(t: TestContext, error: Error): Promise<ActBench> {
-  const bench = new ActBench(t);
+async function continueWith(t: TestContext, error: Error): Promise<ActEnvironment> {
+  const bench = new ActEnvironment(t);
   const { context, clock } = bench;
   const since = clock.now();
   const lease = { host: 'other', pid: 1, started: '1', heartbeatAt: since };

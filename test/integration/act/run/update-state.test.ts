@@ -7,12 +7,12 @@ import type { Observation } from '../../../../lib/model/cluster/observation.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
 import { observe } from '../../../../lib/observe/observe.ts';
 import { lastObservation } from '../../../../lib/state/observation.ts';
-import { MINUTE } from '../../../unit/decide/parts.ts';
-import { world } from '../../../unit/decide/world.ts';
-import { ActBench } from '../bench.ts';
+import { MINUTE } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
+import { ActEnvironment } from '../environment.ts';
 
 test('remembers the node of an endpoint after it stops responding', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { observation, inventory, view } = world();
   Object.assign(bench.context, { inventory });
   const [first] = view.endpoints;
@@ -36,7 +36,7 @@ const PVE1 = 'home/pve1';
 
 /** A bench whose polls are read and recorded separately, as by two hosts. */
 async function polls(t: TestContext) {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const read = async (): Promise<Observation> => {
     await bench.clock.advance(MINUTE);
     return bench.run(observe({ ...bench.context, state: bench.context.state.read() }));
@@ -51,7 +51,9 @@ async function polls(t: TestContext) {
 const findings = ({ containers, clusters, silent, lastSeenOnline, returned, inconclusive }: State): unknown =>
   JSON.parse(JSON.stringify({ containers, clusters, silent, lastSeenOnline, returned, inconclusive }));
 
-const CHANGES: Readonly<Record<string, readonly [(b: ActBench) => unknown, (b: ActBench) => unknown]>> = {
+const CHANGES: Readonly<
+  Record<string, readonly [(b: ActEnvironment) => unknown, (b: ActEnvironment) => unknown]>
+> = {
   'a node that is still down': [(b) => b.pve.kill('pve1'), () => undefined],
   'a node that has recovered': [(b) => b.pve.kill('pve1'), (b) => b.pve.revive('pve1')],
   'a network that has recovered': [(b) => (b.network.runnerCut = true), (b) => (b.network.runnerCut = false)],

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { completions } from '../../../../lib/cli/arguments/completion.ts';
-import { COMMAND, proxwarden } from '../../../e2e/stage.ts';
+import { COMMAND, proxwarden } from '../../../support/e2e/stage.ts';
 
 const HELP = `Positionals:
   action  what to do  [choices: "status", "test"]

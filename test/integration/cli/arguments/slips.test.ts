@@ -6,8 +6,8 @@ import type { Args, FlagTable } from '../../../../lib/cli/arguments/command-line
 import { main, type Commands } from '../../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../../../scripts/commands.ts';
-import { wordsOf } from '../../../scenarios/harness/advice-rule.ts';
-import { folder } from '../../../unit/inventory/folder.ts';
+import { wordsOf } from '../../../support/harness/advice-rule.ts';
+import { folder } from '../../../support/inventory/folder.ts';
 
 interface Parsed {
   readonly code: number;

@@ -6,17 +6,17 @@ import type { RunResult } from '../../../../lib/act/check-and-failover.ts';
 import { QuickPoller } from '../../../../lib/cli/run/quick-poll.ts';
 import { lastPollAt } from '../../../../lib/state/last-poll.ts';
 import { EXIT } from '../../../../lib/util/errors.ts';
-import { NOW, probeOf } from '../../../unit/decide/parts.ts';
-import { world } from '../../../unit/decide/world.ts';
-import { ActBench } from '../../act/bench.ts';
-import { tempFolder } from '../../observe/probe-helpers.ts';
+import { NOW, probeOf } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
+import { tempFolder } from '../../../support/observe/probe-helpers.ts';
+import { ActEnvironment } from '../../act/environment.ts';
 
 const SECOND = 1_000;
 const RUN = { code: EXIT.ok };
 
 /** A full run that started at NOW, with these results. */
 function ran(t: TestContext, found: Partial<RunResult> = {}, hasNews = false) {
-  const { clock, context } = new ActBench(t);
+  const { clock, context } = new ActEnvironment(t);
   const service = { answers: true };
   const runtime = {
     ...context.runtime,

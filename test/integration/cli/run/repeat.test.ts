@@ -11,7 +11,7 @@ import {
 import { Series, type IterationResult, type SeriesRun } from '../../../../lib/cli/run/series.ts';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../../../lib/util/errors.ts';
-import { containerOf } from '../../../unit/decide/parts.ts';
+import { containerOf } from '../../../support/decide/parts.ts';
 
 const PACE = { forMs: 55_000, everyMs: 10_000 };
 

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { labDispatcher } from '../../../../lib/lab/dispatcher.ts';
 import type { LabRequest } from '../../../../lib/lab/types.ts';
 import type { Runtime } from '../../../../lib/model/runtime.ts';
-import { here, type Start } from '../../../scenarios/harness/programs.ts';
-import { loadScenario } from '../../../scenarios/harness/scenario.ts';
-import { Stage } from '../../../scenarios/harness/stage.ts';
-import { carryOut } from '../../../scenarios/harness/steps.ts';
+import { here, type Start } from '../../../support/harness/programs.ts';
+import { loadScenario } from '../../../support/harness/scenario.ts';
+import { Stage } from '../../../support/harness/stage.ts';
+import { carryOut } from '../../../support/harness/steps.ts';
 
 /** Commands that move nothing. They run at a scenario's first failure, and at its end. */
 const SURVEY = [

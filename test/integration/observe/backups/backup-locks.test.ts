@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readBackupLocks } from '../../../../lib/observe/backups/backup-locks.ts';
-import { detailOf } from '../../../unit/decide/parts.ts';
-import { world } from '../../../unit/decide/world.ts';
-import { ActBench, SPEC } from '../../act/bench.ts';
+import { detailOf } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
+import { ActEnvironment, SPEC } from '../../act/environment.ts';
 
-const cases: readonly (readonly [string, (bench: ActBench) => unknown, boolean | null])[] = [
+const cases: readonly (readonly [string, (bench: ActEnvironment) => unknown, boolean | null])[] = [
   ['the lock remains although no backup runs on its node', () => null, true],
   [
     'a backup runs on its node',
@@ -21,7 +21,7 @@ const cases: readonly (readonly [string, (bench: ActBench) => unknown, boolean |
 for (const [what, change, cut] of cases)
   test(`a container is locked by a backup: ${what}`, async (t) => {
     const other = { vmid: 102, node: 'pve1', hostname: 'web', running: true };
-    const bench = new ActBench(t, {}, undefined, { containers: [...SPEC.containers, other] });
+    const bench = new ActEnvironment(t, {}, undefined, { containers: [...SPEC.containers, other] });
     const { runtime, apis, inventory } = bench.context;
     const [api, cluster] = [apis.get('home'), inventory.clusters['home']];
     assert.ok(api !== undefined && cluster !== undefined);
@@ -34,7 +34,7 @@ for (const [what, change, cut] of cases)
   });
 
 test('an interrupted read of a backup lock rejects, and is not taken for a node that does not respond', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { runtime, apis, inventory } = bench.context;
   const [api, cluster] = [apis.get('home'), inventory.clusters['home']];
   assert.ok(api !== undefined && cluster !== undefined);

@@ -19,8 +19,8 @@ import {
   NOW,
   containerOf,
   copyOf,
-} from '../../../unit/decide/parts.ts';
-import { world } from '../../../unit/decide/world.ts';
+} from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 const PBS: StorageDefinition = {
   storage: 'nas',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually, probe, silentPort } from '../probe-helpers.ts';
+import { eventually, probe, silentPort } from '../../../support/observe/probe-helpers.ts';
 
 /** How many connections this process is opening. This test has a separate file, so that no other test's are among them. */
 function connecting(): number {

@@ -5,7 +5,7 @@ import type { ProbeResult } from '../../../../lib/model/cluster/observation.ts';
 import type { ProbeSpec } from '../../../../lib/model/inventory/probe.ts';
 import { probeAll } from '../../../../lib/observe/checks/probe-pool.ts';
 import { systemClock } from '../../../../lib/util/clock.ts';
-import { probe, rawServer } from '../probe-helpers.ts';
+import { probe, rawServer } from '../../../support/observe/probe-helpers.ts';
 
 function spec(kind: 'tcp' | 'ping' | 'exec', label: string): ProbeSpec {
   const common = { label, timeoutMs: 100, attempts: 1 };

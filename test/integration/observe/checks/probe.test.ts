@@ -8,7 +8,14 @@ import { isLoopback } from '../../../../lib/util/address.ts';
 import { systemClock, type Clock } from '../../../../lib/util/clock.ts';
 import { findInHostsFile } from '../../../../lib/util/hosts-file.ts';
 import { plainText, roughSpanText } from '../../../../lib/util/text.ts';
-import { closedPort, listen, outerAddress, probe, rawServer, silentPort } from '../probe-helpers.ts';
+import {
+  closedPort,
+  listen,
+  outerAddress,
+  probe,
+  rawServer,
+  silentPort,
+} from '../../../support/observe/probe-helpers.ts';
 
 test('tcp: an accepted connection is ok', async (t) => {
   const port = await rawServer(t, () => undefined);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import type { ProbeSpec } from '../../../../lib/model/inventory/probe.ts';
 import { allChecksPassQuickly } from '../../../../lib/observe/checks/quick-poll.ts';
-import { containerOf, probeOf } from '../../../unit/decide/parts.ts';
+import { containerOf, probeOf } from '../../../support/decide/parts.ts';
 
 const CHECKS: ProbeSpec[] = [
   { kind: 'tcp', host: '10.0.0.53', port: 53, label: 'a', timeoutMs: 5_000, attempts: 3 },

@@ -10,8 +10,8 @@ import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.t
 import { LineageCache } from '../../../../lib/observe/cluster/lineage-cache.ts';
 import { RequestError } from '../../../../lib/pve/http/failure.ts';
 import type { Draft } from '../../../draft.ts';
-import { nodeOf } from '../../../unit/decide/node-parts.ts';
-import { containerOf, detailOf, guestOf, lineOf, MINUTE, NOW } from '../../../unit/decide/parts.ts';
+import { nodeOf } from '../../../support/decide/node-parts.ts';
+import { containerOf, detailOf, guestOf, lineOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
 
 const VMID = 1_000_101;
 

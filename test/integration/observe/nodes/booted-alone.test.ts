@@ -5,7 +5,7 @@ import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import type { ShellCommand } from '../../../../lib/model/runtime.ts';
 import { emptyState } from '../../../../lib/model/state/empty-state.ts';
 import { viewOfLoneBootedNode } from '../../../../lib/observe/nodes/booted-alone.ts';
-import { World } from '../../../unit/decide/world.ts';
+import { World } from '../../../support/decide/world.ts';
 
 const BOOTED = 1_766_000_000;
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProbeSpec } from '../../../../lib/model/inventory/probe.ts';
 import { pingNode } from '../../../../lib/observe/nodes/node-ping.ts';
-import { probeOf } from '../../../unit/decide/parts.ts';
+import { probeOf } from '../../../support/decide/parts.ts';
 
 async function ping(ip: string | null, how: Parameters<typeof probeOf>[0] = 'ok') {
   const asked: ProbeSpec[] = [];

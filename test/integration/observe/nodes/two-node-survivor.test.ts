@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { partitionProblems } from '../../../../lib/observe/nodes/two-node-survivor.ts';
-import { World } from '../../../unit/decide/world.ts';
+import { World } from '../../../support/decide/world.ts';
 
 test('advises checking the network if all nodes respond but each sees only itself', () => {
   const { view } = new World(['pve1', 'pve2']);

@@ -7,8 +7,8 @@ import { withOneWitnessQuery } from '../../../../lib/observe/nodes/witness.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { openState } from '../../../../lib/state/store.ts';
 import { scratchFolder } from '../../../scratch.ts';
+import { world } from '../../../support/decide/world.ts';
 import { paired } from '../../../unit/decide/pair-world.ts';
-import { world } from '../../../unit/decide/world.ts';
 
 /** A witness whose queries time out. Each call of `ask` is another process. */
 function witnessOf(t: TestContext, isOpen = true) {

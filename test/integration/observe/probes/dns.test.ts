@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { test, type TestContext } from 'node:test';
 import { decode, encode, type Answer, type Packet } from 'dns-packet';
-import { HANG_MS, closedPort, outerAddress, probe } from '../probe-helpers.ts';
+import { HANG_MS, closedPort, outerAddress, probe } from '../../../support/observe/probe-helpers.ts';
 
 /** A UDP server on loopback; `reply` returns the bytes of a response, or null for none. */
 async function dnsServer(t: TestContext, reply: (query: Packet) => Buffer | null): Promise<number> {

@@ -6,7 +6,14 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { registerSecret } from '../../../../lib/util/redact.ts';
 import { tokenSecret } from '../../../secrets.ts';
-import { isWritten, eventually, lives, pathWith, probe, script } from '../probe-helpers.ts';
+import {
+  isWritten,
+  eventually,
+  lives,
+  pathWith,
+  probe,
+  script,
+} from '../../../support/observe/probe-helpers.ts';
 
 function plugin(t: TestContext, body: string) {
   return probe({ kind: 'exec', path: script(t, 'check', body).file, args: ['-H', '$HOME'] });

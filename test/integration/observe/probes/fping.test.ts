@@ -8,7 +8,7 @@ import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { probeAll } from '../../../../lib/observe/checks/probe-pool.ts';
 import { findFping } from '../../../../lib/observe/probes/fping.ts';
 import { systemClock } from '../../../../lib/util/clock.ts';
-import { eventually, lives, probe, script, tempFolder } from '../probe-helpers.ts';
+import { eventually, lives, probe, script, tempFolder } from '../../../support/observe/probe-helpers.ts';
 
 /** A search path with these programs before the system's own, and their directory. */
 function programs(t: TestContext, fping: string, ping = 'echo "ping was asked for $7" >&2; exit 2') {

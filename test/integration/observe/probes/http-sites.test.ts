@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { isDenied } from '../../../../lib/decide/health/unproven-checks.ts';
 import { check } from '../../../../lib/inventory/schema/checks.ts';
-import { identity, listen, probe, rawServer, tempFolder } from '../probe-helpers.ts';
+import { identity, listen, probe, rawServer, tempFolder } from '../../../support/observe/probe-helpers.ts';
 
 const GET = { kind: 'http', method: 'GET', status: [[200, 399]], insecure: false } as const;
 

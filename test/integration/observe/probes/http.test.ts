@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { Tls } from '../../../../lib/model/inventory/references.ts';
-import { temporaryFolder } from '../../../unit/lab/sockets.ts';
+import { temporaryFolder } from '../../../support/lab/sockets.ts';
 import {
   HANG_MS,
   DAY_MS,
@@ -17,7 +17,7 @@ import {
   probe,
   rawServer,
   type Identity,
-} from '../probe-helpers.ts';
+} from '../../../support/observe/probe-helpers.ts';
 
 interface Wanted {
   readonly status?: readonly (readonly [number, number])[];

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { closedPort, listen, probe } from '../probe-helpers.ts';
+import { closedPort, listen, probe } from '../../../support/observe/probe-helpers.ts';
 
 const TCP = { kind: 'tcp', host: '127.0.0.1' } as const;
 const halfOpen = (serve?: (socket: Socket) => void) => createServer({ allowHalfOpen: true }, serve);

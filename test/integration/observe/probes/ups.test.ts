@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { ProbeResult } from '../../../../lib/model/cluster/observation.ts';
-import { probe, rawServer } from '../probe-helpers.ts';
+import { probe, rawServer } from '../../../support/observe/probe-helpers.ts';
 
 async function ask(t: TestContext, answer: string | null): Promise<{ result: ProbeResult; asked: string }> {
   let asked = '';

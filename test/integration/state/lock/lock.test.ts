@@ -17,8 +17,8 @@ import { thisProcess, type Owner } from '../../../../lib/state/lock/owner.ts';
 import { highestTicket, createTicket, ticketPath } from '../../../../lib/state/lock/tickets.ts';
 import { systemClock, type Clock } from '../../../../lib/util/clock.ts';
 import { LockedError } from '../../../../lib/util/errors.ts';
+import { elsewhere } from '../../../support/state/fixtures.ts';
 import { bundleWorker, killChild, runTogether, scratch, startChild } from '../children.ts';
-import { elsewhere } from '../fixtures.ts';
 
 const root = scratch();
 let worker = '';

@@ -4,8 +4,8 @@ import type { RunResult } from '../../../../lib/act/check-and-failover.ts';
 import { fail, stopAt } from '../../../../lib/decide/gate.ts';
 import { alertsOf } from '../../../../lib/tell/notify/alerts.ts';
 import { wordedAlert } from '../../../../lib/tell/notify/notices.ts';
-import { probeOf } from '../../../unit/decide/parts.ts';
-import { world, type World } from '../../../unit/decide/world.ts';
+import { probeOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 import { NOW } from './about.ts';
 
 /** The text of the alert when the state of the guests is unknown. */

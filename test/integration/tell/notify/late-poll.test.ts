@@ -4,10 +4,10 @@ import { internalProblem } from '../../../../lib/decide/view-problems.ts';
 import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
 import { usableOutbox } from '../../../../lib/tell/notify/outbox.ts';
 import { sendAlerts } from '../../../../lib/tell/notify/send-alerts.ts';
-import { ActBench } from '../../act/bench.ts';
+import { ActEnvironment } from '../../act/environment.ts';
 
 test('a slow poll neither ends nor repeats a condition that a later one has changed', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { inventory, state, runtime } = bench.context;
   const notifier = createNotifier({ targets: [], outbox: usableOutbox(state, runtime), runtime });
   const isOpenAfter = async (agoMs: number, hasProblem: boolean): Promise<boolean> => {

@@ -16,8 +16,8 @@ import { createHeartbeat } from '../../../../lib/tell/heartbeat.ts';
 import { deliver } from '../../../../lib/tell/notify/deliver.ts';
 import { testMessage } from '../../../../lib/tell/notify/message.ts';
 import { EXIT } from '../../../../lib/util/errors.ts';
-import { folder } from '../../../unit/inventory/folder.ts';
-import { identity, listen, tempFolder } from '../../observe/probe-helpers.ts';
+import { folder } from '../../../support/inventory/folder.ts';
+import { identity, listen, tempFolder } from '../../../support/observe/probe-helpers.ts';
 
 const HOST = 'push.invalid';
 

@@ -8,7 +8,7 @@ import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
 import { openOutbox } from '../../../../lib/tell/notify/outbox.ts';
 import { registerSecret } from '../../../../lib/util/redact.ts';
 import { tokenSecret } from '../../../secrets.ts';
-import { tempFolder } from '../../observe/probe-helpers.ts';
+import { tempFolder } from '../../../support/observe/probe-helpers.ts';
 import { about, NOW } from './about.ts';
 
 const MINUTE = 60_000;

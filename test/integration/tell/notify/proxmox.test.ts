@@ -11,8 +11,8 @@ import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
 import { openOutbox } from '../../../../lib/tell/notify/outbox.ts';
 import { severityOf } from '../../../../lib/tell/notify/proxmox.ts';
 import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
-import { folder } from '../../../unit/inventory/folder.ts';
-import { tempFolder } from '../../observe/probe-helpers.ts';
+import { folder } from '../../../support/inventory/folder.ts';
+import { tempFolder } from '../../../support/observe/probe-helpers.ts';
 import { about, NOW } from './about.ts';
 
 const NOTIFY = String.raw`package PVE::Notify;

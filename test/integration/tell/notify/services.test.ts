@@ -15,7 +15,7 @@ import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
 import { deliver } from '../../../../lib/tell/notify/deliver.ts';
 import type { Message } from '../../../../lib/tell/notify/message.ts';
 import { password, tokenSecret } from '../../../secrets.ts';
-import { folder } from '../../../unit/inventory/folder.ts';
+import { folder } from '../../../support/inventory/folder.ts';
 import {
   closedPort,
   eventually,
@@ -23,7 +23,7 @@ import {
   listen,
   rawServer,
   type Identity,
-} from '../../observe/probe-helpers.ts';
+} from '../../../support/observe/probe-helpers.ts';
 
 const MESSAGE: Message = {
   title: 'web: failover FAILED',

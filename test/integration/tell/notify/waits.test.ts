@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { waitGate, stopAt } from '../../../../lib/decide/gate.ts';
 import type { Decision } from '../../../../lib/model/decision.ts';
 import { alertsOf } from '../../../../lib/tell/notify/alerts.ts';
-import { world } from '../../../unit/decide/world.ts';
+import { world } from '../../../support/decide/world.ts';
 import { NOW } from './about.ts';
 
 test('alerts after five minutes if a failover waits for another backup on the node', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drillLines, drillsMarkdown, type DrillsInput } from '../../../../lib/features/report/tell/drills.ts';
-import { containerOf, HOUR, NOW, TESTED } from '../../../unit/decide/parts.ts';
+import { containerOf, HOUR, NOW, TESTED } from '../../../support/decide/parts.ts';
 
 const names = ['web', 'db', 'files', 'wiki', 'media'];
 const passed = { ...TESTED, level: 'answers' as const, answerMs: 14_000 };

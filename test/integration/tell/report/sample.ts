@@ -5,8 +5,8 @@ import { buildReport } from '../../../../lib/features/report/tell/build-report.t
 import type { Report, ReportInput } from '../../../../lib/features/report/tell/model.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
-import { healthyInventory, visit, type Patient } from '../../doctor/clinic.ts';
-import { draftOperation, elsewhere } from '../../state/fixtures.ts';
+import { draftOperation, elsewhere } from '../../../support/state/fixtures.ts';
+import { healthyInventory, runDoctor, type DoctorSetup } from '../../doctor/run-doctor.ts';
 import { loadFrom } from './load.ts';
 import { daysUpTo, eventsUpTo } from './past.ts';
 
@@ -17,26 +17,26 @@ export const HOSTILE = `</p><script>alert("x")</script><img src=x onerror='y'> &
 const NAMES = ['dns', 'database', 'web', 'mail', 'git', 'photos', 'vpn'];
 
 /** Injects the problems: web fails, mail's backup is old, git has no fence device, photos is only observed, vpn needs confirmation. */
-function plant(patient: Patient): void {
+function plant(setup: DoctorSetup): void {
   const text = healthyInventory()
     .replaceAll(/ct(\d)/g, (_, n: string) => NAMES[Number(n) - 1] ?? '')
     .replace(/ {2}pve5:\n[\s\S]*? {2}pve6:/, '  pve5: { fence: [] }\n  pve6:')
     .replace('photos:\n', 'photos:\n    mode: observe\n')
     .replace('vpn:\n', 'vpn:\n    failover: { auto: false }\n');
-  patient.files = { 'home.yaml': text };
-  patient.world = {
-    ...patient.world,
-    backups: (patient.world.backups ?? []).map((b) => (b.vmid === 104 ? { ...b, ageSeconds: 40 * 3600 } : b)),
+  setup.files = { 'home.yaml': text };
+  setup.world = {
+    ...setup.world,
+    backups: (setup.world.backups ?? []).map((b) => (b.vmid === 104 ? { ...b, ageSeconds: 40 * 3600 } : b)),
   };
-  patient.network.forced.set('10.0.0.103:80', 'nothing');
+  setup.network.forced.set('10.0.0.103:80', 'nothing');
 }
 
 /** The input of the sample. Tests may change it before they build a report. */
 export async function sampleInput(): Promise<ReportInput> {
   let text = '';
-  const { facts, diagnosis } = await visit((patient) => {
-    plant(patient);
-    text = patient.files['home.yaml'] ?? '';
+  const { facts, diagnosis } = await runDoctor((setup) => {
+    plant(setup);
+    text = setup.files['home.yaml'] ?? '';
   });
   const inventory = loadFrom(text);
   const now = facts.at;

@@ -4,7 +4,18 @@ import { chooseBackup, type BackupRules } from '../../../../lib/decide/backups/c
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import { keptArchiveNotes } from '../../../../lib/model/copies/kept-archive.ts';
 import { fc } from '../../../seeded.ts';
-import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from '../parts.ts';
+import {
+  archivedOf,
+  at,
+  backupOf,
+  containerOf,
+  HOUR,
+  copyOf,
+  lineOf,
+  MAC,
+  MINUTE,
+  NOW,
+} from '../../../support/decide/parts.ts';
 
 function rules(patch: Partial<BackupRules> = {}): BackupRules {
   return { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW, ...patch };

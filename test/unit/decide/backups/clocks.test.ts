@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { chooseBackup, dataLossMs } from '../../../../lib/decide/backups/choose.ts';
 import { clusterClock } from '../../../../lib/decide/backups/clocks.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
-import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from '../parts.ts';
+import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from '../../../support/decide/parts.ts';
 
 const AHEAD = 7 * HOUR;
 const MADE = [NOW + 3 * HOUR, NOW - 21 * HOUR];

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backupCreatedAt } from '../../../../lib/decide/backups/creation-time.ts';
-import { backupOf, HOUR } from '../parts.ts';
-import { world } from '../world.ts';
+import { backupOf, HOUR } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 /** CT 101 is on pve1, and pve2 lists its backups. */
 function made(zones: Record<string, string>, volid?: string): number {

@@ -8,7 +8,7 @@ import {
   withDamageMark,
 } from '../../../../lib/decide/backups/damaged.ts';
 import { formatBackupNotes, parseBackupNotes } from '../../../../lib/decide/backups/notes.ts';
-import { backupOf, containerOf, copyOf, MAC, NOW } from '../parts.ts';
+import { backupOf, containerOf, copyOf, MAC, NOW } from '../../../support/decide/parts.ts';
 
 const CUT_SHORT = ['extracting archive', '/*stdin*\\ : Read error (39) : premature end ', 'tar: Exiting'];
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findUncoveredCopies } from '../../../../lib/decide/backups/job-coverage.ts';
 import type { BackupJob } from '../../../../lib/model/cluster/storage.ts';
-import { containerOf } from '../parts.ts';
+import { containerOf } from '../../../support/decide/parts.ts';
 
 /** A job that backs up CT 101 by name. */
 function job(patch: Partial<BackupJob> = {}): BackupJob {

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dueJob } from '../../../../lib/decide/backups/node-busy.ts';
-import { MINUTE, NOW } from '../parts.ts';
-import { dueWorld, world, type World } from '../world.ts';
+import { MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { dueWorld, world, type World } from '../../../support/decide/world.ts';
 
 /** pve1 is making a backup of another guest. */
 function busy(w: World): World {

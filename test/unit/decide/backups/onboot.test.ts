@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { newestOnboot } from '../../../../lib/decide/backups/onboot.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import { RETIRED_TAG } from '../../../../lib/model/copies/lineage.ts';
-import { archivedOf, backupOf, copyOf, MINUTE, NOW } from '../parts.ts';
-import { world } from '../world.ts';
+import { archivedOf, backupOf, copyOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 /** The node has failed, and the state saw onboot=1 half an hour ago. */
 function onbootWith(backup: BackupView): boolean | null {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isRecoveredAndBackedUp, lastBackupBefore } from '../../../../lib/decide/backups/pre-outage.ts';
-import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from '../parts.ts';
+import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from '../../../support/decide/parts.ts';
 
 const rules = { guest: containerOf(), current: copyOf(), macs: [MAC] };
 

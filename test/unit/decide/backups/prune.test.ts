@@ -8,7 +8,18 @@ import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import type { RetentionPolicy } from '../../../../lib/model/inventory/inventory.ts';
 import type { Draft } from '../../../draft.ts';
 import { fc } from '../../../seeded.ts';
-import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from '../parts.ts';
+import {
+  archivedOf,
+  at,
+  backupOf,
+  containerOf,
+  HOUR,
+  copyOf,
+  lineOf,
+  MAC,
+  MINUTE,
+  NOW,
+} from '../../../support/decide/parts.ts';
 
 const NOTHING: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 const DAY = 24 * HOUR;

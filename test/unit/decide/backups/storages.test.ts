@@ -13,8 +13,8 @@ import {
 import type { Observation } from '../../../../lib/model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../../../lib/model/cluster/storage.ts';
 import type { Draft } from '../../../draft.ts';
-import { archivedOf, backupOf, containerOf, copyOf, MAC, NOW } from '../parts.ts';
-import { world } from '../world.ts';
+import { archivedOf, backupOf, containerOf, copyOf, MAC, NOW } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 const guest = containerOf({ backup: { storage: 'one', storages: ['one', 'two'] } });
 const copy = copyOf();

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { nextToInspect, type BackupSearch } from '../../../../lib/decide/backups/to-inspect.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import type { Draft } from '../../../draft.ts';
-import { backupOf, containerOf, copyOf, MAC, MINUTE, NOW } from '../parts.ts';
+import { backupOf, containerOf, copyOf, MAC, MINUTE, NOW } from '../../../support/decide/parts.ts';
 
 /** The ages (minutes) of the backups that the search reads. `patch` changes a backup by its age. */
 function inspected(

@@ -7,8 +7,8 @@ import { PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
 import { vmidOfEpoch } from '../../../../lib/model/inventory/vmid-pool.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import { fc } from '../../../seeded.ts';
-import { at, containerOf, guestOf, copyOf, lineOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, containerOf, guestOf, copyOf, lineOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 function of(w: World, name = 'dns') {
   const { current, superseded, pending, problems } = copiesOf(

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { homeOf, failbackHealthGate } from '../../../../lib/decide/copies/home.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
-import { containerOf, lineOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { containerOf, lineOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const PVE1 = { cluster: 'home', node: 'pve1' };
 

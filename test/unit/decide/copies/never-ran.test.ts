@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { findVoidFailover, isTakeoverRevocable } from '../../../../lib/decide/copies/never-ran.ts';
-import { HOUR, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const COPY = 1_000_101;
 const FAILED_START = { neverRan: { failedStarts: 1 } };

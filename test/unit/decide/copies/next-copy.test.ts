@@ -10,8 +10,8 @@ import {
   vmidsOutside,
 } from '../../../../lib/decide/copies/next-copy.ts';
 import { derivedVmids, poolSize, vmidOfEpoch } from '../../../../lib/model/inventory/vmid-pool.ts';
-import { containerOf } from '../parts.ts';
-import { world } from '../world.ts';
+import { containerOf } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 const DERIVED = { failover: { vmids: derivedVmids(101) } };
 

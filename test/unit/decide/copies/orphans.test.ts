@@ -9,8 +9,8 @@ import {
   orphansOf,
   orphanPolicy,
 } from '../../../../lib/decide/copies/orphans.ts';
-import { guestOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { guestOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** `dns` runs on pve2 under its old vmid, and also on pve1, which no longer has its config. */
 function orphaned(): World {

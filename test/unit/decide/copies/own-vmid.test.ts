@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../../../lib/decide/copies/names.ts';
 import { RETIRED_TAG, PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
-import { backupOf, lineOf, MINUTE, NOW } from '../parts.ts';
-import { failedGates, world, type World } from '../world.ts';
+import { backupOf, lineOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { failedGates, world, type World } from '../../../support/decide/world.ts';
 
 const HOME = lineOf({
   node: 'pve1',

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copyKey } from '../../../../lib/decide/copies/names.ts';
 import { trackedGuests, vanishedGuests, isProvenCopy } from '../../../../lib/decide/copies/removed-guests.ts';
-import { detailOf, guestOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { detailOf, guestOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** Like `world`, but dns was failed over, the original's node is back, and the inventory no longer has dns. */
 function left(change: (w: World) => void = () => undefined) {

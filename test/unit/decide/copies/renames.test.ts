@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { presentName } from '../../../../lib/decide/copies/renames.ts';
-import { containerOf, lineOf } from '../parts.ts';
+import { containerOf, lineOf } from '../../../support/decide/parts.ts';
 
 /** Entries that share one list of vmids, so that a copy's own vmid fits each of them. */
 function entries(vmids: Record<string, number>) {

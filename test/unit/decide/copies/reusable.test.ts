@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { whyNoLongerReusable } from '../../../../lib/decide/copies/reusable.ts';
 import { startProblems } from '../../../../lib/decide/proof/start.ts';
 import type { Copy } from '../../../../lib/model/decision.ts';
-import { at, backupOf, lineOf, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, backupOf, lineOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const ORIGINAL = at('pve1/101@0');
 const KEPT: Copy = at('pve2/1000101@1', {

@@ -6,8 +6,8 @@ import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../../../lib/decide/copies/names.ts';
 import { configMoveObstacles } from '../../../../lib/decide/copies/same-vmid.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
-import { at, backupOf, configOf, copyOf, lineOf, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, backupOf, configOf, copyOf, lineOf, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const SAME = { failover: { identity: 'same-vmid' as const } };
 

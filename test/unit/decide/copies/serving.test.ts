@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findRival } from '../../../../lib/decide/copies/serving.ts';
-import { at, configOf, HOUR, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, configOf, HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 type Detail = Parameters<World['changeDetail']>[2];
 

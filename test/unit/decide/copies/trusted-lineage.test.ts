@@ -10,8 +10,8 @@ import { copyKey } from '../../../../lib/decide/copies/names.ts';
 import { trackedGuests } from '../../../../lib/decide/copies/removed-guests.ts';
 import { lineageClaims } from '../../../../lib/decide/copies/trusted-lineage.ts';
 import { PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
-import { detailOf, guestOf, copyOf, lineOf, MAC } from '../parts.ts';
-import { dueWorld, failedGates, world, type World } from '../world.ts';
+import { detailOf, guestOf, copyOf, lineOf, MAC } from '../../../support/decide/parts.ts';
+import { dueWorld, failedGates, world, type World } from '../../../support/decide/world.ts';
 
 const OTHER_MAC = 'BC:24:11:66:66:66';
 

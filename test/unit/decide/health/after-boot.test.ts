@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { detailOf, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { detailOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const BOOTED = NOW - 2 * MINUTE;
 const task = (type: string, endedAt: number, more: object = {}) => ({

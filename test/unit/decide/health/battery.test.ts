@@ -6,7 +6,7 @@ import {
   type OnBatteryTimes,
 } from '../../../../lib/decide/health/battery.ts';
 import type { ProbeResult } from '../../../../lib/model/cluster/observation.ts';
-import { MINUTE, NOW } from '../parts.ts';
+import { MINUTE, NOW } from '../../../support/decide/parts.ts';
 
 const UPS = 'ups home@10.0.0.9';
 const said = (more: Partial<ProbeResult>): ProbeResult => ({

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isResultCurrent, withoutDoubtfulResults } from '../../../../lib/decide/health/check-intervals.ts';
 import type { GuestState } from '../../../../lib/model/state/state.ts';
-import { at, NOW, probeOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const HEALTHY = {
   verdict: { kind: 'healthy', reason: '' },

@@ -6,7 +6,7 @@ import type { Verdict } from '../../../../lib/model/decision.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { GuestState } from '../../../../lib/model/state/state.ts';
 import { fc } from '../../../seeded.ts';
-import { containerOf, MINUTE, NOW, type ContainerPatch } from '../parts.ts';
+import { containerOf, MINUTE, NOW, type ContainerPatch } from '../../../support/decide/parts.ts';
 
 type VerdictKind = Verdict['kind'];
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyMoveIsFutile } from '../../../../lib/decide/health/futile-move.ts';
-import { copyOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { copyOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** The guest reports the address that its check uses. */
 const running = (how: 'silent' | 'refused'): World =>

@@ -9,8 +9,8 @@ import { decide } from '../../../../lib/decide/decide.ts';
 import { updateCounts } from '../../../../lib/decide/health/counts.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { GuestState } from '../../../../lib/model/state/state.ts';
-import { containerOf, MINUTE, NOW } from '../parts.ts';
-import { failedGates, world, type World } from '../world.ts';
+import { containerOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { failedGates, world, type World } from '../../../support/decide/world.ts';
 
 const GRACES = { intervalMs: 10_000, serviceGraceMs: 2 * MINUTE, nodeGraceMs: MINUTE } as const;
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextUsefulPollMs, planQuickPolls } from '../../../../lib/decide/health/next-poll.ts';
-import { NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const settled = (): World => world().record('dns', { successes: 2 });
 

@@ -10,8 +10,8 @@ import {
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { GuestState } from '../../../../lib/model/state/state.ts';
-import { containerOf, HOUR, copyOf, MINUTE, NOW, probeOf } from '../parts.ts';
-import { failedGates, world, type World } from '../world.ts';
+import { containerOf, HOUR, copyOf, MINUTE, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { failedGates, world, type World } from '../../../support/decide/world.ts';
 
 type Kind = Verdict['kind'];
 

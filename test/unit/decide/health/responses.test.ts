@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { anyServiceResponse } from '../../../../lib/decide/health/responses.ts';
-import { containerOf, probeOf } from '../parts.ts';
+import { containerOf, probeOf } from '../../../support/decide/parts.ts';
 
 const [tcp] = containerOf().checks;
 assert.ok(tcp !== undefined);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { passedChecks, unprovenFailure } from '../../../../lib/decide/health/unproven-checks.ts';
-import { containerOf, NOW, probeOf } from '../parts.ts';
+import { containerOf, NOW, probeOf } from '../../../support/decide/parts.ts';
 
 const guest = containerOf();
 const [passing, failing] = [[probeOf('ok')], [probeOf('refused')]];

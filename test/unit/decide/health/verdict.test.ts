@@ -5,8 +5,8 @@ import { probesPass } from '../../../../lib/decide/health/verdict.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import type { Inventory } from '../../../../lib/model/inventory/inventory.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
-import { containerOf, NOW, probeOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { containerOf, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 function verdictOf(w: World, name = 'dns'): Verdict {
   const found = assess(w.inventory, w.observation, w.state).find((a) => a.guest.name === name);

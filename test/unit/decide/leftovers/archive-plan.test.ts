@@ -11,8 +11,8 @@ import {
 } from '../../../../lib/decide/leftovers/archive-plan.ts';
 import { uniqueData } from '../../../../lib/decide/leftovers/unique-data.ts';
 import type { ArchivedConfig, Mount } from '../../../../lib/model/cluster/guest-config.ts';
-import { at, backupOf, configOf } from '../parts.ts';
-import { world } from '../world.ts';
+import { at, backupOf, configOf } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 const GIB = 1024 ** 3;
 

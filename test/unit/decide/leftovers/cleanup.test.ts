@@ -7,8 +7,8 @@ import { CLEANUP_AFTER_MS, cleanupPlan, removableEntries } from '../../../../lib
 import type { GuestDetail } from '../../../../lib/model/cluster/observation.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import type { Draft } from '../../../draft.ts';
-import { backupOf, configOf, detailOf, copyOf, lineOf, MAC, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { backupOf, configOf, detailOf, copyOf, lineOf, MAC, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const LONG_AGO = NOW - CLEANUP_AFTER_MS - 1;
 const COPY = lineOf({ epoch: 1, phase: 'live', at: LONG_AGO });

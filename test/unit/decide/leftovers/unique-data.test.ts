@@ -7,8 +7,8 @@ import { dataNotInBackup } from '../../../../lib/decide/target/omissions.ts';
 import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import type { Draft } from '../../../draft.ts';
-import { archivedOf, backupOf, configOf, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { archivedOf, backupOf, configOf, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const HOUR = 3_600_000;
 const DISK = {

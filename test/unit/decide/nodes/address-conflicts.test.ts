@@ -5,8 +5,8 @@ import { responseFrom } from '../../../../lib/decide/proof/failed-reads.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import type { GuestDetail } from '../../../../lib/model/cluster/observation.ts';
 import { formatLineage } from '../../../../lib/model/copies/lineage.ts';
-import { at, detailOf, lineOf, MAC, probeOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, detailOf, lineOf, MAC, probeOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const [ADDRESS, OTHER_MAC] = ['10.0.0.53', 'BC:24:11:00:09:99'];
 const conflict = (): World => world().dies('pve1').answers('dns', 'refused');

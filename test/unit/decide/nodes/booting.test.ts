@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MINUTE, NOW } from '../parts.ts';
-import { dueWorld, failedGates, world, type World } from '../world.ts';
+import { MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { dueWorld, failedGates, world, type World } from '../../../support/decide/world.ts';
 
 /**
  * All other nodes have been up for this many minutes, and pve1 was last seen that long ago. By default its plug reports that it

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterDownAlert } from '../../../../lib/decide/nodes/cluster-down.ts';
 import { viewProblems } from '../../../../lib/decide/view-problems.ts';
-import { MINUTE, NOW, probeOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { MINUTE, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** No node of the cluster responds, and pve1 was fenced earlier. */
 function dead(nodes: readonly string[] = ['pve1', 'pve2', 'pve3']): World {

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyNotFence } from '../../../../lib/decide/nodes/may-fence.ts';
 import { recordFenceVerified } from '../../../../lib/decide/nodes/verified-fences.ts';
-import { HTTP_FENCE } from '../node-parts.ts';
+import { HTTP_FENCE } from '../../../support/decide/node-parts.ts';
+import { HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { World } from '../../../support/decide/world.ts';
 import { NODE, paired, passedCheck, PEER } from '../pair-world.ts';
-import { HOUR, MINUTE, NOW } from '../parts.ts';
-import { World } from '../world.ts';
 
 /** pve1 does not respond, its plug is rehearsed, and its witness has no route to it. */
 function silentNode(checkedAt = NOW - HOUR): World {

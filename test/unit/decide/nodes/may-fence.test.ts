@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyNotFence, fenceBackoffReason } from '../../../../lib/decide/nodes/may-fence.ts';
-import { lineOf, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { lineOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const dead = (): World => world().dies('pve1').plug('pve1');
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { movedEndpoints } from '../../../../lib/decide/nodes/moved-endpoints.ts';
 import { apiUrlAt } from '../../../../lib/util/url.ts';
-import { world } from '../world.ts';
+import { world } from '../../../support/decide/world.ts';
 
 /** pve4 is not in the inventory, and pve5 has been offline since this node booted. */
 const NODES = [...[2, 3, 4].map((n) => ({ name: `pve${n}`, ip: `10.0.0.${n}` })), { name: 'pve5' }];

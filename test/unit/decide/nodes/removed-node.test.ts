@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { knownOffline } from '../../../../lib/decide/health/verdict.ts';
-import { world, type World } from '../world.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** dns has failed with pve1, which was then removed from the cluster. An offline node would be enough proof. */
 function removed(): World {

@@ -7,8 +7,8 @@ import { recordReachability } from '../../../../lib/decide/nodes/unreachable-sin
 import type { PowerTask } from '../../../../lib/model/cluster/observation.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
-import { at, containerOf, HOUR, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, containerOf, HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 function verdictOf(w: World): Verdict {
   const found = assess(w.inventory, w.observation, w.state).find((a) => a.guest.name === 'dns');

@@ -10,9 +10,9 @@ import {
 import { fenceFingerprint } from '../../../../lib/decide/nodes/verified-fences.ts';
 import { emptyState } from '../../../../lib/model/state/empty-state.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
-import { HTTP_FENCE } from '../node-parts.ts';
-import { containerOf, HOUR, identityOf, MINUTE, NOW, probeOf } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { HTTP_FENCE } from '../../../support/decide/node-parts.ts';
+import { containerOf, HOUR, identityOf, MINUTE, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const BOOTED = NOW - 24 * HOUR;
 const LEFT: SurvivorFacts = {

@@ -10,8 +10,8 @@ import { withLastKnownMembers } from '../../../../lib/decide/nodes/unreachable-c
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
 import type { Draft } from '../../../draft.ts';
-import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from '../parts.ts';
-import { World } from '../world.ts';
+import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { World } from '../../../support/decide/world.ts';
 
 const CELLAR = { cluster: 'cellar', node: 'pve9' };
 const ELSEWHERE: ProtectedGuest['elsewhere'] = {

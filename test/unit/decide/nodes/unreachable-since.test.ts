@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recordReachability, unreachableForMs } from '../../../../lib/decide/nodes/unreachable-since.ts';
 import { emptyState } from '../../../../lib/model/state/empty-state.ts';
-import { HOUR, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const PLACE = { cluster: 'home', node: 'pve1' };
 const MINUTES = [0, 1, 2];

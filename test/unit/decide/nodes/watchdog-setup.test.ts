@@ -5,7 +5,7 @@ import {
   watchdogObstacles,
   type WatchdogFacts,
 } from '../../../../lib/features/setup/decide/watchdog-setup.ts';
-import { world } from '../world.ts';
+import { world } from '../../../support/decide/world.ts';
 
 const view = { ...world().view, version: '9.2.11' };
 const two = { ...view, nodes: view.nodes.slice(0, 2) };

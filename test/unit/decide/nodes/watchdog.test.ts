@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { updateWatchdogs, readWatchdog, type WatchdogInput } from '../../../../lib/decide/nodes/watchdog.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import { sentinelComment } from '../../../../lib/model/cluster/sentinel.ts';
-import { at, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { at, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** A poll that differs from one of an armed pve1. All times are in seconds. */
 interface Poll {

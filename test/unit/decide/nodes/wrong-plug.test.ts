@@ -10,8 +10,8 @@ import {
 } from '../../../../lib/decide/nodes/wrong-plug.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import { PLUG_CONFIG } from '../../../integration/act/plug.ts';
-import { MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const FENCED_AT = NOW - 30 * MINUTE;
 

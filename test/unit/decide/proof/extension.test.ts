@@ -8,8 +8,8 @@ import {
   supportsExtension,
 } from '../../../../lib/decide/proof/extension.ts';
 import type { Recovery } from '../../../../lib/model/state/recovery.ts';
-import { HOUR, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import { HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const PLACE = 'home/pve1';
 const RECOVERY: Recovery = {

@@ -15,9 +15,9 @@ import type { ProbeResult } from '../../../../lib/model/cluster/observation.ts';
 import type { WitnessReport } from '../../../../lib/model/cluster/pair.ts';
 import type { Proof, ProofLevel } from '../../../../lib/model/decision.ts';
 import { explainCopies } from '../../../../lib/tell/progress/format.ts';
-import { HTTP_FENCE } from '../node-parts.ts';
-import { HOUR, identityOf, NOW, probeOf } from '../parts.ts';
-import { world, World, type World as Worldly } from '../world.ts';
+import { HTTP_FENCE } from '../../../support/decide/node-parts.ts';
+import { HOUR, identityOf, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { world, World, type World as Worldly } from '../../../support/decide/world.ts';
 
 function proof(w: Worldly, probes?: readonly ProbeResult[]): Proof {
   return proofOf({

@@ -7,8 +7,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rivalWaitMs, startProblems, type StartInput } from '../../../../lib/decide/proof/start.ts';
 import type { Lineage } from '../../../../lib/model/copies/lineage.ts';
-import { at, detailOf, guestOf, NOW } from '../parts.ts';
-import { world } from '../world.ts';
+import { at, detailOf, guestOf, NOW } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 const VMID = 999_100_101;
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asIfStopped, startProblems, type PlannedStart } from '../../../../lib/decide/proof/start.ts';
 import type { Copy } from '../../../../lib/model/decision.ts';
-import { at, guestOf, lineOf, MINUTE } from '../parts.ts';
-import { world, World } from '../world.ts';
+import { at, guestOf, lineOf, MINUTE } from '../../../support/decide/parts.ts';
+import { world, World } from '../../../support/decide/world.ts';
 
 const ORIGINAL = at('pve1/101@0');
 const COPY = at('pve2/1000101@1', { phase: 'restored' });

@@ -23,7 +23,7 @@ import { acceptReturnRisk, lowerVotes } from '../../../../lib/decide/remedies/sa
 import { type Advice, type Remedy, hintOf } from '../../../../lib/model/remedy.ts';
 import { commandsIn } from '../../../../lib/tell/notify/items.ts';
 import { BlockedError } from '../../../../lib/util/errors.ts';
-import { world, type World } from '../world.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const PVE1 = { cluster: 'home', node: 'pve1' };
 const NODES = { node: 'pve2', other: 'pve1' };

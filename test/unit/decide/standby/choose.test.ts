@@ -4,9 +4,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ObservedStandby } from '../../../../lib/model/copies/standby.ts';
 import type { Decision } from '../../../../lib/model/decision.ts';
-import { archivedOf, backupOf, detailOf, GIB, HOUR, lineOf, MINUTE, NOW } from '../parts.ts';
+import {
+  archivedOf,
+  backupOf,
+  detailOf,
+  GIB,
+  HOUR,
+  lineOf,
+  MINUTE,
+  NOW,
+} from '../../../support/decide/parts.ts';
+import { dueWorld, world, type World } from '../../../support/decide/world.ts';
 import { seenStandby } from '../standby-parts.ts';
-import { dueWorld, world, type World } from '../world.ts';
 
 const { vmid: VMID, source } = seenStandby();
 const target = { cluster: 'home', node: 'pve3' };

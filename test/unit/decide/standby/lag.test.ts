@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { hasRecentStandby } from '../../../../lib/decide/standby/lag.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import type { Draft } from '../../../draft.ts';
-import { backupOf, copyOf, HOUR, MINUTE, NOW } from '../parts.ts';
+import { backupOf, copyOf, HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 import { seenStandby } from '../standby-parts.ts';
-import { world, type World } from '../world.ts';
 
 const NEWEST = backupOf({ minutes: 60 });
 

@@ -9,7 +9,7 @@ import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { keyPrefixes } from '../../../../lib/model/cluster/config-keys.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
 import { configText } from '../../../../lib/util/text.ts';
-import { containerOf } from '../parts.ts';
+import { containerOf } from '../../../support/decide/parts.ts';
 
 /** It has no space, which would end a field of a raw line. */
 const MARKER = 'x)→`marker`(';

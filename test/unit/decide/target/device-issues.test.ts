@@ -9,7 +9,7 @@ import type { RestoreIssue, RestoreTarget } from '../../../../lib/decide/target/
 import { uplinkIssues } from '../../../../lib/decide/target/net-issues.ts';
 import type { ArchivedConfig, Bridge } from '../../../../lib/model/cluster/guest-config.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
-import { containerOf } from '../parts.ts';
+import { containerOf } from '../../../support/decide/parts.ts';
 
 const GIB = 1024 ** 3;
 

@@ -9,8 +9,8 @@ import type { ArchivedConfig, Bridge, Mount } from '../../../../lib/model/cluste
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
 import type { Draft } from '../../../draft.ts';
-import { archivedOf, backupOf, configOf, containerOf, GIB, lineOf } from '../parts.ts';
-import { world } from '../world.ts';
+import { archivedOf, backupOf, configOf, containerOf, GIB, lineOf } from '../../../support/decide/parts.ts';
+import { world } from '../../../support/decide/world.ts';
 
 const VMBR0: Bridge = { name: 'vmbr0', vlanAware: false, hasPort: true, vids: null };
 

@@ -5,8 +5,17 @@ import type { PlacementInput } from '../../../../lib/decide/target/placement-inp
 import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
-import { at, backupOf, configOf, containerOf, GIB, HOUR, MINUTE, NOW } from '../parts.ts';
-import { world, type World } from '../world.ts';
+import {
+  at,
+  backupOf,
+  configOf,
+  containerOf,
+  GIB,
+  HOUR,
+  MINUTE,
+  NOW,
+} from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 const HOME = { cluster: 'home', node: 'pve1' };
 const DAY = 24 * HOUR;

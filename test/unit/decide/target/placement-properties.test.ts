@@ -6,8 +6,8 @@ import type { PlacementInput } from '../../../../lib/decide/target/placement-inp
 import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
 import type { Decision } from '../../../../lib/model/decision.ts';
 import { fc } from '../../../seeded.ts';
-import { backupOf, configOf, GIB, copyOf } from '../parts.ts';
-import { World } from '../world.ts';
+import { backupOf, configOf, GIB, copyOf } from '../../../support/decide/parts.ts';
+import { World } from '../../../support/decide/world.ts';
 
 const TARGETS = ['pve2', 'pve3', 'pve4'] as const;
 

@@ -8,8 +8,8 @@ import { capacityProblem } from '../../../../lib/features/drill/decide/test-copy
 import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
 import { withReadings, withViews } from '../../../../lib/model/cluster/reading.ts';
 import type { Draft } from '../../../draft.ts';
-import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from '../parts.ts';
-import { dueWorld, world, type World } from '../world.ts';
+import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from '../../../support/decide/parts.ts';
+import { dueWorld, world, type World } from '../../../support/decide/world.ts';
 
 function placed(w: World, patch: Partial<PlacementInput> = {}): Placement {
   return choosePlacement(inputOf(w, patch));

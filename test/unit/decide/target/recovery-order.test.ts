@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sortForRecovery, type Waiting } from '../../../../lib/decide/target/recovery-order.ts';
 import type { ProbeSpec } from '../../../../lib/model/inventory/probe.ts';
-import { containerOf, type ContainerPatch } from '../parts.ts';
-import { World } from '../world.ts';
+import { containerOf, type ContainerPatch } from '../../../support/decide/parts.ts';
+import { World } from '../../../support/decide/world.ts';
 
 const tcp = (host: string, port: number): ProbeSpec[] => [
   { kind: 'tcp', host, port, label: 'tcp', timeoutMs: 1000, attempts: 1 },

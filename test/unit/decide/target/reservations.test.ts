@@ -10,8 +10,8 @@ import {
   pendingCopyOf,
 } from '../../../../lib/decide/target/restore-slots.ts';
 import type { PendingCopy } from '../../../../lib/model/copies/pending-copy.ts';
-import { GIB, HOUR, MINUTE, NOW } from '../parts.ts';
-import { dueWorld, world, type World } from '../world.ts';
+import { GIB, HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { dueWorld, world, type World } from '../../../support/decide/world.ts';
 
 type Making = Parameters<typeof pendingCopyOf>[0];
 

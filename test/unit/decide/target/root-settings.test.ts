@@ -9,7 +9,7 @@ import {
   savedRootSettings,
   type Trust,
 } from '../../../../lib/decide/target/root-settings.ts';
-import { configOf, containerOf } from '../parts.ts';
+import { configOf, containerOf } from '../../../support/decide/parts.ts';
 
 const guest = containerOf({ failover: { restoreVia: 'shell' } });
 const bind = (source: string) =>

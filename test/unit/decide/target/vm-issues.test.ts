@@ -5,7 +5,7 @@ import { vmLimitations } from '../../../../lib/decide/target/vm-issues.ts';
 import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { vmFacts } from '../../../../lib/pve/replies/parse-vm.ts';
 import { configFromText } from '../../../../lib/pve/replies/parse.ts';
-import { containerOf } from '../parts.ts';
+import { containerOf } from '../../../support/decide/parts.ts';
 
 function issues(config: string, acceptLoss: readonly string[] = []): string[] {
   const guest = containerOf({ vmid: 201, failover: { acceptLoss } });

@@ -11,9 +11,9 @@ import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import { STATUS_ONLY_TEXT } from '../../../../lib/model/inventory/status-only-check.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { ownDataOf } from '../../../../lib/model/operation.ts';
-import { ActBench } from '../../../integration/act/bench.ts';
-import { at, MINUTE, NOW, TESTED } from '../parts.ts';
-import { MB, operation, restored } from './journals.ts';
+import { ActEnvironment } from '../../../integration/act/environment.ts';
+import { at, MINUTE, NOW, TESTED } from '../../../support/decide/parts.ts';
+import { MB, operation, restored } from '../../../support/times/journals.ts';
 
 const WORK: ArchiveTask = {
   container: 'dns',
@@ -141,7 +141,7 @@ test('start times of containers and VMs are not used for each other', () => {
 });
 
 test('an operation reports its estimate, and records the data for the next one', async (t) => {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   await bench.look();
   const { op } = await bench.act({ mode: 'planned' });
   const tasks = bench.journal(op.id).steps.flatMap((s) => (s.task === null ? [] : [s.task]));

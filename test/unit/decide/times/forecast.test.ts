@@ -4,9 +4,9 @@ import { createEstimator } from '../../../../lib/decide/times/estimates.ts';
 import { forecast, totalText, type Forecast } from '../../../../lib/decide/times/forecast.ts';
 import type { FailoverAction } from '../../../../lib/model/decision.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
-import { at, NOW } from '../parts.ts';
-import { World } from '../world.ts';
-import { MB, restored } from './journals.ts';
+import { at, NOW } from '../../../support/decide/parts.ts';
+import { World } from '../../../support/decide/world.ts';
+import { MB, restored } from '../../../support/times/journals.ts';
 
 const GB = 1_000 * MB;
 const SIZES = { cloud: 100, wiki: 8, web: 2 };

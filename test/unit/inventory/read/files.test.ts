@@ -6,7 +6,7 @@ import { chmodSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
-import { container, folder, HEAD, linesIn, linesOf, problemsIn } from '../folder.ts';
+import { container, folder, HEAD, linesIn, linesOf, problemsIn } from '../../../support/inventory/folder.ts';
 
 test('reports a missing directory, a file in its place, and an empty directory', (t) => {
   const dir = folder(t, { 'a.yaml': HEAD, 'empty/README.md': 'nothing' });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
-import { container, folder, HEAD, linesOf } from '../folder.ts';
+import { container, folder, HEAD, linesOf } from '../../../support/inventory/folder.ts';
 
 test('the keys guests and containers are equivalent, and one file may use both', (t) => {
   const entries = container('dns', 101) + container('web', 102, '    needs: [dns]\n');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { secretLocations } from '../../../../lib/inventory/secret-locations.ts';
-import { folder, linesIn, linesOf } from '../folder.ts';
+import { folder, linesIn, linesOf } from '../../../support/inventory/folder.ts';
 
 const to = (...entries: string[]): string =>
   `notify:\n  to:\n${entries.map((entry) => `    - ${entry}\n`).join('')}`;

@@ -12,7 +12,7 @@ import type { PveApi } from '../../../../lib/pve/api.ts';
 import { createPveClient } from '../../../../lib/pve/client.ts';
 import { RequestError } from '../../../../lib/pve/http/failure.ts';
 import { password } from '../../../secrets.ts';
-import { countingHex, WORLD } from '../../lab/world.ts';
+import { countingHex, WORLD } from '../../../support/lab/world.ts';
 
 const PASSWORD = password('correct');
 const USER: UserSpec = { id: 'proxwarden@pve', password: PASSWORD, privileges: { '/': ['*'] } };

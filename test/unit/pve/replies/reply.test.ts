@@ -10,7 +10,7 @@ import { readReply } from '../../../../lib/pve/replies/reply.ts';
 import * as schemas from '../../../../lib/pve/replies/schemas.ts';
 import { endpointViewFrom, resourcesFrom } from '../../../../lib/pve/resources/cluster.ts';
 import { NodesReply } from '../../../../lib/pve/resources/survey.ts';
-import { UPID } from '../harness.ts';
+import { UPID } from '../../../support/pve/harness.ts';
 
 /** An s3fs mount reports a size of 16 EiB. */
 const EIB = 18_446_744_073_692_774_400;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Survey } from '../../../../lib/pve/resources/survey.ts';
-import { client, json, serve } from '../harness.ts';
+import { client, json, serve } from '../../../support/pve/harness.ts';
 
 const CT = { vmid: 101, macs: [] };
 

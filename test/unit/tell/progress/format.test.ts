@@ -6,7 +6,7 @@ import { wrapText, wrapLines } from '../../../../lib/tell/formats/wrap.ts';
 import { bar, explainDecision, formatEvent } from '../../../../lib/tell/progress/format.ts';
 import { EVENTS, IDLE } from '../../../integration/tell/events.ts';
 import { fc } from '../../../seeded.ts';
-import { dueWorld, world } from '../../decide/world.ts';
+import { dueWorld, world } from '../../../support/decide/world.ts';
 
 test('formats each event as one line', () => {
   const lines = Object.fromEntries(

@@ -7,7 +7,7 @@ import { escapeWorkflowCommands } from '../../../../lib/tell/progress/github-act
 import { createReporter } from '../../../../lib/tell/progress/reporter.ts';
 import { COMMANDS } from '../../../../scripts/commands.ts';
 import { EVENTS } from '../../../integration/tell/events.ts';
-import { NOW } from '../../decide/parts.ts';
+import { NOW } from '../../../support/decide/parts.ts';
 
 /** The lines that a job's log gets, without the times. */
 async function log(events: readonly Event[], json = false): Promise<string[]> {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Event } from '../../../../lib/model/events.ts';
 import { createReporter, type ReporterOptions } from '../../../../lib/tell/progress/reporter.ts';
 import { EVENTS, IDLE } from '../../../integration/tell/events.ts';
-import { NOW } from '../../decide/parts.ts';
+import { NOW } from '../../../support/decide/parts.ts';
 
 function recorder(patch: Partial<Omit<ReporterOptions, 'io'>> & { tty?: boolean; columns?: number } = {}) {
   const { tty = false, columns = 80, ...options } = patch;

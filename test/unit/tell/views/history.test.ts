@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import type { Operation } from '../../../../lib/model/operation.ts';
 import { noticesOfOperation } from '../../../../lib/tell/notify/operation-notices.ts';
 import { historyDetail, historyOf, historyTable } from '../../../../lib/tell/views/history.ts';
-import { draftOperation, elsewhere } from '../../../integration/state/fixtures.ts';
-import { at } from '../../decide/parts.ts';
-import { dueWorld } from '../../decide/world.ts';
+import { at } from '../../../support/decide/parts.ts';
+import { dueWorld } from '../../../support/decide/world.ts';
+import { draftOperation, elsewhere } from '../../../support/state/fixtures.ts';
 
 const T = Date.UTC(2026, 10, 22, 12);
 const MINUTE = 60_000;

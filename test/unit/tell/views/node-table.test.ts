@@ -10,8 +10,8 @@ import {
   type NodeFailureOutcome,
   type NodeRow,
 } from '../../../../lib/tell/views/node-table.ts';
-import { HOUR, copyOf, MINUTE, NOW } from '../../decide/parts.ts';
-import { world, type World } from '../../decide/world.ts';
+import { HOUR, copyOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
 
 /** A management controller can also power a node on. */
 const SWITCH: FenceConfig = {

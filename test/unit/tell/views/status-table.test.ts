@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { statusRows, statusTable, type StatusRow } from '../../../../lib/tell/views/status-table.ts';
-import { draftOperation } from '../../../integration/state/fixtures.ts';
-import { HOUR, copyOf, MINUTE, NOW } from '../../decide/parts.ts';
-import { world, type World } from '../../decide/world.ts';
+import { HOUR, copyOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
+import { world, type World } from '../../../support/decide/world.ts';
+import { draftOperation } from '../../../support/state/fixtures.ts';
 
 const healthy = { kind: 'healthy', reason: '1 of 1 checks pass' } as const;
 const lease = { host: 'here', pid: 1, started: null, heartbeatAt: NOW };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { layoutFrame } from '../../../../lib/cli/terminal/watch.ts';
 import { statusScreen, type Status } from '../../../../lib/tell/views/status-text.ts';
-import { HOUR, NOW } from '../../decide/parts.ts';
+import { HOUR, NOW } from '../../../support/decide/parts.ts';
 
 const container: Status['containers'][number] = {
   container: 'dns',

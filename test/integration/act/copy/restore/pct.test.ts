@@ -5,8 +5,8 @@ import type { ShellConfig } from '../../../../../lib/model/inventory/inventory.t
 import type { ShellResult } from '../../../../../lib/model/runtime.ts';
 import type { TaskListEntry } from '../../../../../lib/pve/replies/guest.ts';
 import { PveError } from '../../../../../lib/util/errors.ts';
-import { configOf } from '../../../../unit/decide/parts.ts';
-import { ActBench } from '../../bench.ts';
+import { configOf } from '../../../../support/decide/parts.ts';
+import { ActEnvironment } from '../../environment.ts';
 
 const REQUEST = {
   vmid: 1101,
@@ -27,7 +27,7 @@ interface World {
 }
 
 function restore(t: TestContext, { shell = SSH, result, listed = () => [], before = [] }: World) {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const context = bench.operation();
   if (result !== undefined) bench.shellResult = () => result;
   const { home } = context.inventory.clusters;

@@ -6,12 +6,12 @@ import { waitForHigherPriority } from '../../../../../lib/act/copy/start/start-o
 import { createOperation } from '../../../../../lib/act/operation/create.ts';
 import { withHeartbeat } from '../../../../../lib/act/operation/heartbeat.ts';
 import type { Operation } from '../../../../../lib/model/operation.ts';
-import { MINUTE } from '../../../../unit/decide/parts.ts';
-import { ActBench } from '../../bench.ts';
+import { MINUTE } from '../../../../support/decide/parts.ts';
+import { ActEnvironment } from '../../environment.ts';
 
 /** dns (priority 100) has to be started while an operation of db is running. */
 function beside(t: TestContext, kind: Operation['kind'], priority: number) {
-  const bench = new ActBench(t);
+  const bench = new ActEnvironment(t);
   const { context, guest } = bench;
   const db = createOperation(
     context,

@@ -7,55 +7,55 @@ import type { ContainerSpec, StorageSpec } from '../../../lib/lab/spec.ts';
 import type { LabResponse } from '../../../lib/lab/types.ts';
 import { HOLD_INSTALLED } from '../../../lib/model/cluster/boot-hold.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
-import type { Trap } from '../../scenarios/harness/staged-lab.ts';
-import { healthyInventory, healthyWorld, print, type Patient } from './clinic.ts';
+import type { Trap } from '../../support/harness/staged-lab.ts';
+import { healthyInventory, healthyWorld, print, type DoctorSetup } from './run-doctor.ts';
 
 /** The expected finding, the function that injects its fault, and other findings that come with it. */
-export type Fault = readonly [FindingId, (patient: Patient) => void, ...alsoFound: FindingId[]];
+export type Fault = readonly [FindingId, (setup: DoctorSetup) => void, ...alsoFound: FindingId[]];
 
-export function yaml(patient: Patient, from: string | RegExp, to: string): void {
-  const before = patient.files['home.yaml'] ?? '';
+export function yaml(setup: DoctorSetup, from: string | RegExp, to: string): void {
+  const before = setup.files['home.yaml'] ?? '';
   const after = before.replace(from, to);
   assert.notEqual(after, before, `${String(from)} is not in the inventory`);
-  patient.files['home.yaml'] = after;
+  setup.files['home.yaml'] = after;
 }
 
 /** Sets the file system of the state directory. */
-export function fs(patient: Patient, stateFs: Patient['runner']['stateFs']): void {
-  patient.runner = { ...patient.runner, stateFs };
+export function fs(setup: DoctorSetup, stateFs: DoctorSetup['runner']['stateFs']): void {
+  setup.runner = { ...setup.runner, stateFs };
 }
 
 /** Adds a line to a container's entry. */
-export function entry(patient: Patient, name: string, line: string): void {
-  yaml(patient, `  ${name}:\n`, `  ${name}:\n    ${line}\n`);
+export function entry(setup: DoctorSetup, name: string, line: string): void {
+  yaml(setup, `  ${name}:\n`, `  ${name}:\n    ${line}\n`);
 }
 
-export function container(patient: Patient, vmid: number, change: Partial<ContainerSpec>): void {
-  patient.world = {
-    ...patient.world,
-    containers: patient.world.containers.map((c) => (c.vmid === vmid ? { ...c, ...change } : c)),
+export function container(setup: DoctorSetup, vmid: number, change: Partial<ContainerSpec>): void {
+  setup.world = {
+    ...setup.world,
+    containers: setup.world.containers.map((c) => (c.vmid === vmid ? { ...c, ...change } : c)),
   };
 }
 
 /** Gives ct4 a VMID too large to derive others from, so that its copies can only use the listed VMIDs. */
-export function listAlone(patient: Patient, vmids: string): void {
+export function listAlone(setup: DoctorSetup, vmids: string): void {
   const vmid = 1_500_104;
-  container(patient, 104, { vmid });
-  yaml(patient, 'vmid: 104', `vmid: ${vmid}`);
-  entry(patient, 'ct4', `failover: { vmids: [${vmids}] }`);
-  const backups = patient.world.backups?.map((b) => (b.vmid === 104 ? { ...b, vmid } : b));
-  patient.world = { ...patient.world, ...(backups === undefined ? {} : { backups }) };
+  container(setup, 104, { vmid });
+  yaml(setup, 'vmid: 104', `vmid: ${vmid}`);
+  entry(setup, 'ct4', `failover: { vmids: [${vmids}] }`);
+  const backups = setup.world.backups?.map((b) => (b.vmid === 104 ? { ...b, vmid } : b));
+  setup.world = { ...setup.world, ...(backups === undefined ? {} : { backups }) };
 }
 
 /** Excludes a container from the nightly job, and gives it a separate job unless `own` is null. */
 export function jobOf(
-  patient: Patient,
+  setup: DoctorSetup,
   vmid: number,
-  own: Partial<NonNullable<Patient['world']['jobs']>[number]> | null,
+  own: Partial<NonNullable<DoctorSetup['world']['jobs']>[number]> | null,
 ): void {
-  const jobs = patient.world.jobs ?? [];
-  patient.world = {
-    ...patient.world,
+  const jobs = setup.world.jobs ?? [];
+  setup.world = {
+    ...setup.world,
     jobs: [
       ...jobs.map((job) =>
         job.id === 'nightly' ? { ...job, exclude: [...(job.exclude ?? []), vmid] } : job,
@@ -68,24 +68,24 @@ export function jobOf(
 }
 
 export function node(
-  patient: Patient,
+  setup: DoctorSetup,
   name: string,
-  change: Partial<Patient['world']['nodes'][number]>,
+  change: Partial<DoctorSetup['world']['nodes'][number]>,
 ): void {
-  patient.world = {
-    ...patient.world,
-    nodes: patient.world.nodes.map((n) => (n.name === name ? { ...n, ...change } : n)),
+  setup.world = {
+    ...setup.world,
+    nodes: setup.world.nodes.map((n) => (n.name === name ? { ...n, ...change } : n)),
   };
 }
 
 export function rights(
-  patient: Patient,
+  setup: DoctorSetup,
   path: string,
   change: (names: readonly string[]) => readonly string[],
 ): void {
-  patient.world = {
-    ...patient.world,
-    tokens: patient.world.tokens.map((token) =>
+  setup.world = {
+    ...setup.world,
+    tokens: setup.world.tokens.map((token) =>
       token.id === 'proxwarden@pve!ha'
         ? { ...token, privileges: { ...token.privileges, [path]: change(token.privileges[path] ?? []) } }
         : token,
@@ -93,8 +93,8 @@ export function rights(
   };
 }
 
-export function extra(patient: Patient, name: string, text: string): void {
-  patient.files['home.yaml'] = `${patient.files['home.yaml'] ?? ''}  ${name}:\n    ${text}\n`;
+export function extra(setup: DoctorSetup, name: string, text: string): void {
+  setup.files['home.yaml'] = `${setup.files['home.yaml'] ?? ''}  ${name}:\n    ${text}\n`;
 }
 
 /** Replaces plugs with manual fencing, for one node or for all. */
@@ -104,7 +104,7 @@ export function unplugged(text: string, which = 'pve\\d'): string {
 }
 
 /** Records that the node's plug has passed a power-off test. */
-export function tried(patient: Patient, name: string): void {
+export function tried(setup: DoctorSetup, name: string): void {
   const url = `http://10.0.0.8/plug/${name}/relay`;
   const key = fenceFingerprint({
     driver: 'http',
@@ -112,23 +112,23 @@ export function tried(patient: Patient, name: string): void {
     status: { url, method: 'GET', field: 'ison', off: false },
     timeoutMs: 0,
   });
-  patient.state.takesDown[`home/${name}`] = { [key]: 1 };
+  setup.state.takesDown[`home/${name}`] = { [key]: 1 };
 }
 
 /** Backs up each guest once, so that there is a log. `mode` is the backup mode of ct1. */
 export function saved(
-  patient: Patient,
+  setup: DoctorSetup,
   { mode = 'snapshot', server = false }: { readonly mode?: string; readonly server?: boolean } = {},
 ): void {
-  const storages = patient.world.storages.map((storageSpec) => {
+  const storages = setup.world.storages.map((storageSpec) => {
     if (storageSpec.id === 'local') return { ...storageSpec, type: 'lvmthin' as const };
     return server && storageSpec.id === 'nas'
       ? { ...storageSpec, type: 'pbs' as const, server: '10.0.0.9' }
       : storageSpec;
   });
-  patient.world = { ...patient.world, storages };
-  patient.meanwhile.push(async (lab, clock) => {
-    for (const { vmid, node: home } of patient.world.containers)
+  setup.world = { ...setup.world, storages };
+  setup.meanwhile.push(async (lab, clock) => {
+    for (const { vmid, node: home } of setup.world.containers)
       await lab.admin('POST', `/nodes/${home}/vzdump`, [
         `vmid=${vmid}`,
         'storage=nas',
@@ -138,37 +138,37 @@ export function saved(
   });
 }
 
-export function withShell(p: Patient): void {
+export function withShell(p: DoctorSetup): void {
   yaml(p, 'canaries:', 'shell: { ssh: { user: root } }\ncanaries:');
 }
 
-export function storage(p: Patient, id: string, change: Partial<StorageSpec>): Patient['world'] {
+export function storage(p: DoctorSetup, id: string, change: Partial<StorageSpec>): DoctorSetup['world'] {
   return { ...p.world, storages: p.world.storages.map((s) => (s.id === id ? { ...s, ...change } : s)) };
 }
 
 /** Two nodes, optionally with a QDevice. */
-export function small(patient: Patient, qdevice?: Patient['world']['qdevice']): void {
-  patient.world = { ...healthyWorld([1, 2]), ...(qdevice === undefined ? {} : { qdevice }) };
-  patient.files['home.yaml'] = healthyInventory([1, 2]);
+export function small(setup: DoctorSetup, qdevice?: DoctorSetup['world']['qdevice']): void {
+  setup.world = { ...healthyWorld([1, 2]), ...(qdevice === undefined ? {} : { qdevice }) };
+  setup.files['home.yaml'] = healthyInventory([1, 2]);
 }
 
-export function dead(patient: Patient, name: string): void {
-  patient.meanwhile.push((lab, clock) => {
+export function dead(setup: DoctorSetup, name: string): void {
+  setup.meanwhile.push((lab, clock) => {
     lab.kill(name);
     return clock.sleep(20_000);
   });
 }
 
-export function pin(patient: Patient, name: string): void {
+export function pin(setup: DoctorSetup, name: string): void {
   yaml(
-    patient,
+    setup,
     'token: env:PROXWARDEN_TOKEN',
     `token: env:PROXWARDEN_TOKEN\n  tls: { fingerprint: "${print(name)}" }`,
   );
 }
 
-export function trap(patient: Patient, pattern: RegExp, spring: Trap['spring']): void {
-  patient.meanwhile.push((lab) => void lab.traps.push({ pattern, times: null, when: 'before', spring }));
+export function trap(setup: DoctorSetup, pattern: RegExp, spring: Trap['spring']): void {
+  setup.meanwhile.push((lab) => void lab.traps.push({ pattern, times: null, when: 'before', spring }));
 }
 
 export function reply(data: unknown, status = 200, statusText = 'OK'): LabResponse {
@@ -181,10 +181,10 @@ export function reply(data: unknown, status = 200, statusText = 'OK'): LabRespon
 }
 
 /** A root shell, which finds the boot hold on these nodes. */
-export function withHoldOn(...names: string[]): (patient: Patient) => void {
-  return (patient) => {
-    withShell(patient);
-    patient.shell = (name) => ({
+export function withHoldOn(...names: string[]): (setup: DoctorSetup) => void {
+  return (setup) => {
+    withShell(setup);
+    setup.shell = (name) => ({
       kind: 'ended',
       exitCode: 0,
       output: names.includes(name) ? HOLD_INSTALLED : '',
@@ -193,7 +193,7 @@ export function withHoldOn(...names: string[]): (patient: Patient) => void {
 }
 
 /** A standby of ct1 has taken over as CT 999100101. */
-export function takenOver(p: Patient, pool?: string): void {
+export function takenOver(p: DoctorSetup, pool?: string): void {
   yaml(p, '    nodes: [pve2]\n', `    nodes: [pve2, pve1]\n`);
   entry(p, 'ct1', 'standby: { node: pve2 }');
   container(p, 101, { running: false, onboot: false });

@@ -31,12 +31,12 @@ import type { PveApi } from '../../../lib/pve/api.ts';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
-import { probeLab, type Network } from '../../scenarios/harness/prober.ts';
-import { TOKEN, WorldFile, worldOf } from '../../scenarios/harness/world.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { password } from '../../secrets.ts';
-import { MAC, MINUTE } from '../../unit/decide/parts.ts';
-import { world, type World } from '../../unit/decide/world.ts';
+import { MAC, MINUTE } from '../../support/decide/parts.ts';
+import { world, type World } from '../../support/decide/world.ts';
+import { probeLab, type Network } from '../../support/harness/prober.ts';
+import { TOKEN, WorldFile, worldOf } from '../../support/harness/world.ts';
 import { Cluster } from './cluster.ts';
 
 /** `dns` (101) runs on pve1, and has one backup, of an hour ago. */
@@ -52,7 +52,7 @@ export const SPEC = { ...rest, containers: containers.map((guest) => ({ ...guest
 /** A token with all privileges, for features that the usual token cannot use. */
 export const MAY_ALL = { tokens: SPEC.tokens.map((token) => ({ ...token, privileges: { '/': ['*'] } })) };
 
-export class ActBench {
+export class ActEnvironment {
   readonly clock = new VirtualClock();
   readonly pve: Cluster;
   /** The lab's world. Changes here change the lab. */

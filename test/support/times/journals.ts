@@ -1,8 +1,8 @@
 /** Journals that record how long restores took. */
 
-import type { Operation } from '../../../../lib/model/operation.ts';
-import { draftOperation, elsewhere } from '../../../integration/state/fixtures.ts';
-import { NOW } from '../parts.ts';
+import type { Operation } from '../../../lib/model/operation.ts';
+import { NOW } from '../decide/parts.ts';
+import { draftOperation, elsewhere } from '../state/fixtures.ts';
 
 export const MB = 1_000_000;
 

@@ -19,13 +19,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { labUp, type RunningLab } from '../../lib/lab/control/control.ts';
-import { exampleInventory } from '../../lib/lab/control/example-inventory.ts';
-import { EXAMPLE_TOKEN_ID, examplePorts } from '../../lib/lab/control/example.ts';
-import type { WorldSpec } from '../../lib/lab/spec.ts';
-import { FailedError } from '../../lib/util/errors.ts';
-import { tokenSecret } from '../secrets.ts';
-import { freePort } from '../unit/lab/sockets.ts';
+import { labUp, type RunningLab } from '../../../lib/lab/control/control.ts';
+import { exampleInventory } from '../../../lib/lab/control/example-inventory.ts';
+import { EXAMPLE_TOKEN_ID, examplePorts } from '../../../lib/lab/control/example.ts';
+import type { WorldSpec } from '../../../lib/lab/spec.ts';
+import { FailedError } from '../../../lib/util/errors.ts';
+import { tokenSecret } from '../../secrets.ts';
+import { freePort } from '../lab/sockets.ts';
 
 /** `npm run build` writes the command there. The variable names another build to test. */
 export const COMMAND = resolve(process.env['PROXWARDEN_BIN'] ?? 'dist/proxwarden.js');

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { guestPath } from '../../../lib/pve/calls.ts';
 import { parseDuration } from '../../../lib/util/units.ts';
-import { garbler } from '../../faults/fuzz/garbler.ts';
+import { garbler } from '../fuzz/garbler.ts';
 import type { Stage } from './stage.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** Plays steps in the world of a scenario, and checks the invariants after each. */
 
-import { loadScenario } from '../../scenarios/harness/scenario.ts';
-import { Stage } from '../../scenarios/harness/stage.ts';
-import { carryOut } from '../../scenarios/harness/steps.ts';
+import { loadScenario } from '../harness/scenario.ts';
+import { Stage } from '../harness/stage.ts';
+import { carryOut } from '../harness/steps.ts';
 
 /** A sentence of test/scenarios/README.md, or a function. */
 export type Step = string | ((stage: Stage) => void | Promise<void>);

@@ -6,9 +6,9 @@
 
 import { setMaxListeners } from 'node:events';
 import { tmpdir } from 'node:os';
-import { main } from '../../lib/cli/main.ts';
-import { systemRuntime } from '../../lib/cli/system-runtime.ts';
-import { COMMANDS } from '../../scripts/commands.ts';
+import { main } from '../../../lib/cli/main.ts';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { COMMANDS } from '../../../scripts/commands.ts';
 import {
   assertClean,
   NO_HOME,

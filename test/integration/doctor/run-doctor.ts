@@ -25,14 +25,14 @@ import { createPveClient } from '../../../lib/pve/client.ts';
 import type { StandbyRecord } from '../../../lib/state/standbys.ts';
 import { execFile } from '../../../lib/system/exec.ts';
 import { FailedError, PveError } from '../../../lib/util/errors.ts';
-import { probeLab, type Network } from '../../scenarios/harness/prober.ts';
-import { PLUGS, StagedLab } from '../../scenarios/harness/staged-lab.ts';
-import { TOKEN, worldOf, WorldFile } from '../../scenarios/harness/world.ts';
+import { probeLab, type Network } from '../../support/harness/prober.ts';
+import { PLUGS, StagedLab } from '../../support/harness/staged-lab.ts';
+import { TOKEN, worldOf, WorldFile } from '../../support/harness/world.ts';
 
 const DAY_MS = 86_400_000;
 
 /** The parts of the test setup into which a fault can be injected. */
-export interface Patient {
+export interface DoctorSetup {
   /** The inventory's files. */
   files: Record<string, string>;
   world: WorldSpec;
@@ -141,7 +141,7 @@ function allTried({ clusters }: Inventory): State['takesDown'] {
   );
 }
 
-export function healthy(now: number): Patient {
+export function healthy(now: number): DoctorSetup {
   return {
     files: {
       'home.yaml': healthyInventory(),
@@ -174,7 +174,7 @@ export function healthy(now: number): Patient {
   };
 }
 
-export interface Visit {
+export interface DoctorRun {
   readonly facts: DoctorFacts;
   readonly diagnosis: Diagnosis;
   /** The write requests that doctor sent. */
@@ -192,33 +192,31 @@ export interface Aftermath {
 }
 
 /** Injects the faults, runs doctor, and cleans up. */
-export async function visit(
-  plant: (patient: Patient) => void = () => undefined,
+export async function runDoctor(
+  plant: (setup: DoctorSetup) => void = () => undefined,
   afterwards?: (aftermath: Aftermath) => Promise<void>,
-): Promise<Visit> {
+): Promise<DoctorRun> {
   const clock = new VirtualClock();
-  const patient = healthy(clock.now());
-  plant(patient);
+  const setup = healthy(clock.now());
+  plant(setup);
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-doctor-'));
-  const { network } = patient;
+  const { network } = setup;
   let digits = 0;
   const randomHex = (bytes: number): string =>
     String((digits += 1))
       .padStart(bytes * 2, '0')
       .slice(-bytes * 2);
   const shelves: SharedArchives = new Map();
-  const labs = [patient.world, ...patient.others].map(
+  const labs = [setup.world, ...setup.others].map(
     (world) => new StagedLab({ clock, world, randomHex, shelves }, network),
   );
   const labAt = (host: string): StagedLab => {
-    const found = labs.find((_, i) =>
-      [patient.world, ...patient.others][i]?.nodes.some((n) => n.ip === host),
-    );
+    const found = labs.find((_, i) => [setup.world, ...setup.others][i]?.nodes.some((n) => n.ip === host));
     if (found === undefined) throw new Error(`no lab has ${host}`);
     return found;
   };
   try {
-    for (const [name, text] of Object.entries(patient.files)) writeFileSync(join(folder, name), text);
+    for (const [name, text] of Object.entries(setup.files)) writeFileSync(join(folder, name), text);
     const inventory = loadInventory(folder, { env: {} });
     const [lab] = labs;
     if (lab === undefined) throw new Error('no lab');
@@ -232,13 +230,13 @@ export async function visit(
       randomHex,
       dispatcher: (endpoint) => {
         const { hostname } = new URL(endpoint);
-        const why = patient.refuse(endpoint);
+        const why = setup.refuse(endpoint);
         if (why !== null) return Promise.reject(new PveError(why, { outcome: 'not-sent' }));
         const there = labAt(hostname);
         return Promise.resolve(labDispatcher(there, clock, () => there.nodeAt(hostname)));
       },
       certificate: (endpoint) => {
-        const shown = patient.certificate(endpoint);
+        const shown = setup.certificate(endpoint);
         if (shown === null) return Promise.reject(new FailedError('none is shown'));
         const validTo = new Date(shown.expires).toUTCString();
         return Promise.resolve({
@@ -255,13 +253,13 @@ export async function visit(
       httpDispatcher: () => Promise.resolve(labDispatcher(plugs, clock, () => PLUGS)),
       probe: (spec, signal) => probeLab(spec, { labs, network, clock, signal }),
       exec: execFile,
-      shell: ({ node }) => Promise.resolve(patient.shell(node)),
+      shell: ({ node }) => Promise.resolve(setup.shell(node)),
     };
     const access = new Map<string, ClusterAccess>();
     for (const { name, endpoints, tls, timeoutMs } of Object.values(inventory.clusters))
       access.set(
         name,
-        patient.credentials.get(name) ?? {
+        setup.credentials.get(name) ?? {
           tokenId: TOKEN.slice(0, TOKEN.indexOf('=')),
           api: createPveClient({
             cluster: name,
@@ -275,16 +273,16 @@ export async function visit(
       );
     const facts = await clock.run(
       (async () => {
-        for (const touch of patient.meanwhile) await touch(lab, clock);
+        for (const touch of setup.meanwhile) await touch(lab, clock);
         for (const each of labs) each.calls.length = 0;
         return collectFacts({
           inventory,
-          state: patient.tried ? { ...patient.state, takesDown: allTried(inventory) } : patient.state,
-          drilled: patient.drilled,
-          standbys: patient.standbys,
-          journals: patient.journals,
+          state: setup.tried ? { ...setup.state, takesDown: allTried(inventory) } : setup.state,
+          drilled: setup.drilled,
+          standbys: setup.standbys,
+          journals: setup.journals,
           access,
-          runner: patient.runner,
+          runner: setup.runner,
           runtime,
         });
       })(),

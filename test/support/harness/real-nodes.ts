@@ -18,8 +18,8 @@ import { openState } from '../../../lib/state/store.ts';
 import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
 import { EXIT, FingerprintError } from '../../../lib/util/errors.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
-import { identity } from '../../integration/observe/probe-helpers.ts';
 import { password } from '../../secrets.ts';
+import { identity } from '../observe/probe-helpers.ts';
 import { runners } from './runner.ts';
 import type { Stage } from './stage.ts';
 
