@@ -18,7 +18,7 @@ const PLAYER = 'test/scenarios/scenarios.test.ts';
 interface Options {
   /** Adds the files that read the variable SOAK. */
   readonly soak?: boolean;
-  /** The words of the variable SCENARIO. Only the scenarios with one of them in their name are played. */
+  /** The words of the variable ONLY. Only the scenarios with one of them in their name are played. */
   readonly scenarioWords?: readonly string[] | undefined;
 }
 
@@ -39,7 +39,7 @@ export function selectTests(words: readonly string[], { soak, scenarioWords }: O
     ...words.filter((word) => !paths.some((path) => path.includes(word))),
     ...(scenarioWords ?? [])
       .filter((word) => !names.some((name) => name.includes(word)))
-      .map((word) => `SCENARIO=${word}`),
+      .map((word) => `ONLY=${word}`),
   ];
   const requested = scenarioWords && names.filter((name) => containsAny(name, scenarioWords));
 

@@ -6,6 +6,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { build } from 'esbuild';
+import { ONLY } from '../../test/support/switches.ts';
 import { isBuilt, node } from './built.ts';
 import { selectTests } from './select-tests.ts';
 
@@ -13,7 +14,7 @@ const words = process.argv.slice(2).filter((a) => !a.startsWith('-'));
 const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--soak');
 const { files, scenarios, unmatched, omitted } = selectTests(words, {
   soak: process.argv.includes('--soak'),
-  scenarioWords: process.env['SCENARIO']?.split(','),
+  scenarioWords: words.includes('faults/typed') ? ONLY?.split(',') : undefined,
 });
 if (unmatched.length > 0) {
   for (const filter of unmatched) console.error(`no test matches ${filter}`);
@@ -122,7 +123,9 @@ async function run(): Promise<number> {
     // The process of each test file inherits this, and so do the processes that the tests start.
     NODE_OPTIONS: `--require ${JSON.stringify(preload)}`,
   };
-  const how = [...V8_FLAGS, '--enable-source-maps', '--test', '--test-concurrency=4', ...flags];
+  const isQuiet = !process.stdout.isTTY && !flags.some((flag) => flag.startsWith('--test-reporter'));
+  const reporter = isQuiet ? ['--test-reporter=./scripts/dev/quiet-reporter.mjs'] : [];
+  const how = [...V8_FLAGS, '--enable-source-maps', '--test', '--test-concurrency=4', ...reporter, ...flags];
   return node([...how, ...entries()], env);
 }
 
@@ -133,9 +136,9 @@ try {
   const covered = existsSync(counts) ? readFileSync(counts, 'utf8') : '';
   if (covered !== '') console.log(`\ncovered:\n${covered}`);
   // The kinds of fuzzed input are spread over several processes, so only their counts show that one has matched.
-  const kind = process.env['FUZZ_NAME'];
+  const kind = files.every((file) => file.includes('/fuzz/')) ? ONLY : undefined;
   if (process.exitCode === 0 && kind !== undefined && !covered.includes(kind)) {
-    console.error(`no test matches FUZZ_NAME=${kind}`);
+    console.error(`no test matches ONLY=${kind}`);
     process.exitCode = 2;
   }
   failFor(leaks, 'secrets of tests have leaked');

@@ -8,6 +8,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { numbers } from '../numbers.ts';
 import { openStage, until, type Ran, type Stage } from '../support/e2e/stage.ts';
+import { SOAK } from '../support/switches.ts';
 import { tasksOf } from './tasks.ts';
 
 /** Slow enough for tasks to be running at the time of the kill. */
@@ -15,8 +16,7 @@ const SPEED = 6;
 /** The duration of the operation on an idle machine. */
 const OPERATION_MS = 2_600;
 const SEED = 20_261_122;
-const SOAK = process.env['SOAK'] !== undefined;
-/** `npm test` kills once, in the middle. */
+/** CI kills once, in the middle. */
 const KILLS = SOAK ? 24 : 1;
 /**
  * After a kill between the journal write and the request, the next run waits a real minute to prove that no task

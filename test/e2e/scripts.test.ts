@@ -7,11 +7,12 @@ import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { COMMANDS } from '../../scripts/commands.ts';
 import { COMMAND, NO_HOME, openStage, until } from '../support/e2e/stage.ts';
+import { PROXWARDEN_TEST_NODES } from '../support/switches.ts';
 
 const TOOLKIT = ['check', 'decide', 'backup', 'restore', 'failover', 'check-and-failover'];
 const ZX = resolve('node_modules/.bin/zx');
 /** Releases that run TypeScript without a loader. */
-const NEWER_NODES = (process.env['PROXWARDEN_TEST_NODES'] ?? '').split(':').filter((path) => path !== '');
+const NEWER_NODES = (PROXWARDEN_TEST_NODES ?? '').split(':').filter((path) => path !== '');
 
 interface Result {
   readonly code: unknown;

@@ -1,4 +1,4 @@
-/** Plays the sequences of `npm run test:real` in the lab. SEQUENCE=a,b selects by label; SHOW=1 prints the transcripts. */
+/** Plays the sequences of `npm run test:real` in the lab. ONLY=a,b selects by label; SHOW=1 prints the transcripts. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,13 +9,14 @@ import { LAB_SITE, LabDriver } from '../real/lab-driver.ts';
 import { isOwnJob } from '../real/reset.ts';
 import { loadVariants, play } from '../real/sequence.ts';
 import { until } from '../real/wait.ts';
+import { ONLY, SHOW } from '../support/switches.ts';
 
-/** Of the variants on further combinations, only these run without SEQUENCE. */
+/** Of the variants on further combinations, only these run without ONLY. */
 const SAMPLE = new Set([
   'lifecycle@vm+local-lvm+pbs/three/token',
   'five-minute-job@container+local-zfs+pbs/three/token',
 ]);
-const words = process.env['SEQUENCE']?.split(',');
+const words = ONLY?.split(',');
 const isSelected = (label: string): boolean =>
   words?.some((word) => label.includes(word)) ?? (!label.includes('@') || SAMPLE.has(label));
 
@@ -42,7 +43,7 @@ for (const variant of variants) {
   test(`sequence ${variant.label}`, async (t) => {
     const driver = new LabDriver(variant.topology, variant.combination, variant.sequence.options.runsOnNodes);
     t.after(() => {
-      if (process.env['SHOW'] !== undefined) console.log(driver.transcript.join('\n'));
+      if (SHOW) console.log(driver.transcript.join('\n'));
       driver.close();
       forgetSecrets();
     });

@@ -1,16 +1,16 @@
 /**
  * Makes each change before a failover, while failed over and after the failback. Two days later the guest's node fails.
  * The guest must recover from its newest backup, if necessary after the remedy that a notification had named.
- * By default a sample runs. SOAK=1 runs all, and CHANGE=PATTERN those with a matching name.
+ * By default a sample runs. SOAK=1 runs all, and ONLY=PATTERN those with a matching name.
  */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../seeded.ts';
+import { ONLY, SHOW, SOAK } from '../support/switches.ts';
 import { Home } from './changes/home.ts';
 import { CHANGES, PHASES, type Change, type Phase } from './changes/table.ts';
 
-const { SOAK, CHANGE, SHOW } = process.env;
 /** No node has failed when these would be sent. */
 const SUPPOSED_FACT =
   /report pve\d as offline|is powered off|probably off|--accept-data-loss|failover --node/;
@@ -69,15 +69,15 @@ const all = Object.entries(CHANGES).flatMap(([name, change]) =>
   PHASES.map((phase) => ({ name: `${name}, ${phase}`, change, phase })),
 );
 const chosen =
-  (CHANGE ?? SOAK) === undefined
+  ONLY === undefined && !SOAK
     ? fc.sample(fc.subarray(all, { minLength: 10, maxLength: 10 }), 1).flat()
-    : all.filter(({ name }) => new RegExp(CHANGE ?? '').test(name));
+    : all.filter(({ name }) => new RegExp(ONLY ?? '').test(name));
 
 for (const { name, change, phase } of chosen)
   test(name, async (t) => {
     const home = new Home(change.kind ?? 'lxc');
     t.after(() => {
-      if (SHOW === '1') console.log(`# ${name}\n${home.stage.finish()}`);
+      if (SHOW) console.log(`# ${name}\n${home.stage.finish()}`);
       home.stage.close();
     });
     await play(home, change, phase);

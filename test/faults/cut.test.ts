@@ -19,6 +19,7 @@ import { here } from '../support/harness/programs.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { TOKEN, WorldFile } from '../support/harness/world.ts';
+import { SOAK } from '../support/switches.ts';
 import { assertWell, playOn } from './staged.ts';
 
 const FOLDER = join('test', 'faults', 'cut');
@@ -183,7 +184,7 @@ else {
     for (const file of readdirSync(FOLDER).filter((one) => one.endsWith('.json.gz'))) {
       const name = basename(file, '.json.gz');
       for (const [number, { label }] of storyOf(name).cuts.entries()) {
-        if (taken.has(label) && number % 4 !== 0 && process.env['SOAK'] === undefined) continue;
+        if (taken.has(label) && number % 4 !== 0 && !SOAK) continue;
         taken.add(label);
         test(`${name}, ${label}`, async () => {
           await workers.run(JSON.stringify({ name, number }));

@@ -1,7 +1,7 @@
 /**
  * Cuts the power of each node at each step of a failback, in the setup that `init` writes and with its service polling.
- * `npm test` plays a sample, SOAK=1 every point, KILL_SAMPLE=5 that many of each setup, and
- * `FAILBACK='mutual web pve1 5 0'` replays one.
+ * CI plays a sample, SOAK=1 every point, RUNS=5 that many of each setup, and
+ * `ONLY='mutual web pve1 5 0'` replays one.
  */
 
 import assert from 'node:assert/strict';
@@ -12,6 +12,7 @@ import { hasRequestedStart } from '../../lib/model/phase.ts';
 import { numbers } from '../numbers.ts';
 import { readOperation } from '../support/harness/journals.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
+import { LOG_LINES, ONLY, RUNS, SEED, SOAK } from '../support/switches.ts';
 import { draw } from './draw.ts';
 import { Owner } from './random/default-setup/advice.ts';
 import { Home } from './random/default-setup/home.ts';
@@ -28,7 +29,6 @@ const SAMPLE = [
   'mutual hass pve1 6 0',
   'qdevice web pve1 13 1000',
 ];
-const { FAILBACK, KILL_SAMPLE, KILL_SEED = '1', SOAK, LOG_LINES = '60' } = process.env;
 
 /** Returns the number of the failback's writing calls. A point without a node is an undisturbed failback. */
 async function play(point: string): Promise<string> {
@@ -76,8 +76,8 @@ async function play(point: string): Promise<string> {
     assert.deepEqual([...home.faults], []);
     return String(runner?.calls);
   } catch (error) {
-    const log = stage.finish().split('\n').slice(-Number(LOG_LINES));
-    throw new Error([`FAILBACK='${point}': ${String(error)}`, ...log].join('\n'), { cause: error });
+    const log = stage.finish().split('\n').slice(-LOG_LINES);
+    throw new Error([`ONLY='${point}': ${String(error)}`, ...log].join('\n'), { cause: error });
   } finally {
     for (const runner of stage.machines.alive.values()) runner.die();
     stage.close();
@@ -119,12 +119,12 @@ else
   describe('a node fails during a failback', () => {
     const workers = new Workers(import.meta.url, 1);
     after(() => workers.close());
-    if (FAILBACK !== undefined || (SOAK ?? KILL_SAMPLE) === undefined) {
-      for (const point of FAILBACK?.split(',') ?? SAMPLE)
+    if (ONLY !== undefined || (!SOAK && RUNS === undefined)) {
+      for (const point of ONLY?.split(',') ?? SAMPLE)
         test(point, async () => void (await workers.run(point)));
       return;
     }
-    const random = numbers(Number(KILL_SEED));
+    const random = numbers(Number(SEED ?? 1));
     for (const setup of TOPOLOGIES.flatMap((topology) => [`${topology} web`, `${topology} hass`]))
       test(setup, async (t) => {
         const calls = Array.from({ length: Number(await workers.run(setup)) }, (_, n) => n + 1);
@@ -133,7 +133,7 @@ else
           calls.flatMap((call) => [0, 1000].map((ms) => `${setup} ${node} ${call} ${ms}`)),
         );
         t.diagnostic(`${all.length} points`);
-        for (const point of KILL_SAMPLE === undefined ? all : draw(all, Number(KILL_SAMPLE), random))
+        for (const point of RUNS === undefined ? all : draw(all, Number(RUNS), random))
           await t.test(point, async () => void (await workers.run(point)));
       });
   });

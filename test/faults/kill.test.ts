@@ -3,9 +3,9 @@
  * next runs must reach the end state of an undisturbed story, or of one without the command. The points are those
  * that the undisturbed process reaches: around every write, every request and every hook.
  *
- * `npm test` takes every point of the first story at which something has changed, and a few points of other stories;
+ * CI takes every point of the first story at which something has changed, and a few points of other stories;
  * `npm run test:fast` only its requests and hooks. SOAK=1 takes all, and repeats them with another event before the next run;
- * KILL_PART=2/8 takes the second eighth; KILL_STORY=word only the stories with that word.
+ * PART=2/8 takes the second eighth; ONLY=word only the stories with that word.
  */
 
 import assert from 'node:assert/strict';
@@ -17,18 +17,18 @@ import * as z from 'zod';
 import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
+import { ONLY, PART, SEED, SOAK } from '../support/switches.ts';
 import { draw, hasChanged } from './draw.ts';
 import { STORIES } from './stories.ts';
 import { Cut, tellCut, tellMeanwhile, tellUndisturbed, Undisturbed } from './tell.ts';
 import { Point } from './wire.ts';
 import type { Bundle } from './world.ts';
 
-const ALL = process.env['SOAK'] !== undefined;
-const [PART = 1, PARTS = 1] = (process.env['KILL_PART'] ?? '1/1').split('/').map(Number);
-const WORD = process.env['KILL_STORY'] ?? '';
-const SEED = Number(process.env['KILL_SEED'] ?? '20261122');
+const [PART_NUMBER = 1, PARTS = 1] = (PART ?? '1/1').split('/').map(Number);
+const WORD = ONLY ?? '';
+const SAMPLE_SEED = Number(SEED ?? '20261122');
 
-/** How many of the other stories `npm test` plays, and how many points of each. */
+/** How many of the other stories CI plays, and how many points of each. */
 const STORIES_DRAWN = 3;
 const POINTS_DRAWN = 2;
 /** How many more points of the first story are tested, besides those that change something for later runs. */
@@ -58,14 +58,14 @@ async function tell({ bundle, story: index, cut }: Task): Promise<unknown> {
 
 /** The stories to play, and how many of their points are taken. */
 function chosen(): { index: number; name: string; choose: (points: readonly Point[]) => readonly Point[] }[] {
-  const random = numbers(SEED);
+  const random = numbers(SAMPLE_SEED);
   const named = STORIES.map(({ name }, index) => ({ index, name }));
   const meant = named.filter(({ name }) => name.includes(WORD));
   assert.ok(meant.length > 0, `no story has "${WORD}" in its name`);
-  if (ALL || WORD !== '')
+  if (SOAK || WORD !== '')
     return meant.map((one) => ({
       ...one,
-      choose: (points) => (ALL ? points : draw(points, POINTS_DRAWN, random)),
+      choose: (points) => (SOAK ? points : draw(points, POINTS_DRAWN, random)),
     }));
   const [first, ...others] = named;
   assert.ok(first !== undefined);
@@ -90,7 +90,7 @@ function chosen(): { index: number; name: string; choose: (points: readonly Poin
 
 /** Whether the point is in the part that is played. */
 function isMeant(_: unknown, index: number): boolean {
-  return index % PARTS === PART - 1;
+  return index % PARTS === PART_NUMBER - 1;
 }
 
 function nameOf(cut: Task['cut'] | undefined): string {
@@ -128,13 +128,13 @@ function killAll(): void {
         const undisturbed = Undisturbed.parse(await told({ story: index, cut: null }));
         const points = choose(undisturbed.points).filter(isMeant);
         const brief = { ...undisturbed, points: [] };
-        const again = numbers(SEED + index);
+        const again = numbers(SAMPLE_SEED + index);
         const cuts = points.map((point) => {
           // Some of the next runs are killed, too.
-          const number = ALL && again() < 0.125 ? Math.ceil(again() * undisturbed.points.length) : null;
+          const number = SOAK && again() < 0.125 ? Math.ceil(again() * undisturbed.points.length) : null;
           return { undisturbed: brief, cut: { point, again: number } };
         });
-        const others = ALL
+        const others = SOAK
           ? undisturbed.points
               .filter(hasChanged)
               .flatMap((point) =>
@@ -158,7 +158,7 @@ function killAll(): void {
       });
     test('summary', (t) => {
       count(t, `${tried} points at which a process was killed`);
-      if (ALL) count(t, `${moved} of them repeated with another event before the next run`);
+      if (SOAK) count(t, `${moved} of them repeated with another event before the next run`);
     });
   });
 }

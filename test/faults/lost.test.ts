@@ -1,6 +1,6 @@
 /**
  * Loses the response to one write, or the write itself. In each case ProxWarden first reads the cluster's state back, and the
- * outcome is the same. Covers every writing call of a few stories: POST, PUT and DELETE, for tasks and settings. `npm test`
+ * outcome is the same. Covers every writing call of a few stories: POST, PUT and DELETE, for tasks and settings. CI
  * plays every eighth loss, and `npm run soak` all of them.
  */
 
@@ -11,6 +11,7 @@ import { loadScenario } from '../support/harness/scenario.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { carryOut } from '../support/harness/steps.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
+import { SOAK } from '../support/switches.ts';
 
 interface Story {
   readonly name: string;
@@ -67,8 +68,7 @@ const stories: readonly Story[] = [
   },
 ];
 
-const ALL = process.env['SOAK'] !== undefined;
-const STEP = ALL ? 1 : 8;
+const STEP = SOAK ? 1 : 8;
 
 /** `lost`: carried out, but no answer comes; `nothing`: it never arrives; else the answer of a proxy after it was carried out. */
 const HOW = ['lost', 'nothing', '596', '502'] as const;
@@ -150,7 +150,7 @@ if (inWorker)
 else loseAll();
 
 function loseAll(): void {
-  const workers = new Workers(import.meta.url, ALL ? 2 : 1);
+  const workers = new Workers(import.meta.url, SOAK ? 2 : 1);
   after(() => workers.close());
   const told = async (task: Task) => Told.parse(JSON.parse(await workers.run(JSON.stringify(task))));
 

@@ -1,6 +1,6 @@
 /**
  * Interrupts each operation of a mutual pair right after one of its writes to the state or the API, while the other
- * instance keeps polling. `npm test` plays a sample, SOAK=1 every point with every fault, and KILL_SAMPLE=50 that many.
+ * instance keeps polling. CI plays a sample, SOAK=1 every point with every fault, and RUNS=50 that many.
  */
 
 import assert from 'node:assert/strict';
@@ -10,6 +10,7 @@ import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
+import { RUNS, SEED, SOAK } from '../support/switches.ts';
 import { draw } from './draw.ts';
 import { playMutual } from './random/play-mutual.ts';
 import { mutualWorldOf } from './random/standalone-worlds.ts';
@@ -69,15 +70,12 @@ if (inWorker) serve(async (text) => JSON.stringify(await work(Task.parse(JSON.pa
 else {
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
-  const random = numbers(Number(process.env['KILL_SEED'] ?? '20261122'));
+  const random = numbers(Number(SEED ?? '20261122'));
   for (const [index, { node, before, cut }] of STORIES.entries())
     test(`a mutual pair recovers from a fault at any point of ${cut}`, async (t) => {
       const points = z.array(z.string()).parse(JSON.parse(await workers.run(String(index))));
       const all = points.flatMap((point) => faultsFor(node).map((fault) => `at ${point}: ${fault}`));
-      const faults =
-        process.env['SOAK'] === undefined
-          ? draw(all, Number(process.env['KILL_SAMPLE'] ?? '1'), random)
-          : all;
+      const faults = !SOAK ? draw(all, Number(RUNS ?? '1'), random) : all;
       const failures = await Promise.all(
         faults.map((fault) => {
           // The command begins shortly before a poll, and the operator confirms whichever node has failed.

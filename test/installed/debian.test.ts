@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { withManagedHeader } from '../../lib/features/setup/install/managed-files.ts';
+import { PROXWARDEN_TEST_NODES } from '../support/switches.ts';
 import type { Shell } from './machine.ts';
 import {
   assertStateOwner,
@@ -23,7 +24,7 @@ const REMOVE = `${APT} remove proxwarden`;
 /** Until the last writes to /etc/pve survive a power cut, at the lab's speed. */
 const WRITEBACK = 'sleep 2';
 /** Colon-separated paths PREFIX/bin/node. Each prefix must contain npm. */
-const NODES = (process.env['PROXWARDEN_TEST_NODES'] ?? '').split(':').filter(Boolean);
+const NODES = (PROXWARDEN_TEST_NODES ?? '').split(':').filter(Boolean);
 
 describe('on Debian 13', { concurrency: 3 }, () => {
   let [folder, deb, tarball] = ['', '', ''];

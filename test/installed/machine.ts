@@ -12,6 +12,7 @@ import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { until } from '../support/e2e/stage.ts';
 import { tempFolder } from '../support/observe/probe-helpers.ts';
+import { SHOW } from '../support/switches.ts';
 
 const PACKAGES = ['nodejs', 'adduser', 'cron', 'iputils-ping'];
 const ARCHIVE = resolve('.build', `trixie-${PACKAGES.join('-')}.tar`);
@@ -101,7 +102,7 @@ export async function startMachine(t: TestContext, files: Readonly<Record<string
       child.stdin.write(typed);
     }
     await closed;
-    if (process.env['SHOW'] !== undefined) console.log(`# ${line}\n${output}`);
+    if (SHOW) console.log(`# ${line}\n${output}`);
     assert.equal(child.exitCode, code, `${line}:\n${output}`);
     assert.doesNotMatch(output, /a bug|^\s+at .+:\d+/m);
     return output;

@@ -13,8 +13,9 @@ import { reportPage } from '../../lib/features/report/tell/page.ts';
 import { pageAfter } from '../integration/docs/lab-page.ts';
 import { CHROMIUM, openBrowser, type Browser } from '../integration/tell/report/browser.ts';
 import { sampleReport } from '../integration/tell/report/sample.ts';
+import { REPORT_DIR } from '../support/switches.ts';
 
-const SHOTS = process.env['REPORT_DIR'];
+const SHOTS = REPORT_DIR;
 
 /** Colors and widths are independent, so two combinations cover all of them. */
 const LOOKS = [

@@ -14,12 +14,13 @@ import { Recordings } from '../support/harness/recording.ts';
 import { loadScenario } from '../support/harness/scenario.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { compare, lineOf, LIST } from '../support/harness/written.ts';
+import { RECORD, SHOW } from '../support/switches.ts';
 
 if (inWorker) serve(async (name) => JSON.stringify(await play(name)));
 else tell();
 
 function tell(): void {
-  const records = (process.env['RECORD'] ?? '') !== '';
+  const records = RECORD;
   if (records && process.env['CI'] !== undefined)
     throw new Error('CI never records: RECORD and CI are both set');
   const names = allScenarios();
@@ -53,7 +54,7 @@ function tell(): void {
     for (const name of selectedScenarios())
       test(name, async () => {
         const { log, written } = await playOne(name);
-        if (process.env['SHOW'] !== undefined) console.log(`# ${name}\n${log}`);
+        if (SHOW) console.log(`# ${name}\n${log}`);
         const { fresh, gone } = compare(name, written);
         if (records) {
           logs.set(name, log);

@@ -39,7 +39,5 @@ test('the tier of the scenarios, and the whole suite, play every scenario', () =
 test('each filter that matches nothing is reported, also beside one that matches', () => {
   assert.deepEqual(selectTests(['node-dies', 'no-such']).unmatched, ['no-such']);
   for (const words of [[], ['scenarios/scenarios']])
-    assert.deepEqual(selectTests(words, { scenarioWords: ['node', 'no-such'] }).unmatched, [
-      'SCENARIO=no-such',
-    ]);
+    assert.deepEqual(selectTests(words, { scenarioWords: ['node', 'no-such'] }).unmatched, ['ONLY=no-such']);
 });

@@ -1,9 +1,9 @@
 /**
  * Checks a property on malformed inputs. By default it uses a few fixed ones, each with a limit on its CPU time.
  *
- * `FUZZ_RUNS=500 npm test -- fuzz/` takes that many new ones of each kind, SOAK=1 ten thousand. Then there is also a limit on
+ * `RUNS=500 npm test -- fuzz/` takes that many new ones of each kind, SOAK=1 ten thousand. Then there is also a limit on
  * the memory that they leave behind, and a watchdog ends a process that hangs forever, and prints the seed. A failing input is
- * made smaller and printed with the command that replays it. FUZZ_NAME=plans: only that kind.
+ * made smaller and printed with the command that replays it. ONLY=plans: only that kind.
  */
 
 import assert from 'node:assert/strict';
@@ -15,13 +15,11 @@ import { Worker } from 'node:worker_threads';
 import * as fc from 'fast-check';
 import * as z from 'zod';
 import { count } from '../../support/contract/count.ts';
+import { ONLY, RUNS, SEED, SEED_PATH, SOAK } from '../../support/switches.ts';
 import { clearErrors } from './clear.ts';
 
 /** The number of new inputs of each kind; 0: the few of an ordinary run. */
-export const RUNS = Number(process.env['FUZZ_RUNS'] ?? (process.env['SOAK'] === undefined ? '0' : '10000'));
-const SEED = process.env['FUZZ_SEED'];
-const PATH = process.env['FUZZ_PATH'];
-const ONLY = process.env['FUZZ_NAME'];
+export const NEW_INPUTS = Number(RUNS ?? (SOAK ? '10000' : '0'));
 
 /** The CPU time for one input. It doesn't grow on a busy machine. */
 const CPU_MS_MAX = 2_000;
@@ -52,10 +50,10 @@ export function fuzz<T>(
 ): void {
   if (ONLY !== undefined && ONLY !== name) return;
   test(name, async () => {
-    const numRuns = PATH !== undefined ? 1 : RUNS > 0 ? RUNS : runs;
-    const seed = SEED !== undefined ? Number(SEED) : RUNS > 0 ? randomInt(2 ** 31) : hashOf(name);
-    const long = RUNS > 0;
-    const watchdog = long ? new Watchdog(`${name}: an input has not ended: FUZZ_SEED=${seed}`) : null;
+    const numRuns = SEED_PATH !== undefined ? 1 : NEW_INPUTS > 0 ? NEW_INPUTS : runs;
+    const seed = SEED !== undefined ? Number(SEED) : NEW_INPUTS > 0 ? randomInt(2 ** 31) : hashOf(name);
+    const long = NEW_INPUTS > 0;
+    const watchdog = long ? new Watchdog(`${name}: an input has not ended: SEED=${seed}`) : null;
     const heap = long ? heapAfterCollection() : 0;
     let [slowest, refused] = [0, 0];
     try {
@@ -72,12 +70,12 @@ export function fuzz<T>(
           assert.ok(ms < CPU_MS_MAX, `it took ${Math.round(ms)} ms of CPU`);
           assert.equal(Reflect.get({}, 'polluted'), undefined, 'the prototype of all objects was changed');
         }),
-        { seed, numRuns, endOnFailure: false, ...(PATH === undefined ? {} : { path: PATH }) },
+        { seed, numRuns, endOnFailure: false, ...(SEED_PATH === undefined ? {} : { path: SEED_PATH }) },
       );
       if (result.failed)
         throw new Error(
           [
-            `replay it with: FUZZ_NAME=${JSON.stringify(name)} FUZZ_SEED=${seed} FUZZ_PATH=${result.counterexamplePath ?? ''} npm test -- fuzz/`,
+            `replay it with: ONLY=${JSON.stringify(name)} SEED=${seed} SEED_PATH=${result.counterexamplePath ?? ''} npm test -- fuzz/`,
             `input: ${shown(result.counterexample)}`,
             result.errorInstance instanceof Error
               ? (result.errorInstance.stack ?? '')
@@ -106,7 +104,7 @@ export function fuzzCounted(what: string): void {
     const kinds = counted.splice(0);
     const told = ({ inputs, refused }: Omit<Counted, 'name'>): string =>
       `${inputs} inputs: ${refused} ended in a clear error, ${inputs - refused} in a correct result; hangs 0, stack traces 0`;
-    if (RUNS > 0) for (const kind of kinds) count(t, `fuzzed ${kind.name}: ${told(kind)}`);
+    if (NEW_INPUTS > 0) for (const kind of kinds) count(t, `fuzzed ${kind.name}: ${told(kind)}`);
     else if (kinds.length > 0) {
       const sum = (of: 'inputs' | 'refused') => kinds.reduce((all, kind) => all + kind[of], 0);
       const names = kinds.map(({ name, inputs }) => `${name} ${inputs}`).join(', ');

@@ -3,7 +3,7 @@
  * run at once, and no rule is broken. An invalid state is refused, and a plausible one is never trusted over the
  * cluster.
  *
- * The same few inputs are used every time; `FUZZ_RUNS=500`, or SOAK=1, takes a tenth of that number: each plays a story of its
+ * The same few inputs are used every time; `RUNS=500`, or SOAK=1, takes a tenth of that number: each plays a story of its
  * own.
  */
 
@@ -19,8 +19,9 @@ import { bentBytes, bentJson } from '../../support/fuzz/edits.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { SEED, SEED_PATH } from '../../support/switches.ts';
 import { assertReadable } from './clear.ts';
-import { RUNS } from './fuzz.ts';
+import { NEW_INPUTS } from './fuzz.ts';
 import { edits, rarely } from './mutate.ts';
 import { openWorld } from './samples.ts';
 
@@ -103,7 +104,7 @@ async function playAll({ seed, runs, path }: z.infer<typeof Task>): Promise<void
   });
   if (!result.failed) return;
   throw new Error(
-    `replay it with: FUZZ_SEED=${result.seed} FUZZ_PATH=${result.counterexamplePath ?? ''} npm test -- fuzz/state-run\n${JSON.stringify(result.counterexample)}\n${result.errorInstance instanceof Error ? result.errorInstance.message : ''}`,
+    `replay it with: SEED=${result.seed} SEED_PATH=${result.counterexamplePath ?? ''} npm test -- fuzz/state-run\n${JSON.stringify(result.counterexample)}\n${result.errorInstance instanceof Error ? result.errorInstance.message : ''}`,
   );
 }
 
@@ -112,9 +113,9 @@ else {
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
   test('a mutated state file never leads to a rule violation', async (t) => {
-    const { FUZZ_SEED: seed, FUZZ_PATH: path } = process.env;
-    const first = seed === undefined ? (RUNS === 0 ? 1 : randomInt(2 ** 31 - 100)) : Number(seed);
-    const runs = path === undefined ? Math.ceil((RUNS === 0 ? 20 : RUNS) / 10) : 1;
+    const [seed, path] = [SEED, SEED_PATH];
+    const first = seed === undefined ? (NEW_INPUTS === 0 ? 1 : randomInt(2 ** 31 - 100)) : Number(seed);
+    const runs = path === undefined ? Math.ceil((NEW_INPUTS === 0 ? 20 : NEW_INPUTS) / 10) : 1;
     const tasks =
       path === undefined
         ? [first, first + 1].map((n) => ({ seed: n, runs: Math.ceil(runs / 2) }))

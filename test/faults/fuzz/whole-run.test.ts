@@ -2,7 +2,7 @@
  * Performs whole runs in random worlds while the API responses are garbled. Two copies never run at once, and no rule
  * is broken (test/support/harness/rules.ts). Once the API works again, every guest runs exactly once.
  *
- * The stories are the same every time; `GARBLE_RUNS=200 npm test -- fuzz/whole-run` plays that many new ones.
+ * The stories are the same every time; `RUNS=200 npm test -- fuzz/whole-run` plays that many new ones.
  */
 
 import * as fc from 'fast-check';
@@ -65,7 +65,7 @@ testRandomStories({
   title: 'garbled API responses break no rule and lose no guest',
   steps,
   fixed: { seeds: [1], runs: 2 },
-  variable: 'GARBLE',
+  soakRuns: 200,
   words: 'fuzz/whole-run',
   told: (all) =>
     `fuzzed whole runs: ${all.garbled} garbled answers in ${all.runs} stories of ${all.steps} steps, ${all.operations} operations (${all.failovers} failovers done)`,

@@ -1,11 +1,12 @@
 /**
  * Invariant 9: every obstacle has a way out, in every layout. By default a seeded sample is played. `SOAK=1` plays all,
- * and `OBSTACLE=pattern` those whose title matches.
+ * and `ONLY=pattern` those whose title matches.
  */
 
 import { after, describe, test } from 'node:test';
 import { fc } from '../../seeded.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { ONLY, SOAK } from '../../support/switches.ts';
 import { TOPOLOGIES } from '../random/default-setup/setups.ts';
 import { playObstacle } from './play.ts';
 import { OBSTACLES } from './table.ts';
@@ -25,9 +26,8 @@ const CELLS = new Map(
 
 function selected(): string[] {
   const titles = [...CELLS.keys()];
-  const { OBSTACLE, SOAK } = process.env;
-  if (OBSTACLE !== undefined) return titles.filter((title) => new RegExp(OBSTACLE).test(title));
-  return SOAK === '1'
+  if (ONLY !== undefined) return titles.filter((title) => new RegExp(ONLY ?? '').test(title));
+  return SOAK
     ? titles
     : fc
         .sample(fc.subarray(titles, { minLength: SAMPLE, maxLength: SAMPLE }), { numRuns: 1, unbiased: true })

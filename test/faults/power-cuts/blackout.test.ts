@@ -1,6 +1,6 @@
 /**
  * All nodes lose power and boot again. ProxWarden must leave alone each guest that comes up, and recover or name one that
- * does not. CI plays a sample of twenty stories, `SOAK=1` all, and `BLACKOUT_SEEDS=3,21` those.
+ * does not. CI plays a sample of twenty stories, `SOAK=1` all, and `SEED=3,21` those.
  */
 
 import assert from 'node:assert/strict';
@@ -10,11 +10,11 @@ import { after, describe, test } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import type { WorldFile } from '../../support/harness/world.ts';
+import { SEED, SOAK } from '../../support/switches.ts';
 import { Home, ONE_POLL, SERVICE } from '../random/default-setup/home.ts';
 import { isStandalone, TOPOLOGIES, worldFor, type Setup } from '../random/default-setup/setups.ts';
 import { faultOf } from './survivor.ts';
 
-const { BLACKOUT_SEEDS, SOAK } = process.env;
 const SAMPLE = [6, 13];
 const HARM = /^POST \S+\/(\d+)\/status\/(?:shutdown|stop|reboot)|^POST \S+\/(?:lxc|qemu) .*vzdump-\w+-(\d+)/;
 const ADVICE = /failover\.auto|proxwarden failover|(pct|qm) (start|reboot)/;
@@ -152,9 +152,9 @@ else
   describe('a blackout of all nodes', () => {
     const workers = new Workers(import.meta.url, 1);
     after(() => workers.close());
-    const seeds = SOAK === '1' ? Array.from({ length: 20 }, (_, n) => n + 1) : SAMPLE;
-    for (const seed of BLACKOUT_SEEDS?.split(',').map(Number) ?? seeds)
-      test(`BLACKOUT_SEEDS=${seed}: ${titleOf(storyOf(seed))}`, async () => {
+    const seeds = SOAK ? Array.from({ length: 20 }, (_, n) => n + 1) : SAMPLE;
+    for (const seed of SEED?.split(',').map(Number) ?? seeds)
+      test(`SEED=${seed}: ${titleOf(storyOf(seed))}`, async () => {
         const fault = await workers.run(String(seed));
         assert.ok(fault === '', fault);
       });

@@ -1,6 +1,6 @@
 /**
  * Cuts the power of the remaining node of two during its failover. CI plays the named moments and a sample of all
- * points, `SOAK=1` every point, and `POINTS=write:7,call:3:20` those.
+ * points, `SOAK=1` every point, and `ONLY=write:7,call:3:20` those.
  */
 
 import assert from 'node:assert/strict';
@@ -8,6 +8,7 @@ import { after, describe, test } from 'node:test';
 import * as z from 'zod';
 import { count } from '../../support/contract/count.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { ONLY, SOAK } from '../../support/switches.ts';
 import type { Home } from '../random/default-setup/home.ts';
 import {
   afterFailure,
@@ -20,7 +21,6 @@ import {
   playPoint,
 } from './survivor.ts';
 
-const { POINTS, SOAK } = process.env;
 const SAMPLE_EVERY = 30;
 const RESTORE = /^POST \/nodes\/pve2\/lxc .*restore=1/;
 const START = /^POST \/nodes\/pve2\/lxc\/\d+\/status\/start/;
@@ -99,14 +99,13 @@ else
       const fault = await workers.run(task);
       assert.ok(fault === '', fault);
     };
-    for (const name of POINTS === undefined ? Object.keys(STORIES) : [])
-      test(name, () => expectNoFault(name));
+    for (const name of ONLY === undefined ? Object.keys(STORIES) : []) test(name, () => expectNoFault(name));
 
     test('at each write of the failover', async (t) => {
-      const all = (POINTS ?? (await workers.run('points'))).split(',');
-      const isSample = POINTS === undefined && SOAK !== '1';
+      const all = (ONLY ?? (await workers.run('points'))).split(',');
+      const isSample = ONLY === undefined && !SOAK;
       const points = all.filter((_, n) => !isSample || n % SAMPLE_EVERY === SAMPLE_EVERY / 2);
-      for (const point of points) await t.test(`POINTS=${point}`, () => expectNoFault(point));
+      for (const point of points) await t.test(`ONLY=${point}`, () => expectNoFault(point));
       count(t, `${points.length} of ${all.length} power cuts of the remaining node`);
     });
   });

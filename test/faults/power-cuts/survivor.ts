@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { runners } from '../../support/harness/runner.ts';
+import { LOG_LINES } from '../../support/switches.ts';
 import { Home, ONE_POLL } from '../random/default-setup/home.ts';
 import { worldFor, type Setup } from '../random/default-setup/setups.ts';
 import { atTerminal } from '../random/default-setup/terminal.ts';
@@ -110,7 +111,7 @@ export async function faultOf(home: Home, story: () => Promise<void>): Promise<s
     return '';
   } catch (error) {
     const lines = home.stage.finish().split('\n');
-    return [String(error), ...lines.slice(-Number(process.env['LOG_LINES'] ?? 80))].join('\n');
+    return [String(error), ...lines.slice(-LOG_LINES)].join('\n');
   } finally {
     home.stage.close();
   }

@@ -1,6 +1,6 @@
 /**
  * Plays random stories of an owner who edits the inventory that `init` wrote, no plugs, and sees only notifications.
- * `DEFAULT_RUNS=200 npm test -- default-setup` plays that many new ones, `DEFAULT_SEED=7` replays one, and `SOAK=1` adds
+ * `RUNS=200 npm test -- default-setup` plays that many new ones, `SEED=7` replays one, and `SOAK=1` adds
  * a year in each topology.
  */
 
@@ -8,12 +8,13 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, describe, test } from 'node:test';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { LOG_LINES, RUNS, SEED, SOAK } from '../../support/switches.ts';
 import { TOPOLOGIES } from './default-setup/setups.ts';
 import { drawStory, drawYear, playStory, titleOf, type Story } from './default-setup/story.ts';
 
 /** One story for each topology. */
 const SAMPLE = [502, 1578621535, 148, 234, 20, 426, 764, 722097675, 722097694];
-const { DEFAULT_SEED, DEFAULT_RUNS, SOAK, LOG_LINES = '80' } = process.env;
+const newStories = RUNS ?? (SOAK ? '200' : undefined);
 
 /** `task`: a seed, or the topology of a year. */
 function storyOf(task: string): Story {
@@ -22,28 +23,26 @@ function storyOf(task: string): Story {
 }
 
 function tasks(): string[] {
-  if (DEFAULT_SEED !== undefined) return [DEFAULT_SEED];
+  if (SEED !== undefined) return [SEED];
   const seeds =
-    DEFAULT_RUNS === undefined
-      ? SAMPLE
-      : Array.from({ length: Number(DEFAULT_RUNS) }, () => randomInt(2 ** 31));
-  return [...seeds.map(String), ...(SOAK === '1' ? TOPOLOGIES : [])];
+    newStories === undefined ? SAMPLE : Array.from({ length: Number(newStories) }, () => randomInt(2 ** 31));
+  return [...seeds.map(String), ...(SOAK ? TOPOLOGIES : [])];
 }
 
 /** Returns the violations, with the log up to the first one. */
 async function play(task: string): Promise<string> {
   const { faults, log } = await playStory(storyOf(task));
   const lines = log.slice(0, log.indexOf(' FAULT ')).split('\n');
-  return faults.length === 0 ? '' : [...faults, ...lines.slice(-Number(LOG_LINES))].join('\n');
+  return faults.length === 0 ? '' : [...faults, ...lines.slice(-LOG_LINES)].join('\n');
 }
 
 if (inWorker) serve(play);
 else
   describe('the default setup', { concurrency: true }, () => {
-    const workers = new Workers(import.meta.url, DEFAULT_RUNS === undefined ? 1 : 2);
+    const workers = new Workers(import.meta.url, newStories === undefined ? 1 : 2);
     after(() => workers.close());
     for (const task of tasks())
-      test(`DEFAULT_SEED=${task}: ${titleOf(storyOf(task))}`, async () => {
+      test(`SEED=${task}: ${titleOf(storyOf(task))}`, async () => {
         const report = await workers.run(task);
         assert.ok(report === '', report);
       });

@@ -1,6 +1,6 @@
 /**
  * Plays one variant of each trouble in health-stories.ts, and checks the invariants after every step.
- * `HEALTH_RUNS=20 npm test -- random/health` plays that many new ones of each.
+ * `RUNS=20 npm test -- random/health` plays that many new ones of each.
  */
 
 import { randomInt } from 'node:crypto';
@@ -9,9 +9,10 @@ import * as fc from 'fast-check';
 import { loadScenario } from '../../support/harness/scenario.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
+import { RUNS } from '../../support/switches.ts';
 import { TROUBLES } from './health-stories.ts';
 
-const runs = Number(process.env['HEALTH_RUNS'] ?? '0');
+const runs = Number(RUNS ?? '0');
 
 async function play(scenario: string, steps: readonly string[]): Promise<void> {
   const loaded = loadScenario(scenario);

@@ -1,24 +1,24 @@
 /**
  * Plays drawn homes with the disks of real nodes through `init`, some nights, a new and a growing guest, an outage of three
  * days, the failback, the cleanup, two bad nights and the removal.
- * `HOME_RUNS=40 npm test -- random/homes` plays that many new ones, and `HOME_SEED=7`
- * replays one, or several that are separated by commas. `MESSAGES=1` shows what the owner has read.
+ * `RUNS=40 npm test -- random/homes` plays that many new ones, and `SEED=7`
+ * replays one, or several that are separated by commas. `SHOW=1` shows what the owner has read.
  */
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { sum } from '../../../lib/util/lists.ts';
+import { RUNS, SEED, SHOW } from '../../support/switches.ts';
 import { Home } from './homes/home.ts';
 import { drawLayout, titleOf } from './homes/layout.ts';
 import { live, type Result } from './homes/life.ts';
 
 process.umask(0o077);
 const SAMPLE = [2, 8, 18];
-const { HOME_SEED, HOME_RUNS, MESSAGES } = process.env;
 const seeds =
-  HOME_SEED?.split(',').map(Number) ??
-  (HOME_RUNS === undefined ? SAMPLE : Array.from({ length: Number(HOME_RUNS) }, () => randomInt(2 ** 31)));
+  SEED?.split(',').map(Number) ??
+  (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));
 const results: Result[] = [];
 
 function summaryOf(some: readonly Result[]): string {
@@ -28,11 +28,10 @@ function summaryOf(some: readonly Result[]): string {
 
 for (const seed of seeds) {
   const layout = drawLayout(seed);
-  test(`HOME_SEED=${seed}: ${titleOf(layout)}`, async (t) => {
+  test(`SEED=${seed}: ${titleOf(layout)}`, async (t) => {
     const home = await Home.build(t, layout);
     const result = await live(home).finally(() => {
-      for (const { at, text } of MESSAGES === '1' ? home.messages : [])
-        console.log(new Date(at).toISOString(), text);
+      for (const { at, text } of SHOW ? home.messages : []) console.log(new Date(at).toISOString(), text);
     });
     results.push(result);
     t.diagnostic(summaryOf([result]));
@@ -41,7 +40,7 @@ for (const seed of seeds) {
 }
 
 // Refusing every guest would break no invariant. A single home may have bad luck.
-test('60% of the guests that would fit are protected', { skip: HOME_SEED !== undefined }, (t) => {
+test('60% of the guests that would fit are protected', { skip: SEED !== undefined }, (t) => {
   t.diagnostic(summaryOf(results));
   assert.ok(sum(results.map((result) => result.protected - 0.6 * result.fitting)) >= 0);
 });

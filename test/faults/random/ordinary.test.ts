@@ -1,7 +1,7 @@
 /**
  * Counts false failovers: the same ordinary troubles (ordinary.ts) with one run a minute and with polls every ten seconds. None
  * of them is a reason to move anything. Without the grace periods, some would lead to a failover, so the troubles are real ones.
- * `ORDINARY_RUNS=100 npm test -- ordinary` plays that many new stories of eight troubles at each pace.
+ * `RUNS=100 npm test -- ordinary` plays that many new stories of eight troubles at each pace.
  */
 
 import assert from 'node:assert/strict';
@@ -11,6 +11,7 @@ import * as fc from 'fast-check';
 import * as z from 'zod';
 import { count } from '../../support/contract/count.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { RUNS } from '../../support/switches.ts';
 import { NIGHTS, ordinaryStory, PACES, playDeath, playOrdinary } from './ordinary.ts';
 
 /** Nights after which the container stays down, and the reported reason. */
@@ -20,7 +21,7 @@ const MISSED: Readonly<Record<string, RegExp>> = {
 
 const Task = z.object({ pace: z.enum(['minute', 'quick', 'quick without grace periods']), seed: z.number() });
 const Found = z.array(z.string());
-const runs = Number(process.env['ORDINARY_RUNS'] ?? '0');
+const runs = Number(RUNS ?? '0');
 
 if (inWorker)
   serve(async (text) => {

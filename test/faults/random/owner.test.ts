@@ -1,6 +1,6 @@
 /**
  * Plays the random stories while the owner keeps using Proxmox VE: between any two steps, and in the middle of
- * operations. `OWNER_RUNS=100 npm test -- random/owner` plays that many new stories.
+ * operations. `RUNS=100 npm test -- random/owner` plays that many new stories.
  */
 
 import * as fc from 'fast-check';
@@ -111,7 +111,6 @@ testRandomStories({
     { seed: 660_001, path: '5' },
     { seed: 1_584_620_070, path: '41' },
   ],
-  variable: 'OWNER',
   words: 'random/owner',
   told: (all) =>
     `stories with the owner: ${all.runs} runs, ${all.steps} steps, ${all.operations} operations (${all.failovers} failovers done), ${all.held} guests recovered by an advised command, ${all.home} back on their vmids`,

@@ -1,6 +1,6 @@
 /**
  * Plays the random stories of random.test.ts on a pair: two stand-alone nodes that fence each other.
- * `PAIR_RUNS=100 npm test -- random/pair` plays that many new ones.
+ * `RUNS=100 npm test -- random/pair` plays that many new ones.
  */
 
 import { randomSteps } from './acts.ts';
@@ -18,7 +18,6 @@ testRandomStories({
       .map((step) => step.replace(/\brevive /, 'press the button of ')),
   ),
   fixed: { seeds: [1, 2], runs: 2 },
-  variable: 'PAIR',
   words: 'random/pair',
   told: (all) =>
     `random stories in a pair: ${all.runs} runs, ${all.faults} faults, ${all.failovers} failovers done`,

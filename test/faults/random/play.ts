@@ -6,6 +6,7 @@ import { endTests } from '../../support/harness/owner.ts';
 import { assertRecovers } from '../../support/harness/recovery.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
+import { LOG_LINES } from '../../support/switches.ts';
 import { assertReadable } from '../fuzz/clear.ts';
 import { isCommand } from './acts.ts';
 import { attachments, cleanUp, goHome, settle } from './aftermath.ts';
@@ -97,16 +98,9 @@ export async function playStory(
     return told;
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new Error(
-      `at "${now}": ${why}\n${stage
-        .finish()
-        .split('\n')
-        .slice(-Number(process.env['LOG_LINES'] ?? 80))
-        .join('\n')}`,
-      {
-        cause: error,
-      },
-    );
+    throw new Error(`at "${now}": ${why}\n${stage.finish().split('\n').slice(-LOG_LINES).join('\n')}`, {
+      cause: error,
+    });
   } finally {
     stage.close();
   }

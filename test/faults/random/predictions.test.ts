@@ -1,6 +1,6 @@
 /**
  * Invariant 13: in random set-ups, every prediction of `audit` comes true when the node fails. Each seed is one set-up.
- * `PREDICTION_RUNS=500 npm test -- random/predictions` tests that many new ones, and `PREDICTION_SEEDS=7,12` repeats those.
+ * `RUNS=500 npm test -- random/predictions` tests that many new ones, and `SEED=7,12` repeats those.
  */
 
 import assert from 'node:assert/strict';
@@ -8,14 +8,15 @@ import { randomInt } from 'node:crypto';
 import { describe, test } from 'node:test';
 import * as fc from 'fast-check';
 import { count } from '../../support/contract/count.ts';
+import { RUNS, SEED, SOAK } from '../../support/switches.ts';
 import { predictionWorld } from './prediction-worlds.ts';
 import { checkPredictions, type Prediction } from './predictions.ts';
 
 const FIXED_RUNS = 30;
 
-const runs = process.env['PREDICTION_RUNS'];
+const runs = RUNS ?? (SOAK ? '1000' : undefined);
 const first = runs === undefined ? 1 : randomInt(2 ** 30);
-const chosen = process.env['PREDICTION_SEEDS']?.split(',').map(Number);
+const chosen = SEED?.split(',').map(Number);
 const seeds = chosen ?? Array.from({ length: Number(runs ?? FIXED_RUNS) }, (_, index) => first + index);
 
 describe('every prediction of audit comes true', () => {
@@ -32,7 +33,7 @@ describe('every prediction of audit comes true', () => {
           error instanceof Error ? error.message : String(error),
           `inventory.yaml:\n${setup.inventory}`,
           `world.yaml: ${JSON.stringify(setup.world)}`,
-          `repeat it with: PREDICTION_SEEDS=${seed} npm test -- random/predictions`,
+          `repeat it with: SEED=${seed} npm test -- random/predictions`,
         ];
         throw new Error(lines.join('\n'), { cause: error });
       }

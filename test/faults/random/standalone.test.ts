@@ -1,6 +1,6 @@
 /**
  * Plays the random stories of random.test.ts on two stand-alone nodes, with containers and virtual machines.
- * `STANDALONE_RUNS=100 npm test -- random/standalone` plays that many new ones.
+ * `RUNS=100 npm test -- random/standalone` plays that many new ones.
  */
 
 import { randomSteps } from './acts.ts';
@@ -14,7 +14,6 @@ testRandomStories({
   // Proxmox VE migrates only within a cluster.
   steps: randomSteps.map((steps) => steps.filter((step) => !step.includes('migration of'))),
   fixed: { seeds: [1, 2], runs: 2 },
-  variable: 'STANDALONE',
   words: 'random/standalone',
   told: (all) =>
     `random stories on stand-alone nodes: ${all.runs} runs, ${all.faults} faults, ${all.failovers} failovers done, ${all.standbys} of them by a standby`,

@@ -10,6 +10,7 @@ import * as fc from 'fast-check';
 import * as z from 'zod';
 import { count } from '../../support/contract/count.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { RUNS, SEED, SEED_PATH, SHRINK, SOAK } from '../../support/switches.ts';
 import { fitted } from './acts.ts';
 import { playMutual } from './play-mutual.ts';
 import { playRandom } from './play.ts';
@@ -64,8 +65,8 @@ export interface Stories {
   readonly fixed: { readonly seeds: readonly number[]; readonly runs: number };
   /** Stories that have found a fault, by the seed and path that replay them. */
   readonly regressions?: readonly Omit<Task, 'runs'>[];
-  /** The prefix of the variables. `RANDOM`: RANDOM_RUNS asks for that many new stories, from the seed RANDOM_FIRST if it is set; RANDOM_SEED and RANDOM_PATH replay one. */
-  readonly variable: string;
+  /** How many new stories SOAK=1 plays instead of the fixed ones. */
+  readonly soakRuns?: number;
   /** The words after `npm test --` that run only this file. */
   readonly words: string;
   readonly told: (sums: Sums) => string;
@@ -89,17 +90,17 @@ async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Su
     {
       seed,
       numRuns: runs,
-      endOnFailure: process.env['SHRINK'] === '0',
+      endOnFailure: !SHRINK,
       ...(path === undefined ? {} : { path }),
     },
   );
   if (!result.failed || result.counterexample === null) return sums;
   const { world, steps } = result.counterexample[0];
   const error = result.errorInstance instanceof Error ? result.errorInstance.message : 'it failed';
-  const { variable, words } = stories;
+  const { words } = stories;
   throw new Error(
     [
-      `replay it with: ${variable}_SEED=${result.seed} ${variable}_PATH=${result.counterexamplePath} npm test -- ${words}`,
+      `replay it with: SEED=${result.seed} SEED_PATH=${result.counterexamplePath} npm test -- ${words}`,
       'inventory.yaml:',
       world.inventory,
       `world.yaml: ${JSON.stringify(world.world)}`,
@@ -109,16 +110,15 @@ async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Su
   );
 }
 
-function tasks({ variable, fixed, regressions = [] }: Stories): Task[] {
-  const seed = process.env[`${variable}_SEED`];
-  if (seed !== undefined) return [{ seed: Number(seed), runs: 1, path: process.env[`${variable}_PATH`] }];
-  const runs = Number(process.env[`${variable}_RUNS`] ?? '0');
+function tasks({ soakRuns = 0, fixed, regressions = [] }: Stories): Task[] {
+  if (SEED !== undefined && RUNS === undefined) return [{ seed: Number(SEED), runs: 1, path: SEED_PATH }];
+  const runs = Number(RUNS ?? (SOAK ? soakRuns : 0));
   if (runs === 0)
     return [
       ...fixed.seeds.map((one) => ({ seed: one, runs: fixed.runs })),
       ...regressions.map((story) => ({ ...story, runs: 1 })),
     ];
-  const first = Number(process.env[`${variable}_FIRST`] ?? randomInt(2 ** 31 - 64));
+  const first = Number(SEED ?? randomInt(2 ** 31 - 64));
   return Array.from({ length: Math.ceil(runs / 50) }, (_, n) => ({
     seed: first + n,
     runs: Math.min(runs, 50),

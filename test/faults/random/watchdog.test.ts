@@ -1,25 +1,25 @@
 /**
- * Plays random outages with the HA watchdog as the only automatic fence. `WATCHDOG_RUNS=200 npm test -- random/watchdog`
- * plays that many new ones, and `WATCHDOG_SEED=7,8` replays some.
+ * Plays random outages with the HA watchdog as the only automatic fence. `RUNS=200 npm test -- random/watchdog`
+ * plays that many new ones, and `SEED=7,8` replays some.
  */
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, describe, test } from 'node:test';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { LOG_LINES, RUNS, SEED } from '../../support/switches.ts';
 import { drawWatchdogStory, playWatchdogStory } from './default-setup/watchdog-story.ts';
 
 // The default is an unattended recovery after a pulled cable, and one after the loss of corosync's link.
-const { WATCHDOG_SEED = '1337612691,1509291040', WATCHDOG_RUNS, LOG_LINES = '80' } = process.env;
 const SEEDS =
-  WATCHDOG_RUNS === undefined
-    ? WATCHDOG_SEED.split(',')
-    : Array.from({ length: Number(WATCHDOG_RUNS) }, () => String(randomInt(2 ** 31)));
+  RUNS === undefined
+    ? (SEED ?? '1337612691,1509291040').split(',')
+    : Array.from({ length: Number(RUNS) }, () => String(randomInt(2 ** 31)));
 
 if (inWorker)
   serve(async (seed) => {
     const { faults, log } = await playWatchdogStory(drawWatchdogStory(Number(seed)));
-    const before = log.slice(0, log.indexOf(' FAULT ')).split('\n').slice(-Number(LOG_LINES));
+    const before = log.slice(0, log.indexOf(' FAULT ')).split('\n').slice(-LOG_LINES);
     return faults.length === 0 ? '' : [...faults, ...before].join('\n');
   });
 else
@@ -27,7 +27,7 @@ else
     const workers = new Workers(import.meta.url, 1);
     after(() => workers.close());
     for (const seed of SEEDS)
-      test(`WATCHDOG_SEED=${seed}: ${Object.values(drawWatchdogStory(Number(seed))).join(', ')}`, async () => {
+      test(`SEED=${seed}: ${Object.values(drawWatchdogStory(Number(seed))).join(', ')}`, async () => {
         const report = await workers.run(seed);
         assert.ok(report === '', report);
       });

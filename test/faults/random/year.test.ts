@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { archiveOf } from '../../../lib/model/cluster/volid.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { RECORD, SOAK } from '../../support/switches.ts';
 import { dayOf, Year } from './year.ts';
 
-const FULL = process.env['SOAK'] === '1';
-const DAYS = FULL ? 365 : 28;
+const DAYS = SOAK ? 365 : 28;
 const MESSAGES = join('test', 'faults', 'random', 'year.txt');
 
 if (inWorker) serve(play);
@@ -25,7 +25,7 @@ else {
   after(() => workers.close());
   test(`${DAYS} days end with everything protected, and nothing piled up`, async () => {
     const told = await workers.run(String(DAYS));
-    if (FULL && process.env['RECORD'] === '1') writeFileSync(MESSAGES, told);
+    if (SOAK && RECORD) writeFileSync(MESSAGES, told);
     const expected = readFileSync(MESSAGES, 'utf8')
       .split('\n')
       .filter((line) => line !== '' && dayOf(line) <= DAYS);

@@ -5,12 +5,10 @@ import { describe, test } from 'node:test';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { play, type Step } from '../../support/reads/play.ts';
+import { SOAK } from '../../support/switches.ts';
 
 /** CI plays the first kind. The sample of the sweep has all. */
-const FAILURES = ['500 read failed', '595 No route to host', 'nothing'].slice(
-  0,
-  process.env['SOAK'] === undefined ? 1 : 3,
-);
+const FAILURES = ['500 read failed', '595 No route to host', 'nothing'].slice(0, SOAK ? 3 : 1);
 
 /** The owner starts VM 201 while the start gate of its copy reads it, and the read of its tasks fails once. */
 function startOriginalAtGate(stage: Stage, failure: string): void {

@@ -5,6 +5,7 @@ import { describe, test } from 'node:test';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { play } from '../../support/reads/play.ts';
+import { SOAK } from '../../support/switches.ts';
 
 /** CI plays the first kind. */
 const FAILURES = [
@@ -13,7 +14,7 @@ const FAILURES = [
   '500 ipcc_send_rec[1] failed: Connection refused',
   '595 No route to host',
   'nothing',
-].slice(0, process.env['SOAK'] === undefined ? 1 : undefined);
+].slice(0, SOAK ? undefined : 1);
 const MOMENTS = {
   restore: /POST .nodes.\w+.(lxc|qemu) /,
   takeover: /PUT .nodes.pve[23].(lxc|qemu).\d+.config/,

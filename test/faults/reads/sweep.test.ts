@@ -1,22 +1,23 @@
 /**
  * Fails each read of a story in turn, with HTTP 500, 595 and a timeout. CI plays a sample, and SOAK=1 all points.
- * STORY=PATTERN selects stories, and POINT=PATTERN prints the logs of the points that match.
+ * ONLY=PATTERN selects stories, and ONLY=PATTERN@POINT prints the logs of the points that match.
  */
 
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import * as z from 'zod';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { ONLY, SOAK } from '../../support/switches.ts';
 import { additionalWrites, Fault, faultsOf, hitsOf, nameOf, Outcome, outcomeOf } from './outcome.ts';
 import { STORIES, type Story } from './stories.ts';
 
-const { SOAK, STORY = '', POINT } = process.env;
+const [STORY = '', POINT] = ONLY?.split('@') ?? [];
 const SAMPLE_EVERY = 30;
 const Task = z.object({ story: z.number(), fault: Fault.nullable(), wanted: z.array(z.string()) });
 
 function selected(faults: readonly Fault[], story: number): readonly Fault[] {
   if (POINT !== undefined) return faults.filter((fault) => new RegExp(POINT).test(nameOf(fault)));
-  return SOAK === undefined ? faults.filter((_, n) => (n + 7 * story) % SAMPLE_EVERY === 0) : faults;
+  return !SOAK ? faults.filter((_, n) => (n + 7 * story) % SAMPLE_EVERY === 0) : faults;
 }
 
 function sweep(): void {

@@ -8,10 +8,9 @@ import { test, type TestContext } from 'node:test';
 import { executeOperation, takeOverOperation } from '../../../lib/act/failover/execute.ts';
 import { LockedError, StateError } from '../../../lib/util/errors.ts';
 import { count } from '../../support/contract/count.ts';
+import { SOAK } from '../../support/switches.ts';
 import { BrokenDisk, CALLS, CODES, type Call, type Fault } from '../state/broken-disk.ts';
 import { ActEnvironment } from './environment.ts';
-
-const ALL = process.env['SOAK'] !== undefined;
 
 interface Story {
   readonly name: string;
@@ -115,7 +114,7 @@ function faultsOf(made: Readonly<Record<Call, number>>, step: number): Fault[] {
       }),
     ).flat(),
   );
-  if (ALL) return faults;
+  if (SOAK) return faults;
   // Each write fails once, each time in a different system call, either once or until the end.
   return faults.filter(({ call, n, stays }) => {
     const turn = (n + CALLS.indexOf(call)) % CALLS.length === 0;

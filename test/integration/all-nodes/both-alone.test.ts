@@ -10,9 +10,9 @@ import { LONE_RECORD, MARKER_PREFIX } from '../../../lib/model/cluster/boot-hold
 import { StateFile } from '../../../lib/state/legacy.ts';
 import { ON_CLUSTER } from '../../support/harness/runner-machines.ts';
 import { runners } from '../../support/harness/runner.ts';
+import { SOAK } from '../../support/switches.ts';
 import { clusterOf, type Play } from './cluster.ts';
 
-const isSoak = process.env['SOAK'] !== undefined;
 const peerOf = (node: string): string => (node === 'pve1' ? 'pve2' : 'pve1');
 const only = (node: string, polls: number): string[] => [`cron on ${node}, ${polls} times`, 'join', 'join'];
 const alone = (node: string): (string | number)[] => ['wait 1m', `pvecm expected 1 on ${node}`, 1];
@@ -55,7 +55,7 @@ for (const first of ROLES)
     for (const [order, steps] of Object.entries(RETURNS))
       for (const winner of ['pve1', 'pve2']) {
         const name = `pve1 ${first}, pve2 ${second}, ${order}, ${winner} wins`;
-        if ((winner === 'pve1' ? first : second) === 'has no quorum' || !(isSoak || IN_CI.includes(name)))
+        if ((winner === 'pve1' ? first : second) === 'has no quorum' || !(SOAK || IN_CI.includes(name)))
           continue;
         const period = (node: string, role: (typeof ROLES)[number], guest: string): (string | number)[] => [
           ...(role === 'has no quorum' ? [1] : alone(node)),
@@ -194,7 +194,7 @@ test('no marker is created while the peer has an earlier release', async (t) => 
 
 const MOMENTS = [
   'POST .*1000101.status.start',
-  ...(isSoak ? ['SHELL set-onboot', 'POST .nodes.pve2.lxc ', 'POST .nodes.pve2.vzdump'] : []),
+  ...(SOAK ? ['SHELL set-onboot', 'POST .nodes.pve2.lxc ', 'POST .nodes.pve2.vzdump'] : []),
 ];
 for (const moment of MOMENTS)
   test(`one copy runs if the database is replaced in a failover, after ${moment}`, async (t) => {

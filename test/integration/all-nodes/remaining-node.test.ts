@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SOAK } from '../../support/switches.ts';
 import { clusterOf, PHONE } from './cluster.ts';
 
 const CONFIRM = 'run failover --node pve1 --confirm-off pve1';
@@ -29,7 +30,7 @@ test('a node that boots alone sends one alarm, after its API has started', async
 
 const MOMENTS = {
   'the backup': 'POST.*vzdump.*1000101',
-  ...(process.env['SOAK'] === undefined
+  ...(!SOAK
     ? {}
     : {
         'the shutdown': 'POST.*1000101.status.shutdown',

@@ -17,6 +17,7 @@ import { password } from '../../secrets.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { GUESTS, SHOW } from '../../support/switches.ts';
 
 type Guest = Trait & {
   source?: string;
@@ -86,7 +87,7 @@ function home(t: TestContext, guests: readonly Guest[], isSmall: boolean) {
   const file = join(stage.folder, 'inventory/home.yaml');
   rmSync(file);
   t.after(() => {
-    if (process.env['SHOW'] === '1') console.log(readFileSync(file, 'utf8'), stage.finish());
+    if (SHOW) console.log(readFileSync(file, 'utf8'), stage.finish());
     stage.close();
     process.umask(umask);
     Object.assign(process, { geteuid });
@@ -198,7 +199,6 @@ test('a token is enough for fewer cores and a CD-ROM', async (t) => {
   assert.deepEqual(await outage(), { 'many-cores': 'cores sockets', installer: 'ide2' });
 });
 
-const { GUESTS } = process.env;
 const lists =
   GUESTS === undefined ? [] : Object.values(GuestLists.parse(parse(readFileSync(GUESTS, 'utf8'))));
 const homes = groupBy<string, Guest>(

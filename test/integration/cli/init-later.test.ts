@@ -9,6 +9,7 @@ import { password } from '../../secrets.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { SHOW } from '../../support/switches.ts';
 
 const NEXT_DAY = ['wait 1441m', 'cron 2'];
 const FILE = 'inventory/home.yaml';
@@ -29,7 +30,7 @@ async function home(t: TestContext, more = {}) {
   const stage = new Stage(world, { inventory: '' });
   stage.certificatesEnd = stage.clock.now() + 700 * 86_400_000;
   t.after(() => {
-    if (process.env['SHOW'] === '1') console.log(stage.finish());
+    if (SHOW) console.log(stage.finish());
     stage.close();
   });
   const path = (name: string) => join(stage.folder, name);

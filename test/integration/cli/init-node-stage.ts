@@ -12,6 +12,7 @@ import { asRealNodes } from '../../support/harness/real-nodes.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { SHOW } from '../../support/switches.ts';
 
 /** The first pattern that matches a question gives the reply. Any other question gets Enter. */
 export type Replies = readonly (readonly [RegExp, string])[];
@@ -45,7 +46,7 @@ export async function nodeHome(t: TestContext, more: object = {}, absent: readon
   });
   const stage = new Stage(world, { inventory: '' });
   t.after(() => {
-    if (process.env['SHOW'] === '1') console.log(stage.finish());
+    if (SHOW) console.log(stage.finish());
     stage.close();
   });
   rmSync(join(stage.folder, 'inventory', 'home.yaml'));

@@ -22,6 +22,7 @@ import { Labs } from '../../support/harness/labs.ts';
 import { probeLab, type Network } from '../../support/harness/prober.ts';
 import { routeTo } from '../../support/harness/routes.ts';
 import { WorldFile, worldOf } from '../../support/harness/world.ts';
+import { SHOW } from '../../support/switches.ts';
 
 export const ADDRESSES = { pve1: '10.0.0.11', pve2: '10.0.1.11' } as const;
 export const FINGERPRINT = Array<string>(32).fill('AB').join(':');
@@ -139,11 +140,11 @@ export function twoNodes(t: TestContext, worlds: Readonly<Record<Node, object>>,
     const { signal } = new AbortController();
     setMaxListeners(0, signal);
     const words = [...line.split(' '), '--inventory', dir, '--state', join(folder, 'state')];
-    const io = { out: print, err: print, tty: process.env['SHOW'] !== undefined, columns: 80 };
+    const io = { out: print, err: print, tty: SHOW, columns: 80 };
     const code = await clock.run(
       main(words, COMMANDS, { runtime, io, signal, cwd: folder, asker: replies && (() => asker) }),
     );
-    if (process.env['SHOW'] !== undefined) console.log(`$ proxwarden ${line}\n${output}`);
+    if (SHOW) console.log(`$ proxwarden ${line}\n${output}`);
     return { code, output, asked };
   }
 

@@ -12,6 +12,7 @@ import * as z from 'zod';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { inProcess, openInside } from '../../support/e2e/in-process.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { RECORD } from '../../support/switches.ts';
 import { repository } from '../sync/repository.ts';
 import { keyPaths, keysOfScenario } from './output/record.ts';
 
@@ -158,8 +159,7 @@ else
     const found = new Set(lists.flat());
 
     const recorded = readFileSync(KEYS, 'utf8').split('\n').filter(Boolean);
-    if ((process.env['RECORD'] ?? '') !== '')
-      writeFileSync(KEYS, `${[...new Set([...recorded, ...found])].toSorted().join('\n')}\n`);
+    if (RECORD) writeFileSync(KEYS, `${[...new Set([...recorded, ...found])].toSorted().join('\n')}\n`);
     assert.deepEqual(
       recorded.filter((key) => !found.has(key)),
       [],

@@ -12,6 +12,7 @@ import { waitForTask } from '../../../lib/pve/task.ts';
 import { PveError } from '../../../lib/util/errors.ts';
 import { count } from '../../support/contract/count.ts';
 import { client, jumpingClock, refuse, serve } from '../../support/pve/harness.ts';
+import { RECORD } from '../../support/switches.ts';
 import { replies, type Reply } from './recordings.ts';
 
 const FILE = 'test/integration/contract/sentences.txt';
@@ -88,7 +89,7 @@ test('every recorded error produces a one-line message that says what to do', as
   for (const { log, exitstatus } of tasks)
     lines.push(`task: ${exitstatus}`, `    ${await sentenceOfTask(log, exitstatus)}`, '');
   const text = `${lines.join('\n').replaceAll('http://127.0.0.1', 'https://pve1')}\n`;
-  if (process.env['RECORD'] === '1') writeFileSync(FILE, text);
+  if (RECORD) writeFileSync(FILE, text);
   assert.equal(text, readFileSync(FILE, 'utf8'));
   count(
     t,

@@ -1,9 +1,10 @@
-/** Compares the manual's table of combinations with the code. `UPDATE_DOCS=1 npm test -- docs/combinations` rewrites it. */
+/** Compares the manual's table of combinations with the code. `RECORD=1 npm test -- docs/combinations` rewrites it. */
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { SUPPORTED, whyUnsupported, type Combination } from '../../../lib/model/inventory/combinations.ts';
+import { RECORD } from '../../support/switches.ts';
 
 const FILE = 'docs/reference/limits.md';
 const TABLE = /(?<=<!-- combinations -->\n\n)(?:\|.*\n)*/;
@@ -33,8 +34,8 @@ test('the manual lists exactly the supported combinations', () => {
     .map((cells) => `| ${cells.join(' | ')} |\n`)
     .join('');
   const page = readFileSync(FILE, 'utf8');
-  if (process.env['UPDATE_DOCS'] === '1') writeFileSync(FILE, page.replace(TABLE, table));
-  else assert.equal(TABLE.exec(page)?.[0], table, 'run it with UPDATE_DOCS=1');
+  if (RECORD) writeFileSync(FILE, page.replace(TABLE, table));
+  else assert.equal(TABLE.exec(page)?.[0], table, 'run it with RECORD=1');
 });
 
 test('a refusal names only the values that conflict', () => {

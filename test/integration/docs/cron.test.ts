@@ -1,7 +1,7 @@
 /**
  * Follows docs/cron.md in an empty home directory. Its shell commands really run, and ProxWarden's run against the lab
  * on a virtual clock. The page's comments are what the reader does in between. For real cron, see programs/cron.
- * `UPDATE_DOCS=1 npm test -- docs/cron` rewrites the output in the page: review the change.
+ * `RECORD=1 npm test -- docs/cron` rewrites the output in the page: review the change.
  */
 
 import assert from 'node:assert/strict';

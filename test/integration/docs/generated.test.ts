@@ -1,4 +1,4 @@
-/** The manual's flags, timers and findings are those of the code. `UPDATE_DOCS=1 npm test -- docs/generated` rewrites them. */
+/** The manual's flags, timers and findings are those of the code. `RECORD=1 npm test -- docs/generated` rewrites them. */
 
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * docs/reference/inventory-keys.md is the reference of every key, generated from the schema. `UPDATE_SCHEMA=1 npm test -- docs/inventory`
+ * docs/reference/inventory-keys.md is the reference of every key, generated from the schema. `RECORD=1 npm test -- docs/inventory`
  * updates it.
  */
 
@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { inventoryJsonSchema } from '../../../lib/inventory/schema/file.ts';
+import { RECORD } from '../../support/switches.ts';
 import { anchor, Node, reference, splitDescription } from '../../unit/inventory/reference.ts';
 
 const FILE = 'docs/reference/inventory-keys.md';
@@ -17,8 +18,8 @@ test('the key reference matches the schema', () => {
   const text = readFileSync(FILE, 'utf8');
   const [before = '', rest = ''] = text.split(BEGIN);
   const wanted = `${before}${BEGIN}\n\n${reference(schema)}\n\n${rest.slice(rest.indexOf(END))}`;
-  if (process.env['UPDATE_SCHEMA'] === '1' && rest !== '') writeFileSync(FILE, wanted);
-  else assert.equal(text, wanted, 'run: UPDATE_SCHEMA=1 npm test -- docs/inventory');
+  if (RECORD && rest !== '') writeFileSync(FILE, wanted);
+  else assert.equal(text, wanted, 'run: RECORD=1 npm test -- docs/inventory');
 });
 
 test('every link in the key reference leads to a heading', () => {

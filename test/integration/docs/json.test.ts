@@ -1,6 +1,6 @@
 /**
  * docs/reference/json.md is generated from step-results.ts, and that schema is checked against the commands' output.
- * `UPDATE_SCHEMA=1 npm test -- docs/json` updates the page.
+ * `RECORD=1 npm test -- docs/json` updates the page.
  */
 
 import assert from 'node:assert/strict';
@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { toJson } from '../../../lib/tell/formats/json.ts';
 import type { Stage } from '../../support/harness/stage.ts';
+import { RECORD } from '../../support/switches.ts';
 import { AUTOMATIC, KINDS, playHome, type StoryStep } from '../stories/one-guest.ts';
 import { RESULTS, SingleDecision } from './step-results.ts';
 
@@ -65,8 +66,8 @@ function reference(): string {
 test('the page matches the schema', () => {
   const text = readFileSync(FILE, 'utf8');
   const wanted = `${text.slice(0, text.indexOf(BEGIN))}${BEGIN}\n\n${reference()}\n`;
-  if (process.env['UPDATE_SCHEMA'] === '1') writeFileSync(FILE, wanted);
-  else assert.equal(text, wanted, 'run: UPDATE_SCHEMA=1 npm test -- docs/json');
+  if (RECORD) writeFileSync(FILE, wanted);
+  else assert.equal(text, wanted, 'run: RECORD=1 npm test -- docs/json');
 });
 
 for (const kind of KINDS)

@@ -1,6 +1,6 @@
 /**
  * Runs the transcripts of the runbook and of the topic pages, each section in a new lab, and compares the output with the
- * page. `UPDATE_DOCS=1 npm test -- docs/runbook` rewrites the output: review the change.
+ * page. `RECORD=1 npm test -- docs/runbook` rewrites the output: review the change.
  */
 
 import assert from 'node:assert/strict';

@@ -13,6 +13,7 @@ import { here, plain } from '../../support/harness/programs.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { RECORD } from '../../support/switches.ts';
 
 const SHOW = /<!-- show\n([\s\S]*?)-->\n(?:\n?```console\n[\s\S]*?\n```\n)?/g;
 const ONLY = /^only \/(.*?)\/(?: until \/(.*)\/)?$/;
@@ -190,9 +191,9 @@ export async function executed(
   }
 }
 
-/** Compares a page with its executed text, or rewrites it if `UPDATE_DOCS` is 1. */
+/** Compares a page with its executed text, or rewrites it if `RECORD` is 1. */
 export function assertCurrent(file: string, wanted: string): void {
   assert.ok(wanted.split('\n$ proxwarden ').length > 1, 'the page shows commands');
-  if (process.env['UPDATE_DOCS'] === '1') writeFileSync(file, wanted);
-  else assert.equal(readFileSync(file, 'utf8'), wanted, 'run it with UPDATE_DOCS=1');
+  if (RECORD) writeFileSync(file, wanted);
+  else assert.equal(readFileSync(file, 'utf8'), wanted, 'run it with RECORD=1');
 }

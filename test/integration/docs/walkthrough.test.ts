@@ -1,6 +1,6 @@
 /**
  * Plays the walkthrough on three nodes of a lab, with the inventory that its `init` writes, and compares the output with
- * the page. `UPDATE_DOCS=1 npm test -- docs/walkthrough` rewrites the output below each comment: review the change.
+ * the page. `RECORD=1 npm test -- docs/walkthrough` rewrites the output below each comment: review the change.
  */
 
 import assert from 'node:assert/strict';

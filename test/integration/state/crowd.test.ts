@@ -11,10 +11,11 @@ import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { count } from '../../support/contract/count.ts';
+import { SOAK } from '../../support/switches.ts';
 import { bundleWorker, killChild, scratch, startChild, type Child } from './children.ts';
 
 /** Processes of each of the five kinds. */
-const EACH = process.env['SOAK'] === undefined ? 10 : 20;
+const EACH = SOAK ? 20 : 10;
 const TIMES = 2;
 const CONTAINERS = ['db', 'dns', 'mail', 'web'];
 

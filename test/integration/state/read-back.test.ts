@@ -35,6 +35,7 @@ import { EventRecord, Operation } from '../../../lib/model/operation.ts';
 import { StoredState } from '../../../lib/model/state/state.ts';
 import { scenarioPath } from '../../support/harness/names.ts';
 import { readList } from '../../support/harness/written.ts';
+import { RECORD } from '../../support/switches.ts';
 
 const KEYS = join('test', 'integration', 'state', 'read-back', 'keys.txt');
 
@@ -75,8 +76,7 @@ test('no key of a journal, the state, an event or a plan is renamed, dropped or 
   const newWords = [...now].filter((key) => !known.has(key) && places.has(placeOf(key)));
   assert.deepEqual(newWords, [], 'an earlier version refuses a file with these words; add an optional key');
   // The list only grows.
-  if ((process.env['RECORD'] ?? '') !== '')
-    writeFileSync(KEYS, `${[...new Set([...known, ...now])].toSorted().join('\n')}\n`);
+  if (RECORD) writeFileSync(KEYS, `${[...new Set([...known, ...now])].toSorted().join('\n')}\n`);
   const gone = [...known].filter((key) => !now.has(key));
   assert.deepEqual(gone, [], 'existing files contain these keys');
 });

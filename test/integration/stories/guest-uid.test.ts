@@ -7,6 +7,7 @@ import { allScenarios, logPath } from '../../support/harness/names.ts';
 import { play } from '../../support/harness/play.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import type { WorldFile } from '../../support/harness/world.ts';
+import { SOAK } from '../../support/switches.ts';
 import { KINDS, playHome, type Home } from './one-guest.ts';
 
 const NEW = { version: '9.3.1' };
@@ -138,16 +139,15 @@ function upgraded(world: WorldFile, isNew: (node: string) => boolean): WorldFile
   };
 }
 
-const isSoak = process.env['SOAK'] !== undefined;
 const UPGRADES = Object.entries<(node: string) => boolean>({
   'all nodes': () => true,
   'only pve1': (node) => node === 'pve1',
   'all nodes but pve1': (node) => node !== 'pve1',
 });
-for (const name of isSoak
+for (const name of SOAK
   ? overwritingScenarios()
   : ['failback-original-vmid', 'restore-tar-killed', 'vm-failback-breaks-off'])
-  for (const [where, isNew] of isSoak ? UPGRADES : UPGRADES.slice(0, 1))
+  for (const [where, isNew] of SOAK ? UPGRADES : UPGRADES.slice(0, 1))
     test(`${name} meets its expectations with 9.3 on ${where}`, async () => {
       const { log } = await play(name, (world) => upgraded(world, isNew));
       assert.doesNotMatch(log, /another uid|allow-identity-mismatch:|\bmeta\b/);

@@ -7,6 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { LOG_LINES } from '../../support/switches.ts';
 
 const NAMES = ['big', 'dns', 'web', 'wiki'];
 const MAIL = `email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }`;
@@ -81,10 +82,7 @@ ${entries.join('\n')}`;
         await carryOut(stage, step);
         stage.check();
       } catch (error) {
-        const log = stage
-          .finish()
-          .split('\n')
-          .slice(-Number(process.env['LOG_LINES'] ?? 25));
+        const log = stage.finish().split('\n').slice(-LOG_LINES);
         throw new Error(`at "${step}":\n${log.join('\n')}`, { cause: error });
       }
     }

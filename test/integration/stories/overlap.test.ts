@@ -13,9 +13,10 @@ import { count } from '../../support/contract/count.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { SOAK } from '../../support/switches.ts';
 
 /** `npm run soak` continues to the end of the restore. */
-const RUNS = process.env['SOAK'] === undefined ? 10 : 30;
+const RUN_COUNT = SOAK ? 30 : 10;
 const MINUTE = 60_000;
 /** This takes half an hour at 50 MiB a second. */
 const DISK_MIB = 90_000;
@@ -85,7 +86,7 @@ test('runs keep monitoring the other guests during a restore of half an hour', a
   for (const text of ['cron', 'wait 20s', 'kill pve1', 'cron 2', 'wait 53s']) await step(text);
   await step('run check-and-failover &');
   let oldest = 0;
-  for (let run = 0; run < RUNS; run += 1) {
+  for (let run = 0; run < RUN_COUNT; run += 1) {
     if (run === 5) await step('crash 102');
     // Runs begin each minute, as with cron, whatever becomes of the earlier ones.
     await stage.clock.advance(stage.clock.now() % MINUTE === 0 ? 0 : MINUTE - (stage.clock.now() % MINUTE));
@@ -117,6 +118,6 @@ test('runs keep monitoring the other guests during a restore of half an hour', a
   assert.ok(held.length > 50 && most < 10_000, `held for ${most} ms`);
   count(
     t,
-    `${RUNS} runs during one restore of half an hour: the others were counted in each, the lock was held ${held.length} times, ${most.toFixed(1)} ms at most`,
+    `${RUN_COUNT} runs during one restore of half an hour: the others were counted in each, the lock was held ${held.length} times, ${most.toFixed(1)} ms at most`,
   );
 });

@@ -13,6 +13,7 @@ import { loadScenario } from '../../support/harness/scenario.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import type { WorldFile } from '../../support/harness/world.ts';
+import { SOAK } from '../../support/switches.ts';
 
 const SCENARIO = loadScenario('rehearse');
 /** Stories of a rehearsal, and the guests that run before and after it. */
@@ -21,7 +22,7 @@ const STORIES = {
   'vm-rehearse-own-machine': ['201@pve1', '202@pve2'],
 };
 /** Takes every n-th write of its journals and states; `npm run soak` takes each. */
-const EVERY = process.env['SOAK'] === undefined ? 12 : 1;
+const EVERY = SOAK ? 1 : 12;
 
 interface Death {
   readonly story?: keyof typeof STORIES;

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { StoredGuest } from '../../../lib/model/inventory/protected-guest-schema.ts';
 import { readDays } from '../../../lib/state/availability.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { SOAK } from '../../support/switches.ts';
 import { AUTOMATIC, playHome, type Home, type StoryStep } from './one-guest.ts';
 
 const DB = "  db: { vmid: 102, nodes: [pve1], checks: [tcp: '10.0.0.102:80'] }\n";
@@ -66,7 +67,7 @@ const ROWS = Object.entries(EDITS).flatMap(([what, edits]) =>
 );
 
 for (const [index, { what, edits, when, moment, hasState }] of ROWS.entries()) {
-  if (process.env['SOAK'] === undefined && index % 11 !== 5) continue;
+  if (!SOAK && index % 11 !== 5) continue;
   const [[steps, name], [before, after, node]] = [edits, moment];
   const vmid = node === 'pve1' ? 101 : 1_000_101;
   test(`${what} ${when}, state ${hasState ? 'kept' : 'lost'}`, () =>

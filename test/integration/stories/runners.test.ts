@@ -14,6 +14,7 @@ import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { SOAK } from '../../support/switches.ts';
 
 const SCENARIO = loadScenario('runner-node-dies');
 const ACTING = 'pve2';
@@ -88,7 +89,7 @@ else {
       ...Array.from({ length: writes }, (_, n) => ({ writesLeft: n + 1 })),
       ...Array.from({ length: calls }, (_, n) => ({ callsLeft: n + 1 })),
     ];
-    const every = process.env['SOAK'] !== undefined;
+    const every = SOAK;
     const all = Object.keys(FATES).flatMap((fate) => points.map((point) => ({ fate, ...point })));
     // The scenarios of runners play some of these anyway.
     const tasks = every ? all : all.filter((_, n) => n === Math.floor(all.length * 0.6));

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
+import { SOAK } from '../../support/switches.ts';
 import { KINDS, playHome, type StoryStep } from './one-guest.ts';
 
 const [OLD, NEWER] = [101, 1_000_101];
@@ -58,7 +59,7 @@ const ROWS = KINDS.flatMap((kind) =>
 );
 
 for (const { kind, network, edit, isOldFirst, isKept, hasState } of ROWS.filter(
-  (_, index) => process.env['SOAK'] !== undefined || index % 7 === 2,
+  (_, index) => SOAK || index % 7 === 2,
 ))
   test(`${kind}, old copy ${isOldFirst ? 'first' : 'second'}, newer one ${isKept ? 'kept' : 'restored'}, ${network}, state ${hasState ? 'kept' : 'lost'}`, () =>
     playHome({ kind }, [

@@ -1,7 +1,7 @@
 /**
  * Plays every operation against an API whose calls take one to three seconds, and of which one in twenty-five gets no
  * response. A confirmed failover must succeed at the first request. Any other command may give up and be repeated, but
- * no invariant may break, and the guests must recover. `npm test` plays one seed of most, and `npm run soak` twenty of all.
+ * no invariant may break, and the guests must recover. CI plays one seed of most, and `npm run soak` twenty of all.
  */
 
 import assert from 'node:assert/strict';
@@ -13,6 +13,7 @@ import { loadScenario } from '../../support/harness/scenario.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { SOAK } from '../../support/switches.ts';
 
 interface Story {
   /** The scenario whose world and inventory are used. */
@@ -94,8 +95,7 @@ const STORIES: Readonly<Record<string, Story>> = {
   'a rehearsal': { folder: 'rehearse', slow: ['rehearse pve1'] },
 };
 
-const IS_SOAK = process.env['SOAK'] !== undefined;
-const SEEDS = IS_SOAK ? 20 : 1;
+const SEEDS = SOAK ? 20 : 1;
 const Task = z.object({ name: z.string(), seed: z.number() });
 
 /** Returns the exit codes of the slow steps. */
@@ -161,7 +161,7 @@ else
     const workers = new Workers(import.meta.url, 1);
     after(() => workers.close());
     for (const [name, { isSoakOnly = false }] of Object.entries(STORIES))
-      if (IS_SOAK || !isSoakOnly)
+      if (SOAK || !isSoakOnly)
         test(name, async (t) => {
           for (let seed = 1; seed <= SEEDS; seed += 1)
             t.diagnostic(await workers.run(JSON.stringify({ name, seed })));

@@ -10,6 +10,7 @@ import { parse } from 'yaml';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
+import { SOAK } from '../../support/switches.ts';
 
 const INVENTORY = `
 cluster: home
@@ -96,7 +97,7 @@ drills: true
   }
 }
 
-const every = process.env['SOAK'] !== undefined;
+const every = SOAK;
 /** Near these moments the winner changes. */
 const RACES: readonly (readonly [string, readonly Race[]])[] = [
   ['the standby is promoted first', [{ diskMiB: 50, laterMs: -500 }]],

@@ -3,7 +3,7 @@
  * of the operation and what resumes it. The next run resumes it and is stopped in the following step, until no step is
  * left. The end state is that of the undisturbed run. Uses the virtual clock.
  *
- * SOAK=1 runs all stories, and also stops each step in a separate story; STEPS_STORY=word runs those with that word.
+ * SOAK=1 runs all stories, and also stops each step in a separate story; ONLY=word runs those with that word.
  */
 
 import assert from 'node:assert/strict';
@@ -20,9 +20,9 @@ import { count } from '../../support/contract/count.ts';
 import { plain, type Program } from '../../support/harness/programs.ts';
 import { runners } from '../../support/harness/runner.ts';
 import { type Stage } from '../../support/harness/stage.ts';
+import { ONLY, SOAK } from '../../support/switches.ts';
 
-const ALL = process.env['SOAK'] !== undefined;
-const WORD = process.env['STEPS_STORY'];
+const WORD = ONLY;
 
 /** Failovers with both identities, a failback, and manual operations. */
 const USUAL = [
@@ -33,7 +33,7 @@ const USUAL = [
   'a manual restore',
 ];
 const CHOSEN = STORIES.filter(({ name }) =>
-  WORD === undefined ? ALL || USUAL.includes(name) : name.includes(WORD),
+  WORD === undefined ? SOAK || USUAL.includes(name) : name.includes(WORD),
 );
 assert.ok(CHOSEN.length > 0, `no story has "${WORD}" in its name`);
 
@@ -163,7 +163,7 @@ describe('recovers from SIGTERM in each step of', () => {
       const { whole, moments } = await undisturbed(story);
       const alone = moments.map((moment) => [moment]);
       // The next run ends an interrupted manual operation, and does not resume it.
-      const ways = story.maybe === true ? alone : ALL ? [moments, ...alone] : [moments];
+      const ways = story.maybe === true ? alone : SOAK ? [moments, ...alone] : [moments];
       for (const way of ways) await stopIn(story, whole, way);
       stops += ways.flat().length;
       t.diagnostic(moments.map((moment) => moment.step).join(', '));

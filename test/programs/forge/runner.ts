@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
+import { SHOW } from '../../support/switches.ts';
 import { jsonOf, REPOSITORY, SERVER, type Gitea } from './gitea.ts';
 import { as, eventually } from './host.ts';
 
@@ -117,7 +118,7 @@ async function act(
   const { ok, stdall: log } = await running;
   if (!wasCancelled) assert.match(log, /Job (succeeded|failed)/, `the job did not run:\n${log}`);
   assert.ok(!log.includes('\u001b'), `the log has escape sequences:\n${log}`);
-  if (process.env['SHOW'] !== undefined) console.log(log);
+  if (SHOW) console.log(log);
   return { ok, log };
 }
 

@@ -26,9 +26,10 @@ import type { WorldSpec } from '../../../lib/lab/spec.ts';
 import { FailedError } from '../../../lib/util/errors.ts';
 import { tokenSecret } from '../../secrets.ts';
 import { freePort } from '../lab/sockets.ts';
+import { PROXWARDEN_BIN } from '../switches.ts';
 
 /** `npm run build` writes the command there. The variable names another build to test. */
-export const COMMAND = resolve(process.env['PROXWARDEN_BIN'] ?? 'dist/proxwarden.js');
+export const COMMAND = resolve(PROXWARDEN_BIN ?? 'dist/proxwarden.js');
 
 /** Like node:test's TestContext, or the argument of a suite's `before`. */
 export interface Ends {

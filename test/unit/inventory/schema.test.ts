@@ -4,13 +4,14 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { inventoryJsonSchema } from '../../../lib/inventory/schema/file.ts';
+import { RECORD } from '../../support/switches.ts';
 
 const FILE = 'inventory/schema.json';
 
 test('inventory/schema.json is up to date', () => {
   const current = `${JSON.stringify(inventoryJsonSchema(), null, 2)}\n`;
-  if (process.env['UPDATE_SCHEMA'] === '1') writeFileSync(FILE, current);
-  assert.equal(readFileSync(FILE, 'utf8'), current, 'run: UPDATE_SCHEMA=1 npm test -- inventory/schema');
+  if (RECORD) writeFileSync(FILE, current);
+  assert.equal(readFileSync(FILE, 'utf8'), current, 'run: RECORD=1 npm test -- inventory/schema');
 });
 
 const Node: z.ZodType<{ properties?: Record<string, unknown> | undefined; [key: string]: unknown }> =

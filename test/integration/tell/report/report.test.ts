@@ -15,12 +15,13 @@ import { reportMetrics } from '../../../../lib/features/report/tell/prometheus.t
 import { headline, stateOf } from '../../../../lib/features/report/tell/summary.ts';
 import { reportText } from '../../../../lib/features/report/tell/text.ts';
 import { emptyState } from '../../../../lib/model/state/empty-state.ts';
+import { REPORT_DIR } from '../../../support/switches.ts';
 import { sampleInput, sampleReport } from './sample.ts';
 
 let report: Report;
 first(async () => {
   report = await sampleReport();
-  const dir = process.env['REPORT_DIR'];
+  const dir = REPORT_DIR;
   if (dir === undefined) return;
   writeFileSync(join(dir, 'report.html'), reportPage(report));
   writeFileSync(join(dir, 'report.txt'), reportText(report, 80));
