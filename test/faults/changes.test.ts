@@ -5,7 +5,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { fc } from '../seeded.ts';
 import { ONLY, SHOW, SOAK } from '../support/switches.ts';
 import { Home } from './changes/home.ts';
@@ -16,9 +16,12 @@ const SUPPOSED_FACT =
   /report pve\d as offline|is powered off|probably off|--accept-data-loss|failover --node/;
 const FOLLOWED = /^.*ProxWarden has made a change for .*\n/;
 
-// As root, `init` would install the service on the machine that runs the tests.
-process.geteuid = () => 1000;
-process.umask(0o077);
+/** As root, `init` would install the service on the machine that runs the tests. */
+function runAsOrdinaryUser(t: TestContext): void {
+  const { geteuid } = process;
+  t.after(() => void Object.assign(process, { geteuid }));
+  process.geteuid = () => 1000;
+}
 
 async function play(
   home: Home,
@@ -75,6 +78,7 @@ const chosen =
 
 for (const { name, change, phase } of chosen)
   test(name, async (t) => {
+    runAsOrdinaryUser(t);
     const home = new Home(change.kind ?? 'lxc');
     t.after(() => {
       if (SHOW) console.log(`# ${name}\n${home.stage.finish()}`);
@@ -84,6 +88,7 @@ for (const { name, change, phase } of chosen)
   });
 
 test('the refusal of an old backup leads to the newer ones on the storage to which the job has moved', async (t) => {
+  runAsOrdinaryUser(t);
   const home = new Home('lxc');
   t.after(() => home.stage.close());
   await home.init();

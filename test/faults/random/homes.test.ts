@@ -14,7 +14,6 @@ import { Home } from './homes/home.ts';
 import { drawLayout, titleOf } from './homes/layout.ts';
 import { live, type Result } from './homes/life.ts';
 
-process.umask(0o077);
 const SAMPLE = [2, 8, 18];
 const seeds =
   SEED?.split(',').map(Number) ??

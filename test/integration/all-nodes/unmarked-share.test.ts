@@ -5,7 +5,6 @@ import { test, type TestContext } from 'node:test';
 import { LOCAL, LVM, nodeHome, PHONE } from '../cli/init-node-stage.ts';
 import { clusterOf, type Play } from './cluster.ts';
 
-process.umask(0o077);
 const NODES = ['pve1', 'pve2'];
 
 /** Both storages have one path, as release 0.3.0 has created them. */

@@ -7,8 +7,6 @@ import { carryOut } from '../../support/harness/steps.ts';
 import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
 import { nodeHome, PHONE } from './init-node-stage.ts';
 
-process.umask(0o077);
-
 test('the remaining node keeps its reserve for three nights, and the guests are protected after the failback', async (t) => {
   const home = await archiveHome(t, {
     containers: [ct(101, 'cloud', 'pve1', 16), ct(102, 'dns', 'pve2', 4)],

@@ -5,8 +5,6 @@ import { test, type TestContext } from 'node:test';
 import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
 import { LOCAL, LVM, NAS } from './init-node-stage.ts';
 
-process.umask(0o077);
-
 async function homeOf(t: TestContext, used = 1) {
   const home = await archiveHome(t, {
     containers: [ct(101, 'cloud', 'pve1', used, { diskMiB: 140_000 }), ct(102, 'wiki', 'pve1', 1)],

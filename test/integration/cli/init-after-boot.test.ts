@@ -4,8 +4,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { archiveHome, ct, vm } from './archive-home.ts';
 
-process.umask(0o077);
-
 const WAITS = /waiting up to 5 min/;
 
 for (const nodes of [['pve1'], ['pve2'], ['pve1', 'pve2']])

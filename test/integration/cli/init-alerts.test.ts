@@ -11,7 +11,6 @@ import { Stage } from '../../support/harness/stage.ts';
 import type { WorldFile } from '../../support/harness/world.ts';
 import { identity } from '../../support/observe/probe-helpers.ts';
 
-process.umask(0o077);
 const HOST = 'mail.example.org';
 const MAIL: [RegExp, string][] = [
   [/Where should alerts go/, 'email'],

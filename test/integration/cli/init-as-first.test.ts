@@ -12,7 +12,6 @@ import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
 import { LOCAL, LVM, NAS, nodeHome } from './init-node-stage.ts';
 
-process.umask(0o077);
 const OLD = ['pve1', 'pve2', 'pve3'];
 const ZFS = { ...LVM, id: 'local-zfs', type: 'zfspool', nodes: ['pve4'] };
 const PBS = { ...NAS, id: 'pbs', type: 'pbs', server: '10.0.0.8' };

@@ -8,7 +8,6 @@ import * as z from 'zod';
 import { editInventory } from '../../../lib/cli/edit-inventory.ts';
 import { container, LOCAL, LVM, NAS, nodeHome } from './init-node-stage.ts';
 
-process.umask(0o077);
 const OLD = ['pve1', 'pve2', 'pve3'];
 const ZFS = { ...LVM, id: 'local-zfs', type: 'zfspool', nodes: ['pve4'] };
 const Acl = z.object({ data: z.array(z.object({ path: z.string(), roleid: z.string() })) });

@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { renderUnicodeCompact } from 'uqr';
 import { container, LOCAL, LVM, NAS, nodeHome, PHONE } from './init-node-stage.ts';
 
-process.umask(0o077);
 const PBS = { ...NAS, id: 'pbs', type: 'pbs' };
 const SECOND_POOL = { ...LVM, id: 'tank', type: 'zfspool' };
 

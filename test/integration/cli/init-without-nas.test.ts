@@ -8,7 +8,6 @@ import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
 import { runners } from '../../support/harness/runner.ts';
 import { container, LOCAL, LVM, nodeHome, PHONE } from './init-node-stage.ts';
 
-process.umask(0o077);
 const OWN = ['proxwarden-pve1', 'proxwarden-pve2'];
 const ONLY_LOCAL = { nodes: ['pve1', 'pve2'], storages: [LOCAL, LVM], jobs: [], backups: [] };
 const sized = (usedMiB: number, ...guest: Parameters<typeof container>) => ({

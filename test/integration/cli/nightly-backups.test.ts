@@ -8,7 +8,6 @@ import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
 import { archiveHome, ct, vm } from './archive-home.ts';
 import { hangWhenFrozen, setInInventory } from './owner-acts.ts';
 
-process.umask(0o077);
 const GIB = 2 ** 30;
 
 async function homeOf(t: TestContext, world: object = {}) {

@@ -5,7 +5,6 @@ import { test, type TestContext } from 'node:test';
 import { archiveHome, ct } from './archive-home.ts';
 import { jobsOf, runJobCommands, setInInventory, uninstall } from './owner-acts.ts';
 
-process.umask(0o077);
 const AGREE = [[/Disable the job/, 'yes']] as const;
 
 async function homeOf(t: TestContext, ...settings: string[]) {

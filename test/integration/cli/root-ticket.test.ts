@@ -11,8 +11,6 @@ import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
 import { runners } from '../../support/harness/runner.ts';
 import { nodeHome } from './init-node-stage.ts';
 
-process.umask(0o077);
-
 test('the consoles of init and uninstall use the API of this node, whatever the inventory lists first', async (t) => {
   const { run, stage, nodes } = await nodeHome(t);
   await run('init --yes');

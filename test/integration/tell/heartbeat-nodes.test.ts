@@ -5,8 +5,6 @@ import { test } from 'node:test';
 import { Home } from '../../faults/random/default-setup/home.ts';
 import { NTFY_HOST } from '../../support/harness/ntfy.ts';
 
-process.umask(0o077);
-
 test('the nodes agree on the heartbeat, which fails while an urgent alert is stuck', async (t) => {
   const home = new Home({ topology: 'on-three', alerts: 'buttons', job: 'all guests', isLarge: false });
   const { stage } = home;

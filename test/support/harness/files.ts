@@ -124,7 +124,9 @@ function watchWrites(): void {
       if (!isForReading(flags)) admit(path, 'open');
       if (typeof flags === 'string' && flags !== 'r' && !String(path).startsWith(SPARE_PREFIX))
         runners.getStore()?.allot(String(path));
-      const file: unknown = call(openSync, fs, [real(path), flags, mode]);
+      // The cluster's file system derives the mode from the path.
+      const isPrivate = onCluster(path) !== null && String(path).includes('/priv/');
+      const file: unknown = call(openSync, fs, [real(path), flags, isPrivate ? 0o600 : mode]);
       if (typeof file === 'number' && onCluster(path) !== null) open.set(file, String(path));
       if (typeof file === 'number' && path === DATABASE_LOG) databaseLogs.add(file);
       return file;

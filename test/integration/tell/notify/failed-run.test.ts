@@ -9,7 +9,6 @@ import { Home } from '../../../faults/random/default-setup/home.ts';
 import { atTerminal } from '../../../faults/random/default-setup/terminal.ts';
 import { password } from '../../../secrets.ts';
 
-process.umask(0o077);
 const home = new Home({ topology: 'on-two', alerts: 'buttons', job: 'all guests', isLarge: false });
 const { stage } = home;
 before(() => home.init());

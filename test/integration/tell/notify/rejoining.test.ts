@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Home } from '../../../faults/random/default-setup/home.ts';
 
-process.umask(0o077);
 const home = new Home({ topology: 'on-three', alerts: 'buttons', job: 'all guests', isLarge: false });
 before(() => home.init());
 after(() => home.stage.close());
