@@ -13,6 +13,7 @@ import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { REPEAT_LIMIT_MS, slowClusterError } from '../operation/read-watch.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
 
@@ -68,11 +69,15 @@ export async function lowerVotes(
   return sendLowerVotes(context, cluster, { node, other, bootedAt });
 }
 
-/** Sends the command, and waits for quorum. The caller has proven that the other node is off. */
+/**
+ * Sends the command, and waits for quorum. The caller has proven that the other node is off. `isRequested`:
+ * by an operator, so no later run would continue after failed reads.
+ */
 export async function sendLowerVotes(
   context: ActContext,
   cluster: string,
   { node, other, bootedAt }: SurvivingNode,
+  { isRequested = false } = {},
 ): Promise<string> {
   const api = context.apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is no longer in the inventory`);
@@ -87,8 +92,16 @@ export async function sendLowerVotes(
     // A lost response proves nothing. What matters is whether the node gets quorum.
     if (!(error instanceof PveError) || error.outcome !== 'unknown') throw error;
   }
-  await waitForQuorum(context, api, node);
-  return `${node} has quorum without ${other} (pvecm expected 1)`;
+  const { clock } = context.runtime;
+  for (const sentAt = clock.now(); ;)
+    try {
+      await waitForQuorum(context, api, node);
+      return `${node} has quorum without ${other} (pvecm expected 1)`;
+    } catch (error) {
+      if (!isRequested || !(error instanceof NoQuorumError)) throw error;
+      if (Math.abs(clock.now() - sentAt) >= REPEAT_LIMIT_MS)
+        throw slowClusterError(error.reason, REPEAT_LIMIT_MS, ['--node', other]);
+    }
 }
 
 /** Throws FailedError when the node still has no quorum long after its votes were lowered. */
@@ -106,7 +119,8 @@ export async function waitForQuorum(
     isDone: (read) => read.some(isOwn),
   });
   const last = unknownQuorumAt(views) === undefined ? views : await readQuorum(api, runtime.clock, signal);
-  if (unknownQuorumAt(last) !== undefined) throw new NoQuorumError(api.cluster, last);
+  if (unknownQuorumAt(last) !== undefined || !last.some(({ ok }) => ok))
+    throw new NoQuorumError(api.cluster, last);
   if (!last.some(isOwn))
     throw new FailedError(`${node} has no quorum ${WRITABLE_WITHIN_MS / 1000} s after \`pvecm expected 1\``, {
       hint: `run \`pvecm status\` on ${node} to find the cause`,

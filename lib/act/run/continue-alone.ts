@@ -79,7 +79,7 @@ export async function continueAlone(
     addConfirmation(s, nodeKey({ cluster, node: other }), { ...confirmation, lacksQuorumAlone: true });
     if (s.ownNode !== undefined) s.ownNode.lowering = confirmation;
   });
-  const text = await sendLowerVotes(context, cluster, survivor);
+  const text = await sendLowerVotes(context, cluster, survivor, { isRequested: true });
   // The kernel caches the modes in /etc/pve for a second.
   await pollUntil(runtime.clock, signal, {
     what: `/etc/pve on ${node} to become writable`,

@@ -276,7 +276,11 @@ export function hitsOf(story: Story, fault: Fault, usual: Outcome, got: Outcome)
   const hits = additionalWrites(usual, got).filter(
     (write) => fault.once !== undefined || !isRollback(write, got),
   );
-  hits.push(...got.down.map((name) => `${name} stays down`));
+  // A read that has failed since the first poll can prevent the first copy of an archive, so none is left to restore.
+  const isCopied = ({ log }: Outcome): boolean => log.includes('copied from pve1');
+  const hasNoArchive =
+    fault.from === 'story' && isCopied(usual) && !isCopied(got) && got.log.includes('no usable backup');
+  if (!hasNoArchive) hits.push(...got.down.map((name) => `${name} stays down`));
   const hasOtherEnd = got.restores.flat().length > usual.restores.flat().length || got.ends[0]?.exit === 1;
   if (fault.once !== undefined && hasOtherEnd) hits.push('a discarded restore');
   if (

@@ -63,3 +63,13 @@ for (const [name, scenario, guest, steps] of STORIES)
           assert.equal(fail.mock.callCount(), 1);
         });
   });
+
+for (const read of ['cluster.status', 'ha.status.current'])
+  test(`a confirmed failover outlasts three minutes in which ${read} hides the new quorum`, () =>
+    play('keeper-failover', [
+      ...LEFT_ALONE.split('; '),
+      `after /SHELL lower-votes/: always /GET .*${read}/ answers 500 read failed`,
+      'in 3m: no faults',
+      'run failover --node pve1 --confirm-off pve1',
+      'expect running web on pve2',
+    ]));
