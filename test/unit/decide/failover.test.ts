@@ -112,7 +112,11 @@ test('never advises waiting for a proof that would not be enough', () => {
     /^check the network cable of pve1; if it is connected, make sure that pve1 is powered off, then run `proxwarden failover --node pve1`$/,
   );
   assert.match(
-    way(lately.entry('dns', { failover: { proof: 'offline-accepted' } })),
+    way(
+      lately
+        .but((w) => void (w.fences['pve1'] = []))
+        .entry('dns', { failover: { proof: 'offline-accepted' } }),
+    ),
     /; wait until ProxWarden has seen the node offline/,
   );
 });

@@ -314,7 +314,8 @@ test('guestDetail reports a VM in a backup as stopped only if the backup found i
 test('guestDetail has no status if the node does not respond, and fails for a missing container', async (t) => {
   let silent = true;
   const server = await started(t, (request, response) => {
-    if (!silent) refuse(response, 500, "Configuration file 'nodes/pve1/lxc/101.conf' does not exist");
+    if (request.url?.endsWith('/resources') === true) json(response, []);
+    else if (!silent) refuse(response, 500, "Configuration file 'nodes/pve1/lxc/101.conf' does not exist");
     else if (request.url?.endsWith('/config') === true) json(response, CONFIG);
     else refuse(response, 595, 'No route to host');
   });

@@ -88,18 +88,21 @@ test('the step is skipped if there are no hooks', async (t) => {
   });
 });
 
-test('a real hook inherits no environment, and no shell expands its arguments', async (t) => {
+test('a real hook inherits only HOME, and no shell expands its arguments', async (t) => {
   const { file } = script(
     t,
     'hook',
     'cat >/dev/null; echo "$1|$PROXWARDEN_CONTAINER|$SECRET|$HOME" >&2; exit 1',
   );
   const context = operation(new ActEnvironment(t));
-  const real: OperationContext = { ...context, runtime: { ...context.runtime, exec: execFile } };
+  const real: OperationContext = {
+    ...context,
+    runtime: { ...context.runtime, exec: execFile, env: { HOME: '/home/owner' } },
+  };
   process.env['SECRET'] = password('hook');
   t.after(() => delete process.env['SECRET']);
   await assert.rejects(
     runHooks(real, 'before', [{ path: file, args: ['$(id); `id`'], timeoutMs: 5000 }]),
-    (error: Error) => error.message.endsWith(': $(id); `id`|dns||'),
+    (error: Error) => error.message.endsWith(': $(id); `id`|dns||/home/owner'),
   );
 });
