@@ -165,7 +165,8 @@ export async function runFailover(
   const { containers, nodeVersions } = context.state.read();
   const losses = [
     ...leftOutNotes(containers[op.container], copy),
-    ...exclusionNotes(nodeVersions, action.from),
+    // The exclusions of a source that is online are read with its backup.
+    ...(op.data.whole == null ? exclusionNotes(nodeVersions, action.from) : []),
   ];
   const resultOf = (
     whereabouts: string,

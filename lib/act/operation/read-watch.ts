@@ -12,7 +12,8 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { hasRequestedStart } from '../../model/phase.ts';
-import { advice } from '../../model/remedy.ts';
+import { advice, type AdvicePart } from '../../model/remedy.ts';
+import { isInconclusiveRead } from '../../pve/http/failure.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
@@ -28,10 +29,20 @@ export class RequestEndedError extends BlockedError {}
 /** Something responds at an address of the failed node's guest. Every request ends so while that lasts. */
 export class AddressInUseError extends RequestEndedError {}
 
+/** No evidence forbids the start, but some is missing or stale. `ofCopy`: it concerns only the copy and its node. */
+export class MissingEvidenceError extends BlockedError {
+  readonly ofCopy: boolean;
+  constructor(message: string, ofCopy = false, hint?: AdvicePart) {
+    super(message, { hint });
+    this.ofCopy = ofCopy;
+  }
+}
+
 export class ReadWatch<Context extends ActContext> {
   /** The context for the watched work. */
   readonly context: Context;
   readonly #unansweredBefore: ReadonlyMap<string, ReadonlyMap<string | null, number>>;
+  readonly #errorsBefore: readonly Error[];
   readonly #observations: Observation[] = [];
   #isStaleOrBlind = false;
 
@@ -47,13 +58,26 @@ export class ReadWatch<Context extends ActContext> {
       );
     };
     this.context = { ...outer, onObserved };
+    this.#errorsBefore = this.#errors();
     this.#unansweredBefore = new Map(
       [...outer.apis].map(([cluster, api]) => [cluster, api.unansweredReads()]),
     );
   }
 
-  /** Whether a read was stale or got no response. Concurrent operations share their clients, and so their failures. */
+  /** Whether repeated reads could show more. Concurrent operations share their clients, and so their failures. */
   get isIncomplete(): boolean {
+    return this.isSlow || this.#errors().some((error) => !this.#errorsBefore.includes(error));
+  }
+
+  /** The error responses that prove nothing, of the reads that have not succeeded since. */
+  #errors(): Error[] {
+    return [...this.context.apis.values()]
+      .flatMap((api) => api.failedReads().map(({ error }) => error))
+      .filter((error) => isInconclusiveRead(error) && error.status === 500);
+  }
+
+  /** Whether a read was stale or got no response. */
+  get isSlow(): boolean {
     return (
       this.#isStaleOrBlind ||
       [...this.context.apis].some(([cluster, api]) =>

@@ -22,6 +22,7 @@ import {
   RequestEndedError,
   slowClusterError,
   waitToRepeat,
+  MissingEvidenceError,
 } from './read-watch.ts';
 import { NoQuorumError, type OperationContext, type Step, nodeResponds } from './steps.ts';
 
@@ -66,8 +67,13 @@ export async function repeatFailedReads<T>(
     } catch (error) {
       rethrowUnlessStepFailed(error, signal);
       if (error instanceof RequestEndedError) throw error;
-      const isUnanswered = error instanceof NoQuorumError && error.isUnanswered;
-      if (!watch.isIncomplete && !isUnanswered) {
+      const isUnanswered =
+        error instanceof NoQuorumError
+          ? error.isUnanswered
+          : isInconclusiveRead(error) && error.status === 500;
+      // A start that lacks its proof has its own wait, which alerts and outlasts this request.
+      const isIncomplete = error instanceof MissingEvidenceError ? watch.isSlow : watch.isIncomplete;
+      if (!isIncomplete && !isUnanswered) {
         throw error instanceof BlockedError && mayVoid()
           ? await causeOfRefusal(watch, request, error)
           : error;

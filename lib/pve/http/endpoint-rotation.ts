@@ -107,7 +107,7 @@ export function createRotation(options: {
       failed.delete(key);
       return data;
     } catch (error) {
-      if (isPeerFailure(error) || isInconclusiveResponse(error)) countUnanswered(call);
+      if (isPeerFailure(error)) countUnanswered(call);
       if (error instanceof RequestError) failed.set(key, { call, error });
       throw error;
     }
@@ -161,9 +161,9 @@ export function createRotation(options: {
   };
 }
 
-/** A read without any response has been tried through all endpoints already. */
+/** A read without any response has been tried through all endpoints already, and a proxy's error would recur. */
 function isInconclusiveResponse(error: unknown): boolean {
-  return isInconclusiveRead(error) && error.status !== undefined;
+  return isInconclusiveRead(error) && (error.status === 500 || isPeerFailure(error));
 }
 
 /** Whether the node behind the endpoint may have caused the timeout. That is possible if the request was sent. */

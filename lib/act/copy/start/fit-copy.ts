@@ -18,11 +18,11 @@ import { readHostPaths } from '../../../observe/nodes/shell-reads.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { setConfig } from '../../operation/read-back.ts';
+import { MissingEvidenceError } from '../../operation/read-watch.ts';
 import { resolveNodeAddress } from '../../operation/shell.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 import { isCopyOfOperation } from '../restore/restore-once.ts';
 import { assertRootSettings, editAsRoot } from '../root-config.ts';
-import { MissingEvidenceError } from './start-gate.ts';
 
 /** Idempotent. Throws BlockedError, or MissingEvidenceError for what may pass, such as an unmounted share. */
 export async function fitCopy(

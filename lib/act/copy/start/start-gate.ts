@@ -25,12 +25,12 @@ import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import type { AdvicePart } from '../../../model/remedy.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { BlockedError, FailedError } from '../../../util/errors.ts';
 import type { ActContext } from '../../operation/context.ts';
 import { backupLockWaiter } from '../../operation/guest-lock.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
+import { MissingEvidenceError } from '../../operation/read-watch.ts';
 import { repeatFailedReads } from '../../operation/repeat-reads.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 import { withOnbootOff } from '../onboot-by-shell.ts';
@@ -44,15 +44,6 @@ export interface StartGateInput extends Omit<PlannedStart, 'ranHere'> {
    * response from its address.
    */
   readonly putBack?: ((answering: ProbeResult) => void) | undefined;
-}
-
-/** No evidence forbids the start, but some is missing or stale. `ofCopy`: it concerns only the copy and its node. */
-export class MissingEvidenceError extends BlockedError {
-  readonly ofCopy: boolean;
-  constructor(message: string, ofCopy = false, hint?: AdvicePart) {
-    super(message, { hint });
-    this.ofCopy = ofCopy;
-  }
 }
 
 /** The only objection to the start is an unreachable cluster that may contain a newer copy. */

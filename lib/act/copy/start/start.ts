@@ -19,6 +19,7 @@ import {
 } from '../../../util/errors.ts';
 import { saveBeforeStart } from '../../fence/marker-rule.ts';
 import { setConfig } from '../../operation/read-back.ts';
+import { MissingEvidenceError } from '../../operation/read-watch.ts';
 import { repeatFailedReads } from '../../operation/repeat-reads.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import { runTask } from '../../operation/task.ts';
@@ -27,7 +28,7 @@ import { isCopyOfOperation, readCopy } from '../restore/restore-once.ts';
 import { waitForBootOrder } from './boot-order.ts';
 import { waitForDependencies } from './dependencies.ts';
 import { fitCopy } from './fit-copy.ts';
-import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
+import { gatedStart, startGate } from './start-gate.ts';
 import { retryUntilEvidence } from './wait-for-evidence.ts';
 
 const SOURCE_TIMEOUT_MS = 3_000;

@@ -8,8 +8,8 @@ import { advice, hintOf } from '../../../model/remedy.ts';
 import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
+import { MissingEvidenceError } from '../../operation/read-watch.ts';
 import { NoQuorumError, type OperationContext } from '../../operation/steps.ts';
-import { MissingEvidenceError } from './start-gate.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 /** After this time the reason for the wait is reported. */
