@@ -68,6 +68,7 @@ test('creates a job for all guests if none exists, and uninstall --cluster keeps
     { ...job, guests: [] },
     {
       id: 'proxwarden',
+      comment: 'created by proxwarden init',
       enabled: true,
       storage: 'nas',
       schedule: '00:30',

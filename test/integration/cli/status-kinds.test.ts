@@ -19,12 +19,11 @@ import { tempFolder } from '../../support/observe/probe-helpers.ts';
 const NOW = systemClock.now();
 const SUSPENSION = { since: NOW, until: null, by: 'root', reason: '' };
 
-const OLD_SYNC: SyncRecord = {
+const OLD_SYNC: Omit<SyncRecord, 'ranAt'> = {
   version: 1,
   inventory: '',
   commit: 'a'.repeat(40),
   files: {},
-  ranAt: NOW - 7_200_000,
   applying: null,
   refusal: null,
   outage: null,
@@ -61,7 +60,10 @@ const CAUSES: Partial<Record<ConditionKind, Cause>> = {
   sync: [
     (_, clone) => {
       mkdirSync(syncPath(clone), { recursive: true });
-      writeFileSync(syncPath(clone, 'sync.json'), JSON.stringify(OLD_SYNC));
+      writeFileSync(
+        syncPath(clone, 'sync.json'),
+        JSON.stringify({ ...OLD_SYNC, ranAt: systemClock.now() - 7_200_000 }),
+      );
     },
     /the last sync was 2 h ago/,
   ],

@@ -145,17 +145,23 @@ async function keysOfRealRuns(t: TestContext): Promise<string[]> {
   });
 }
 
-if (inWorker)
-  serve(async (name) =>
-    JSON.stringify(await (name === '' ? keysOfScenario('node-dies', OTHER_STEPS) : keysOfScenario(name))),
-  );
+/** The worlds that are played with other steps. In the second, a measured restore makes `doctor` suggest a standby. */
+const OWN_STEPS: Readonly<Record<string, string[]>> = {
+  'node-dies': OTHER_STEPS,
+  'long-recovery-is-announced': ['cron', 'run failover web --planned --to pve3 --yes'],
+};
+
+if (inWorker) serve(async (name) => JSON.stringify(await keysOfScenario(name, OWN_STEPS[name])));
 else
   test('no key of a JSON output, a plan or a webhook, and no variable of a hook, is renamed or dropped', async (t) => {
     const workers = new Workers(import.meta.url);
     t.after(() => workers.close());
     const play = async (name: string): Promise<string[]> =>
       z.array(z.string()).parse(JSON.parse(await workers.run(name)));
-    const lists = await Promise.all([...['', ...SCENARIOS].map(play), keysOfRealRuns(t)]);
+    const lists = await Promise.all([
+      ...[...Object.keys(OWN_STEPS), ...SCENARIOS].map(play),
+      keysOfRealRuns(t),
+    ]);
     const found = new Set(lists.flat());
 
     const recorded = readFileSync(KEYS, 'utf8').split('\n').filter(Boolean);

@@ -11,7 +11,7 @@ import { RequestError } from '../../../lib/pve/http/failure.ts';
 import { waitForTask } from '../../../lib/pve/task.ts';
 import { PveError } from '../../../lib/util/errors.ts';
 import { count } from '../../support/contract/count.ts';
-import { client, jumpingClock, refuse, serve } from '../../support/pve/harness.ts';
+import { client, jumpingClock, refuse, serve, json } from '../../support/pve/harness.ts';
 import { RECORD } from '../../support/switches.ts';
 import { replies, type Reply } from './recordings.ts';
 
@@ -27,8 +27,10 @@ function distinct<T>(items: readonly T[], key: (item: T) => string): T[] {
 }
 
 async function sentenceOf(reply: Reply): Promise<string> {
-  const server = await serve((_, response) =>
-    refuse(response, reply.status, reply.statusText, reply.body === '' ? undefined : reply.body),
+  const server = await serve((request, response) =>
+    request.method === 'GET'
+      ? json(response, [])
+      : refuse(response, reply.status, reply.statusText, reply.body === '' ? undefined : reply.body),
   );
   const api = client([server.endpoint]);
   try {

@@ -269,7 +269,12 @@ export class World {
           timeoutMs: 10_000,
           canaries: [],
           shell: { kind: 'ssh', user: 'root', port: 22, key: null, knownHosts: null },
-          nodes: Object.fromEntries(Object.entries(this.fences).map(([node, fence]) => [node, { fence }])),
+          nodes: Object.fromEntries(
+            Object.entries(this.fences).map(([node, fence]) => [
+              node,
+              fence.length === 0 ? { fence, hasNoFence: true } : { fence },
+            ]),
+          ),
         },
       },
       guests: this.guests,

@@ -58,7 +58,7 @@ for (const [status, reason] of [
     const api = client([first.endpoint, second.endpoint]);
     t.after(() => api.close());
     assert.equal((await failure(api.version())).status, status);
-    assert.deepEqual([first.seen.length, second.seen.length], [status < 500 ? 1 : 2, 0]);
+    assert.deepEqual([first.seen.length, second.seen.length], [[500, 595, 596].includes(status) ? 2 : 1, 0]);
   });
 
 for (const [reason, outcome, requests] of [
