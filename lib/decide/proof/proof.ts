@@ -16,6 +16,8 @@ import {
   confirmOff,
   ensureOff,
   failOver,
+  isPlugOn,
+  unplug,
 } from '../remedies/failed-node.ts';
 import { MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
 import { withFenceDoubt } from './fence-doubt.ts';
@@ -135,7 +137,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     ],
     // `failover --node` would not ask for the confirmation, because its decision does not check the neighbour.
     raise: (e, input) => [
-      advice`find out what responds at ${e.neighbour?.probe ?? ''}, or ${ensureOff(input, e)} and ${confirmOff(input, [e])}`,
+      advice`find out what responds at ${e.neighbour?.probe ?? ''}, or ${isPlugOn(input, e) ? unplug(input, e) : ensureOff(input, e)} and ${confirmOff(input, [e], (target) => isPlugOn(input, target))}`,
     ],
   },
   {

@@ -27,7 +27,7 @@ const titles = (inbox: Home['inbox']): string[] => inbox.map(({ title }) => titl
 function damage(path: string, change = (): void => writeFileSync(path, '{')): () => void {
   const bytes = readFileSync(path);
   change();
-  return () => writeFileSync(path, bytes);
+  return () => writeFileSync(path, bytes, { mode: 0o600 });
 }
 
 function fillDisks(): () => void {
