@@ -40,7 +40,7 @@ for (const pve of [8, 9] as const)
       [/proxwarden \(new, [^]*Create the job\? \[yes\] /, ''],
       [/Where should alerts go\? \[none\] /, ''],
       [/Add smart plugs now\? \[no\] /, ''],
-      [/there is no backup of[^]*Fix this now\? \[yes\] /, ''],
+      [/A first backup is needed for[^]*Fix this now\? \[yes\] /, ''],
       [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
     ];
     assert.ok(answers.length <= QUESTIONS_MOST);

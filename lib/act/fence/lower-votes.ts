@@ -15,7 +15,7 @@ import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { REPEAT_LIMIT_MS, slowClusterError } from '../operation/read-watch.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
-import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
+import { NoQuorumError, type OperationContext, lostQuorum } from '../operation/steps.ts';
 
 /** On real clusters this takes one second. */
 const WRITABLE_WITHIN_MS = 30_000;
@@ -42,6 +42,13 @@ export async function lowerVotes(
   });
   const view = observation.clusters[cluster];
   if (view?.quorate === true) return `${node} has quorum`;
+  // Another guest's failover may have lowered the votes between two of those reads.
+  if (
+    view?.leftAlone === undefined &&
+    view?.endpoints.some(({ ok }) => ok) === true &&
+    (await lostQuorum(context, cluster)) === null
+  )
+    return `${node} has quorum`;
   if (view?.leftAlone === undefined || view.leftAlone.other !== other)
     throw new BlockedError(
       `refusing to lower the expected votes on ${node}: ${view?.problems.join('; ') ?? `cluster ${cluster} is unreachable`}`,

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { loadScenario } from '../../support/harness/scenario.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { play } from '../../support/reads/play.ts';
@@ -73,3 +74,29 @@ for (const read of ['cluster.status', 'ha.status.current'])
       'run failover --node pve1 --confirm-off pve1',
       'expect running web on pve2',
     ]));
+
+for (const nth of [1, 2, 3])
+  test(`a failover continues if the votes are lowered after its read ${nth} of the quorum`, async (t) => {
+    let reads = 0;
+    const lower = t.mock.fn((stage: Stage) => carryOut(stage, 'pvecm expected 1 on pve2'));
+    await play('two-nodes-alone', [
+      ...loadScenario('two-nodes-alone').steps.filter((_, at, all) => at <= all.indexOf('kill pve1')),
+      (stage) => {
+        const serve = stage.labs.serve.bind(stage.labs);
+        stage.labs.serve = async (node, request, runner) => {
+          const response = await serve(node, request, runner);
+          const isDue =
+            request.path.includes('/ha/status/current') && stage.log.recent().includes('pve1 is fenced');
+          if (isDue && (reads += 1) === nth) {
+            await lower(stage);
+            await stage.clock.sleep(2_000);
+          }
+          return response;
+        };
+      },
+      'cron 4',
+      (stage) => assert.doesNotMatch(stage.finish(), /lower expected votes failed/),
+      'expect running web on pve2',
+    ]);
+    assert.equal(lower.mock.callCount(), 1);
+  });
