@@ -11,9 +11,9 @@ import { passes, resolve, responds, routeTo, type Topology } from './routes.ts';
 
 /**
  * The answer that a step sets for an address: success, a refusal, or no response. `other`: a service responds, but not as
- * its check expects. `denied`: it asks for a password.
+ * its check expects. `denied`: it asks for a password. `frozen`: while it is broken, only its kernel accepts connections.
  */
-export type Answer = 'ok' | 'refused' | 'nothing' | 'other' | 'denied';
+export type Answer = 'ok' | 'refused' | 'nothing' | 'other' | 'denied' | 'frozen';
 
 /** The network as the runner sees it, apart from the lab. */
 export interface Network extends Topology {
@@ -61,6 +61,11 @@ export async function probeLab(
       attempts: spec.attempts,
       ...failedLookup(spec, world.labs, world.network, world.from ?? null),
     };
+  }
+  if (answer === 'frozen') {
+    await world.clock.sleep(spec.timeoutMs * spec.attempts, world.signal);
+    const reason = `no response within ${formatDuration(spec.timeoutMs)}`;
+    return { probe: spec.label, ok: false, answered: true, latencyMs: null, reason, attempts: spec.attempts };
   }
   await world.clock.sleep(world.network.latencyMs?.(spec) ?? LATENCY_MS, world.signal);
   const ok = answer === 'ok';
@@ -132,7 +137,7 @@ function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, fr
   if (host === null) return 'nothing';
   const address = `${host}:${port}`;
   const forced = network.forced.get(address);
-  if (forced !== undefined && forced !== 'other' && forced !== 'denied') return forced;
+  if (forced === 'ok' || forced === 'refused' || forced === 'nothing') return forced;
   if (network.outside.has(address)) return reaches({ what: 'canaries' }) ? (forced ?? 'ok') : 'nothing';
   const node = network.nodes.get(host);
   if (node !== undefined) return spec.kind === 'ping' && reaches({ what: 'ping', node }) ? 'ok' : 'nothing';
@@ -142,7 +147,9 @@ function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, fr
     .find(({ linkDown, node: on }) => linkDown !== true && reaches({ what: 'guests', node: on }));
   if (copy === undefined) return 'nothing';
   if (spec.kind === 'ping') return 'ok';
-  return copy.services.some((service) => service.port === port && service.up) ? (forced ?? 'ok') : 'refused';
+  const serves = copy.services.some((service) => service.port === port && service.up);
+  if (forced === 'frozen') return serves || (spec.kind === 'tcp' && spec.reply !== true) ? 'ok' : forced;
+  return serves ? (forced ?? 'ok') : 'refused';
 }
 
 /**

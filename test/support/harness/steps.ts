@@ -208,7 +208,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^corosync of (\S+) (cut|mended)$/, act: corosync, shown: true },
   { pattern: /^ups (\S+) on (battery|mains)$/, act: ups, shown: true },
   { pattern: /^canary (\S+) (down|up)$/, act: canary, shown: true },
-  { pattern: /^at (\S+:\d+) (ok|refused|nothing|other|denied|lab)$/, act: forced, shown: true },
+  { pattern: /^at (\S+:\d+) (ok|refused|nothing|other|denied|frozen|lab)$/, act: forced, shown: true },
   { pattern: /^clock ([+-])(\w+)$/, act: skew, shown: true },
   { pattern: /^inventory (\S+\.yaml)(?: on (\S+))?$/, act: inventory, shown: true },
   {
@@ -292,6 +292,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   nothing: 'nothing',
   other: 'other',
   denied: 'denied',
+  frozen: 'frozen',
 };
 
 function slowWrite({ machines }: Stage, syscall = '', node = '', time = ''): void {
