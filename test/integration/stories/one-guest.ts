@@ -11,6 +11,8 @@ export interface Home {
   readonly kind?: GuestKind;
   /** Lines of web's config. */
   readonly config?: Readonly<Record<string, string>>;
+  /** How long web takes to shut down. */
+  readonly shutdownSeconds?: number;
   readonly world?: z.input<typeof WorldFile>;
   /** Further keys of web's entry, including its checks. */
   readonly entry?: string;
@@ -34,7 +36,7 @@ export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void>
   const file = WorldFile.parse({
     backups: [{ vmid: 101, age: '4h' }],
     ...world,
-    [list]: [web, ...(world[list] ?? [])],
+    [list]: [{ ...web, shutdownSeconds: home.shutdownSeconds }, ...(world[list] ?? [])],
   });
   const isPair = file.nodes.length === 2;
   const inventory = withBlocks(`cluster: home

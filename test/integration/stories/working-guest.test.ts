@@ -1,6 +1,9 @@
 /** Checks that fail although the guest works, or is about to, cause no restart, move or second restore. */
 
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { openOperations } from '../../../lib/state/operations.ts';
+import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
 
 const BY_NAME = "http: 'http://web.invalid/'";
@@ -125,4 +128,23 @@ for (const [ostype, load, limit, minutes] of [
       'after /POST .*status.start/: fix web',
       'cron 4',
       `expect 1 ${STOPS}`,
+    ]));
+
+for (const [ostype, minutes] of [
+  ['win11', 60],
+  ['l26', 15],
+] as const)
+  test(`a VM (${ostype}) that starts an update at its shutdown is powered off after ${minutes} minutes`, () =>
+    playHome({ ...AUTOMATIC, kind: 'qemu', config: { ostype }, shutdownSeconds: 7200 }, [
+      'cron 2',
+      'break web',
+      'after /POST .*status.shutdown/: web keeps its disk busy for 2h',
+      'after /POST .*status.start/: fix web',
+      'cron 3',
+      'expect 1 calls of /101.status.stop/',
+      (stage) => {
+        const [restart] = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list().operations;
+        const tookMs = (restart?.endedAt ?? NaN) - (restart?.createdAt ?? NaN);
+        assert.ok(Math.abs(tookMs / MINUTE_MS - minutes) < 2, `${tookMs} ms`);
+      },
     ]));
