@@ -204,6 +204,7 @@ async function mayBeSilent(
 ): Promise<boolean> {
   const api = apis.get(cluster);
   if (api === undefined || dataOf(op, 'backup')?.routine === undefined || !isNightly(guest)) return false;
+  // An unread version costs only one more mail.
   return isAtLeast(
     await orUnknown(api.inspect.nodeVersion(node, { signal }), signal),
     NOTIFICATION_MODE_SINCE,
@@ -252,6 +253,7 @@ export async function resolveBackupMode(
   try {
     types = new Map((await api.inspect.storages({ signal })).map((d) => [d.storage, d.type]));
   } catch (error) {
+    // Snapshot mode is then requested, and Proxmox VE falls back to suspend mode where it has to.
     rethrowUnlessRequestFailed(error, signal);
   }
   return backupMode({ requested, running: status === 'running', volumes, types, target });

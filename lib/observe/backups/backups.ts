@@ -272,6 +272,7 @@ async function runningBackupTasks(
   try {
     return await api.runningTasks(node, 'vzdump', { signal });
   } catch (error) {
+    // An unfinished snapshot has no manifest, which also rules it out.
     rethrowUnlessRequestFailed(error, signal);
     return [];
   }
@@ -328,6 +329,7 @@ class EncryptionKeys {
       const definition = (await this.#read).find((d) => d.storage === storage);
       return definition === undefined ? null : encryptionKeyProblem(encrypted, definition);
     } catch (error) {
+      // The backup is unusable either way, and the key would only explain why.
       rethrowUnlessRequestFailed(error, signal);
       return null;
     }

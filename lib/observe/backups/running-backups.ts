@@ -8,7 +8,7 @@ import type { Reading } from '../../model/cluster/reading.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ViewDeps } from '../cluster/view.ts';
 
-/** If the running backups can't be read, they stay unknown; a backup that must not wait is then refused. */
+/** A node that cannot be read adds nothing. That is safe, since a move reads its tasks again before it stops a guest. */
 export async function readRunningBackups(
   view: ClusterView,
   nodes: ReadonlySet<string>,

@@ -71,6 +71,7 @@ async function reportLate(
     const since = before[vmid]?.newestAt === newestAt ? before[vmid].since : now;
     late[vmid] = { since, newestAt };
     if (isCatchingUp(state.read(), node, now)) continue;
+    // Unread tasks excuse no delay, so the alert can only come sooner.
     const tasks = (await orUnknown(api.runningTasks(node, 'vzdump', { signal }), signal)) ?? [];
     const cause = whyLate({ guest, record, node, tasks, since }, now);
     if (cause !== null) await recordUnsaved({ ...session, guest }, cause);
