@@ -11,6 +11,7 @@ import {
   detailsAt,
   detailsInVmidFamily,
   guestsAt,
+  lineagesNaming,
   listedAt,
 } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
@@ -154,8 +155,8 @@ function referenceConfig(subject: Subject): GuestDetail | undefined {
   const home = observation.clusters[last.cluster];
   const isVacant = home?.quorate === true && guestsAt(home, last.vmid).length === 0;
   const copies = Object.values(observation.clusters).flatMap((view) =>
-    view.lineages
-      .filter(({ line }) => line.container === guest.name && line.phase === 'live')
+    lineagesNaming(view, guest.name)
+      .filter(({ line }) => line.phase === 'live')
       .flatMap(({ node, vmid, line }) => {
         const place = { cluster: view.cluster, node, vmid };
         const detail = detailOf(view, place);

@@ -8,7 +8,7 @@
  */
 
 import { guestLabel, isSameKind, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
-import { guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { guestsAt, lineagesNaming } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
@@ -33,10 +33,9 @@ export interface MigratedCopy extends Migration {
 /** All migrated copies of a guest. */
 export function migratedCopies(guest: ProtectedGuest, observation: Observation): MigratedCopy[] {
   return Object.values(observation.clusters).flatMap((view) =>
-    view.lineages.flatMap(({ node, vmid, line, type }): MigratedCopy[] => {
+    lineagesNaming(view, guest.name).flatMap(({ node, vmid, line, type }): MigratedCopy[] => {
       const { cluster } = view;
-      if (line.container !== guest.name || line.cluster !== cluster) return [];
-      if (line.vmid !== vmid || line.node === node) return [];
+      if (line.cluster !== cluster || line.vmid !== vmid || line.node === node) return [];
       const move = { from: line.node, to: node, vmid, ...storedKind({ type }) };
       const problem = lineageMatchesGuest(line, { cluster, node, vmid })
         ? whyMayRunOnOldNode(view, move)

@@ -4,6 +4,7 @@
  */
 
 import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
 import { mayHaveVmid } from './clusters-and-vmids.ts';
@@ -17,13 +18,13 @@ export interface Orphan {
 }
 
 /** Finds vmids in a node's netstat that no guest has there. Ordinarily there are none. */
-export function findOrphans({ nodes, guests }: ClusterView): Orphan[] {
-  const seen = nodes.flatMap(({ name: node, netstat }) => (netstat ?? []).map((vmid) => ({ node, vmid })));
-  // A VM that is being migrated has interfaces on both nodes.
-  const known = new Set(
-    guests.flatMap((g) => [`${g.node}/${g.vmid}`, ...(g.type === 'qemu' ? [g.vmid] : [])]),
+export function findOrphans(view: ClusterView): Orphan[] {
+  return view.nodes.flatMap(({ name: node, netstat }) =>
+    (netstat ?? [])
+      // A VM that is being migrated has interfaces on both nodes.
+      .filter((vmid) => !guestsAt(view, vmid).some((guest) => guest.node === node || guest.type === 'qemu'))
+      .map((vmid) => ({ node, vmid })),
   );
-  return seen.filter(({ node, vmid }) => !known.has(`${node}/${vmid}`) && !known.has(vmid));
 }
 
 /** The orphans of one guest. `among`: all orphans of the view, if already computed. */

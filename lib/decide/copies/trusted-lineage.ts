@@ -5,7 +5,7 @@
  */
 
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, lineagesNaming } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
@@ -35,9 +35,10 @@ export function lineageClaims(
 ): { readonly believed: readonly LineageClaim[]; readonly doubts: readonly string[] } {
   const believed: LineageClaim[] = [];
   const doubts: string[] = [];
-  for (const { cluster, lineages } of Object.values(observation.clusters))
-    for (const { node, vmid, line, type } of lineages) {
-      if (line.container !== guest.name || !lineageMatchesGuest(line, { cluster, node, vmid })) continue;
+  for (const view of Object.values(observation.clusters))
+    for (const { node, vmid, line, type } of lineagesNaming(view, guest.name)) {
+      const { cluster } = view;
+      if (!lineageMatchesGuest(line, { cluster, node, vmid })) continue;
       const claim = { cluster, node, vmid, type, line };
       const subject = { guest, observation, record: cached };
       if (isDismissed(subject, claim) && identifyGuest(subject, claim, true) === 'unrelated') continue;

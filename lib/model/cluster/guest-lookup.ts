@@ -1,4 +1,4 @@
-/** Finds guests and their details by vmid, without scanning the whole view for each guest. Pure. */
+/** Finds guests, their details and their lineage lines, without scanning the whole view for each guest. Pure. */
 
 import { groupBy } from '../../util/lists.ts';
 import type { Lineage } from '../copies/lineage.ts';
@@ -8,33 +8,34 @@ import type { ClusterView, GuestDetail, GuestView, Observation } from './observa
 /** Up to this length, a search through a list is faster than an index. */
 const LINEAR_SEARCH_MAX = 32;
 
-/** Finds the elements of a list by vmid. The index is kept with the list, which never changes. */
-class VmidIndex<T extends { readonly vmid: number }> {
-  readonly #keyOf: (vmid: number) => number;
-  readonly #indices = new WeakMap<readonly T[], ReadonlyMap<number, readonly T[]>>();
+/** Finds the elements of a list by a key. The index is kept with the list, which never changes. */
+class ListIndex<T, Key> {
+  readonly #keyOf: (element: T) => Key;
+  readonly #indices = new WeakMap<readonly T[], ReadonlyMap<Key, readonly T[]>>();
 
-  constructor(keyOf: (vmid: number) => number = (vmid) => vmid) {
+  constructor(keyOf: (element: T) => Key) {
     this.#keyOf = keyOf;
   }
 
-  at(list: readonly T[], vmid: number): readonly T[] {
-    const key = this.#keyOf(vmid);
-    if (list.length <= LINEAR_SEARCH_MAX) return list.filter((guest) => this.#keyOf(guest.vmid) === key);
+  at(list: readonly T[], key: Key): readonly T[] {
+    if (list.length <= LINEAR_SEARCH_MAX) return list.filter((element) => this.#keyOf(element) === key);
     let index = this.#indices.get(list);
     if (index === undefined) {
-      index = groupBy(list, (guest) => this.#keyOf(guest.vmid));
+      index = groupBy(list, this.#keyOf);
       this.#indices.set(list, index);
     }
     return index.get(key) ?? [];
   }
 }
 
-const guests = new VmidIndex<GuestView>();
-const details = new VmidIndex<GuestDetail>();
-const lineages = new VmidIndex<ClusterView['lineages'][number]>();
-const originalVmid = (vmid: number): number => vmid % POOL_STEP;
-const guestsByOriginalVmid = new VmidIndex<GuestView>(originalVmid);
-const detailsByOriginalVmid = new VmidIndex<GuestDetail>(originalVmid);
+type LineageEntry = ClusterView['lineages'][number];
+
+const guests = new ListIndex(({ vmid }: GuestView) => vmid);
+const details = new ListIndex(({ vmid }: GuestDetail) => vmid);
+const lineages = new ListIndex(({ vmid }: LineageEntry) => vmid);
+const lineagesByName = new ListIndex(({ line }: LineageEntry) => line.container);
+const guestsByOriginalVmid = new ListIndex(({ vmid }: GuestView) => vmid % POOL_STEP);
+const detailsByOriginalVmid = new ListIndex(({ vmid }: GuestDetail) => vmid % POOL_STEP);
 
 /** Guests with this vmid: at most one, unless the list combines reads from different times. */
 export function guestsAt(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
@@ -48,7 +49,7 @@ export function detailsAt(view: Pick<ClusterView, 'details'>, vmid: number): rea
 
 /** Guests whose vmids derive from the same original vmid as this one, the original included. */
 export function guestsInVmidFamily(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
-  return guestsByOriginalVmid.at(view.guests, vmid);
+  return guestsByOriginalVmid.at(view.guests, vmid % POOL_STEP);
 }
 
 /** The details that were read of guests whose vmids derive from the same original vmid as this one. */
@@ -56,7 +57,7 @@ export function detailsInVmidFamily(
   view: Pick<ClusterView, 'details'>,
   vmid: number,
 ): readonly GuestDetail[] {
-  return detailsByOriginalVmid.at(view.details, vmid);
+  return detailsByOriginalVmid.at(view.details, vmid % POOL_STEP);
 }
 
 /** The details that were read of the guest at this place; undefined: nothing was read. */
@@ -78,6 +79,11 @@ export function detailOfCopy(
 /** The lineage lines in the notes of guests of this vmid. */
 export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): ClusterView['lineages'] {
   return lineages.at(view.lineages, vmid);
+}
+
+/** The lineage lines that name this protected guest. */
+export function lineagesNaming(view: Pick<ClusterView, 'lineages'>, name: string): ClusterView['lineages'] {
+  return lineagesByName.at(view.lineages, name);
 }
 
 type GuestList = Pick<ClusterView, 'guests'> | undefined;
