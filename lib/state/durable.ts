@@ -188,8 +188,8 @@ export interface JsonFile<T> {
 interface Validated<T> {
   readonly bytes: Buffer;
   readonly data: T;
-  /** The data as JSON, from which a copy is made faster than by validating again. */
-  readonly json: string;
+  /** The data as JSON, from which a copy is made faster than by validating again. Absent until a copy is needed. */
+  json?: string;
 }
 
 /**
@@ -212,7 +212,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
   read(): T | null {
     const copyOf: (json: string) => T = JSON.parse;
     const content = this.#content();
-    return content === null ? null : copyOf(content.json);
+    return content === null ? null : copyOf((content.json ??= JSON.stringify(content.data)));
   }
 
   /** Reads the file for read-only callers. While its bytes are unchanged, they get the same frozen object. */
@@ -229,7 +229,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
     if (this.#seen?.bytes.equals(bytes) !== true) {
       const data = this.#parseOrSkip(bytes);
       if (data === null) return null;
-      this.#seen = { bytes, data, json: JSON.stringify(data) };
+      this.#seen = { bytes, data };
     }
     return this.#seen;
   }
