@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { parseDocument } from 'yaml';
+import { parseDocument, type Document } from 'yaml';
 import * as z from 'zod';
 import { defineCommand } from '../../../lib/cli/command.ts';
 import { withSession } from '../../../lib/cli/session.ts';
@@ -16,12 +16,20 @@ import { COMMANDS } from '../../../scripts/commands.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 
-/** `key`: a path below the guest's entry, such as `backup.mode`. */
-export function setInInventory({ folder }: Stage, guest: string, key: string, value: unknown): void {
+function editInventory({ folder }: Stage, edit: (document: Document) => void): void {
   const file = join(folder, 'pve', 'priv', 'proxwarden', 'inventory', 'home.yaml');
   const document = parseDocument(readFileSync(file, 'utf8'));
-  document.setIn(['guests', guest, ...key.split('.')], value);
+  edit(document);
   writeFileSync(file, document.toString());
+}
+
+/** `key`: a path below the guest's entry, such as `backup.mode`. */
+export function setInInventory(stage: Stage, guest: string, key: string, value: unknown): void {
+  editInventory(stage, (document) => document.setIn(['guests', guest, ...key.split('.')], value));
+}
+
+export function removeFromInventory(stage: Stage, guest: string): void {
+  editInventory(stage, (document) => document.deleteIn(['guests', guest]));
 }
 
 /** The guest's backups keep it frozen for `ms`, or until they are stopped. Returns how long each freeze has lasted. */

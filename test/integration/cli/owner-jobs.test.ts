@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { archiveHome, ct } from './archive-home.ts';
-import { jobsOf, runJobCommands, setInInventory, uninstall } from './owner-acts.ts';
+import { jobsOf, removeFromInventory, runJobCommands, setInInventory, uninstall } from './owner-acts.ts';
 
 const AGREE = [[/Disable the job/, 'yes']] as const;
 
-async function homeOf(t: TestContext, ...settings: string[]) {
+async function homeOf(t: TestContext, settings: readonly string[] = [], nodes = ['pve1', 'pve2']) {
   const home = await archiveHome(t, {
+    nodes,
     containers: [ct(101, 'web', 'pve1', 1), ct(102, 'dns', 'pve2', 1)],
     jobs: [{ id: 'week', storage: 'local', prune: { 'keep-last': 7 } }],
   });
@@ -24,7 +25,7 @@ for (const [what, settings, isEnabled, said] of [
   ['a job without the mark', ['enabled=0'], 0, /week is disabled, and creates no backups/],
 ] as const)
   test(`after uninstall, each guest gets backups and keeps its archives: ${what}`, async (t) => {
-    const { stage, steps, onLocal } = await homeOf(t, ...settings);
+    const { stage, steps, onLocal } = await homeOf(t, settings);
     assert.equal((await jobsOf(stage))[0]?.enabled, 0);
     const [before, text] = [onLocal(), await uninstall(t, stage)];
     assert.match(text, said);
@@ -47,7 +48,7 @@ test('a job whose next run would use the reserve stays disabled', async (t) => {
 
 for (const setting of ['script=/root/hook', 'mode=stop', 'exclude-path=/srv'])
   test(`init does not offer to disable a job with ${setting}`, async (t) => {
-    const { stage, setup } = await homeOf(t, setting);
+    const { stage, setup } = await homeOf(t, [setting]);
     assert.doesNotMatch(setup.prompts.join(), /Disable/);
     assert.equal((await jobsOf(stage))[0]?.enabled, 1);
   });
@@ -77,6 +78,44 @@ test('a new guest that the disabled job would have covered raises that alert', a
     await polls(2);
   }
   assert.match(inbox.join(), /fresh\S* gets no backups.*--vmid 105/);
+});
+
+for (const edit of ['mode: off', 'removal'])
+  test(`the alert for a guest that was failed over gives its copy a job: ${edit}`, async (t) => {
+    const home = await homeOf(t);
+    const { stage, steps } = home;
+    await home.outage();
+    await steps('revive pve1', 'wait 2m');
+    await home.polls(4);
+    if (edit === 'removal') removeFromInventory(stage, 'web');
+    else setInInventory(stage, 'web', 'mode', 'off');
+    home.inbox.length = 0;
+    await home.nights(2, 2);
+    await runJobCommands(stage, home.inbox.join());
+    assert.deepEqual(
+      (await jobsOf(stage)).flatMap(({ enabled, vmid }) => (enabled === 1 ? vmid : [])),
+      [String(home.running('web')?.vmid)],
+      home.inbox.join('\n'),
+    );
+  });
+
+test('a job that is printed while its guest’s node is off prunes no archive there', async (t) => {
+  const home = await homeOf(t, [], ['pve1', 'pve2', 'pve3']);
+  const { stage, steps, onLocal, inbox } = home;
+  const before = onLocal();
+  // The owner's job then misses web, so that `uninstall` has to advise another one.
+  await steps('api PUT /cluster/backup/week vmid=102', 'kill pve1', 'wait 5m');
+  setInInventory(stage, 'web', 'mode', 'observe');
+  await home.nights(1, 2);
+  const text = await uninstall(t, stage);
+  assert.match(text, /No job backs up web/);
+  assert.doesNotMatch(`${inbox.join()} ${text}`, /keep-last=[12]\b/);
+  await steps('revive pve1', 'wait 1h');
+  await home.polls(3);
+  await runJobCommands(stage, inbox.join());
+  await steps('wait 24h');
+  const ofWeb = (volids: readonly string[]): string[] => volids.filter((volid) => volid.includes('-101-'));
+  assert.deepEqual(ofWeb(onLocal()).slice(0, -1), ofWeb(before));
 });
 
 test('init names a smaller job that protects more guests, and leaves the change to the owner', async (t) => {

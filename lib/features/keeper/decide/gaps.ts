@@ -4,7 +4,9 @@ import { jobsCovering } from '../../../decide/backups/job-coverage.ts';
 import { failedNight, isNightly, nightAround } from '../../../decide/backups/nightly.ts';
 import { parseBackupNotes } from '../../../decide/backups/notes.ts';
 import { isVmidOfGuest } from '../../../decide/copies/clusters-and-vmids.ts';
-import { PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
+import type { GuestView } from '../../../model/cluster/guest-view.ts';
+import { roleOf } from '../../../model/copies/guest-role.ts';
+import { RETIRED_TAG } from '../../../model/copies/lineage.ts';
 import type { Inventory, ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import type { BackupGaps, UnsavedRecord } from '../../../model/state/nightly.ts';
@@ -27,12 +29,10 @@ export function abandonedGuests(
   return stock.guests.flatMap((copy) => {
     const { vmid } = copy;
     const guest = entries.find((each) => (state.containers[each.name]?.current ?? each).vmid === vmid);
-    // Old copies, standbys and test copies need no backups.
-    const isSpare =
-      copy.template ||
-      copy.tags.includes(PROXWARDEN_TAG) ||
-      entries.some((each) => isVmidOfGuest(each, cluster, vmid));
+    const isSpare = !isInUse(copy) || entries.some((each) => isVmidOfGuest(each, cluster, vmid));
     if (guest === undefined ? isSpare : isNightly(guest)) return [];
+    // The alert is sent once, so it waits until the archives on the guest's node can be counted for its command.
+    if (!stock.storages.some(({ node, active }) => node === copy.node && active)) return [];
     const replaced = stock.jobs.filter(isReplaced);
     if (
       jobsCovering(copy, stock.jobs).length > 0 ||
@@ -52,6 +52,13 @@ export function abandonedGuests(
       next: `to give it a job, ${newJobAdvice([vmid], jobSettingsOf(guest), stock)}`,
     };
   });
+}
+
+/** Old copies, standbys and test copies need no backups. A guest keeps its tag when it leaves the inventory. */
+function isInUse(copy: GuestView): boolean {
+  if (copy.template || copy.tags.includes(RETIRED_TAG)) return false;
+  const role = roleOf(copy);
+  return role === 'other' || (role === 'copy' && copy.status === 'running');
 }
 
 function whyNotNightly(guest: ProtectedGuest | undefined): string {

@@ -69,6 +69,13 @@ export function newJobAdvice(
   { storage, mode }: { readonly storage: string; readonly mode: string },
   stock: BackupStock,
 ): string {
+  const unlisted = stock.guests.find(
+    ({ vmid, node }) =>
+      vmids.includes(vmid) &&
+      !stock.storages.some((each) => each.node === node && each.storage === storage && each.active),
+  );
+  if (unlisted !== undefined)
+    return `wait until ${storage} is available on ${unlisted.node}, and add a job in Datacenter > Backup whose retention covers the archives there`;
   const counts = vmids.map(
     (vmid) => stock.archives.filter((each) => each.vmid === vmid && each.storage === storage).length,
   );
