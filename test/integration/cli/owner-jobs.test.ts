@@ -70,14 +70,18 @@ for (const [key, value] of [
     assert.match(inbox.join(), /backup of web needs no action/);
   });
 
-test('a new guest that the disabled job would have covered raises that alert', async (t) => {
-  const { steps, polls, inbox } = await homeOf(t);
+test('a new guest that the disabled job would have covered raises that alert, which does not guess its size', async (t) => {
+  const { stage, steps, polls, inbox } = await homeOf(t);
   await steps('api POST /nodes/pve1/qemu vmid=105 name=fresh scsi0=local-lvm:1');
   for (const hours of [1, 6]) {
     await steps(`wait ${hours}h`);
     await polls(2);
   }
-  assert.match(inbox.join(), /fresh\S* gets no backups.*--vmid 105/);
+  assert.match(inbox.join(), /fresh\S* gets no backups.*check that local has the space.*--vmid 105/);
+  assert.match(
+    await uninstall(t, stage),
+    /enabled again.*check that local has the space for VM 105 \(fresh\),/,
+  );
 });
 
 for (const edit of ['mode: off', 'removal'])
@@ -116,6 +120,22 @@ test('a job that is printed while its guest’s node is off prunes no archive th
   await steps('wait 24h');
   const ofWeb = (volids: readonly string[]): string[] => volids.filter((volid) => volid.includes('-101-'));
   assert.deepEqual(ofWeb(onLocal()).slice(0, -1), ofWeb(before));
+});
+
+test('a job on local that includes a standby alerts, and its command ends those backups', async (t) => {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'web', 'pve1', 1)],
+    jobs: [{ id: 'week', storage: 'local', prune: { 'keep-last': 7 } }],
+  });
+  const { stage, steps, nights, inbox } = home;
+  const ofStandbys = (): number => stage.lab.storages.archives.filter(({ vmid }) => vmid !== 101).length;
+  await home.init([[/Disable the job/, 'no']]);
+  setInInventory(stage, 'web', 'standby', { node: 'pve2' });
+  await nights(2, 3);
+  const before = ofStandbys();
+  await runJobCommands(stage, inbox.join());
+  await steps('wait 24h');
+  assert.deepEqual([before > 0, ofStandbys()], [true, before], inbox.join('\n'));
 });
 
 test('init names a smaller job that protects more guests, and leaves the change to the owner', async (t) => {

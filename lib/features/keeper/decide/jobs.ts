@@ -17,7 +17,9 @@ import type {
   StorageView,
 } from '../../../model/cluster/storage.ts';
 import { DEFAULT_COPY, type ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { labelWithName } from '../../../model/rehearsal.ts';
 import { groupBy, sum } from '../../../util/lists.ts';
+import { listed } from '../../../util/text.ts';
 
 /** Ends the comment of a job that `init` has disabled. Later releases look for these words. */
 const MARK = '(disabled by ProxWarden until it is uninstalled)';
@@ -92,7 +94,8 @@ export function newJobAdvice(
     compress: 'zstd',
     'prune-backups': `keep-last=${keep}`,
   };
-  const first = stepsBeforeRun({ guests: vmids, storage, mode, retention: { 'keep-last': keep } }, stock);
+  const job = { guests: vmids, storage, mode, retention: { 'keep-last': keep } };
+  const first = [...stepsBeforeRun(job, stock), ...sizeChecks(job, stock)];
   return [...first, `run \`${jobCommand({ id, isNew: true, params })}\``].join('; then ');
 }
 
@@ -103,6 +106,22 @@ export function jobSettingsOf(guest: ProtectedGuest | undefined): {
 } {
   const { copy = DEFAULT_COPY, mode = 'auto' } = guest?.backup ?? {};
   return { storage: copy.from, mode: mode === 'auto' ? 'snapshot' : mode };
+}
+
+/** The step for the guests that `stepsBeforeRun` cannot count. Proxmox VE reports no use of a VM or a stopped container. */
+export function sizeChecks(
+  { guests, storage }: Pick<BackupJob, 'guests' | 'storage'>,
+  stock: BackupStock,
+): string[] {
+  const unknown = stock.guests.filter(
+    ({ vmid, diskUsed }) =>
+      guests.includes(vmid) && (lastArchiveBytes(stock.archives, vmid) ?? diskUsed ?? 0) === 0,
+  );
+  return unknown.length === 0
+    ? []
+    : [
+        `check that ${storage ?? 'its directory'} has the space for ${listed(unknown.map(labelWithName))}, whose size is unknown`,
+      ];
 }
 
 /** What the owner has to do so that the job's next run leaves the reserve on each node. Empty: it fits. */

@@ -13,6 +13,7 @@ import {
   isReplaced,
   jobSettingsOf,
   newJobAdvice,
+  sizeChecks,
   stepsBeforeRun,
   type BackupStock,
 } from '../../keeper/decide/jobs.ts';
@@ -69,8 +70,13 @@ async function giveBack(
 ): Promise<string> {
   const { id } = job;
   const isOnNodes = stock.storages.some(({ storage, shared }) => storage === job.storage && !shared);
-  const first = isOnNodes || isReplaced(job) ? stepsBeforeRun(job, stock) : [];
-  const steps = [...first, `run \`${jobCommand({ id, isNew: false, params: { enabled: '1' } })}\``];
+  const mayFill = isOnNodes || isReplaced(job);
+  const [first, checks] = mayFill ? [stepsBeforeRun(job, stock), sizeChecks(job, stock)] : [[], []];
+  const steps = [
+    ...first,
+    ...checks,
+    `run \`${jobCommand({ id, isNew: false, params: { enabled: '1' } })}\``,
+  ];
   const advice = `To enable it, ${steps.join('; then ')}.`;
   // Version 0.4.0 left no mark.
   if (!isReplaced(job)) return `The backup job ${id} is disabled, and creates no backups. ${advice}`;
@@ -78,7 +84,8 @@ async function giveBack(
     return `The backup job ${id} stays disabled, because its next run may fill a disk. ${advice}`;
   try {
     await changeAsRoot(givingBack(job));
-    return `The backup job ${id} is enabled again.`;
+    // One guest of unknown size must not cost all others their backups.
+    return `The backup job ${id} is enabled again.${checks.map((check) => ` Before its next run, ${check}.`).join('')}`;
   } catch (error) {
     rethrowUnlessExpected(error, signal);
     return `The backup job ${id} is still disabled (${error.message}). ${advice}`;
