@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { nightAround } from '../../../lib/decide/backups/nightly.ts';
 import { BackupFailure } from '../../../lib/lab/storage/vzdump-write.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
-import { archiveHome, ct, vm } from './archive-home.ts';
+import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
 import { hangWhenFrozen, setInInventory } from './owner-acts.ts';
 
 const GIB = 2 ** 30;
@@ -80,6 +80,15 @@ test('the freeze of a VM is not interrupted at the limit, and its alert names th
   assert.match(home.inbox.join(), /hass is down.*during its backup/);
 });
 
+test('a container that an owner’s backup keeps frozen is left alone, and its alert names the backup', async (t) => {
+  const home = await homeOf(t);
+  const freezes = hangWhenFrozen(home.stage, 101, 20 * MINUTE_MS);
+  await home.steps('api POST /nodes/pve1/vzdump vmid=101 storage=local mode=snapshot');
+  await home.pollEvery(2, 12);
+  assert.deepEqual(freezes, [20 * MINUTE_MS]);
+  assert.match(home.inbox.join(), /cloud is down.*during its backup/);
+});
+
 test('an owner’s task that blocks the node is named, and never stopped', async (t) => {
   const home = await homeOf(t);
   home.storages.backupFaults.set(101, { writing: (worker) => worker.sleep(99 * HOUR_MS) });
@@ -124,6 +133,22 @@ test('a failing check skips one night, and the last healthy archive stays', asyn
     [counts, home.storages.archives.includes(healthy), healthy.protected],
     [[1, 2, 3], true, true],
   );
+});
+
+test('a keeper with space for one archive keeps the last healthy one, and alerts', async (t) => {
+  const home = await homeOf(t, { containers: [ct(101, 'cloud', 'pve1', 10)] });
+  setInInventory(home.stage, 'cloud', 'backup.copy.keep', 1);
+  const onKeeper = (): string[] =>
+    home.storages.archives.flatMap(({ node, volid }) => (node === 'pve2' ? volid : []));
+  await home.polls(4);
+  const healthy = onKeeper();
+  home.squeeze('pve2', RESERVE + 4);
+  await home.steps('break cloud');
+  await home.polls(6);
+  await home.nights(3, 6);
+  assert.deepEqual([healthy.length, onKeeper(), home.backups(101)], [1, healthy, 3]);
+  assert.match(home.inbox.join(), /backup of cloud is not copied.*free \S+ \S+ on pve2/i);
+  assert.doesNotMatch(home.inbox.join(), /pvesm free/);
 });
 
 for (const [mode, count] of [
@@ -179,6 +204,13 @@ test('a good night causes no notification of Proxmox VE, and audit knows the max
     [false, false, true, true],
   );
   assert.match((await home.run('audit')).screen.join('\n'), /^\s*cloud +pve2 .* 1 d$/m);
+});
+
+test('Proxmox VE 8.0 gets no notification mode, which it would reject', async (t) => {
+  const home = await homeOf(t, { containers: [ct(101, 'cloud', 'pve1', 1)], version: '8.0.4' });
+  await home.nights(1);
+  assert.equal(home.backups(101), 2);
+  assert.doesNotMatch(home.stage.labs.calls.join(), /notification-mode/);
 });
 
 test('init warns before it freezes a container with FUSE', async (t) => {

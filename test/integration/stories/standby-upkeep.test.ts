@@ -99,6 +99,32 @@ for (const [which, node, dbMiB] of [
     ]);
   });
 
+test('a large standby catches up after one extra backup, and takes over two days later', async () => {
+  const world = {
+    storages: [
+      { id: 'local', content: ['rootdir', 'images'], sizeMiB: 200_000 },
+      { id: 'nas', content: ['backup'], shared: true, sizeMiB: 500_000 },
+    ],
+    containers: [guest(101, 'web', 'pve1', 30_000), guest(102, 'db', 'pve3', 100)],
+    throughputMiB: 3000,
+  };
+  // From noon until after the nightly backup at 02:00.
+  const night = ['wait 12h', 'cron 2', 'wait 2h', 'back up 101 on nas', 'cron 2'];
+  await play(world, [
+    'cron 2',
+    'back up 101 on nas',
+    'cron 2',
+    ...night,
+    'wait 10h',
+    'cron 2',
+    ...night,
+    ...OUTAGE,
+    FAILOVER,
+    'expect running web on pve2',
+    'expect 0 calls of /^POST .*vmid=1000101/',
+  ]);
+});
+
 test('a failover stops the restore of a refresh whose process has died', async () => {
   await play({ throughputMiB: 0.4 }, [
     'run check',

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { floorOf, freeingAdvice, spareArchives } from '../../../lib/decide/backups/archive-space.ts';
+import {
+  floorOf,
+  freeingAdvice,
+  poolFloorOf,
+  spareArchives,
+} from '../../../lib/decide/backups/archive-space.ts';
 import { bestBudget, budget, type BudgetGuest, type BudgetNode } from '../../../lib/decide/backups/budget.ts';
 import { nightAround, nightlyStep } from '../../../lib/decide/backups/nightly.ts';
 import type { NightlyRecord } from '../../../lib/model/state/nightly.ts';
@@ -77,6 +82,20 @@ test('a copy leaves the reserve, a backup 2 GiB more, and a failback half of it 
       [10, 12, 7],
       [5, 7, 4.5],
       [10, 12, 3.6],
+    ],
+  );
+});
+
+test('in a thin pool, only a failback may use a part of the reserve, and never the last 2 GiB', () => {
+  const floors = (free: number): number[] =>
+    (['copy', 'backup', 'failback'] as const).map(
+      (writer) => poolFloorOf({ total: 100 * GIB, used: (100 - free) * GIB }, writer) / GIB,
+    );
+  assert.deepEqual(
+    [floors(50), floors(1)],
+    [
+      [3, 5, 3.5],
+      [3, 5, 2],
     ],
   );
 });
