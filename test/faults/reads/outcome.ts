@@ -270,17 +270,26 @@ function isRollback(write: string, { isFaultLate, restores }: Outcome): boolean 
   return isFaultLate && (isOwnCopy || /^(start|set onboot|remove the HA entry) /.test(write));
 }
 
+/** Without any of these, a poll learns nothing about the cluster. */
+const BASIC_READS = new Set(['/cluster/status', '/version', '/cluster/resources']);
+
+/** Whether a read that has failed since the first poll has withheld what any failover needs, so that it must refuse. */
+function wasNeverProtected(story: Story, fault: Fault, usual: Outcome, got: Outcome): boolean {
+  if (fault.from !== 'story') return false;
+  const isCopied = ({ log }: Outcome): boolean => log.includes('copied from pve1');
+  if (isCopied(usual) && !isCopied(got)) return got.log.includes('no usable backup');
+  const isUnchanged = [...got.writes, ...got.restores].flat().length === 0;
+  return story.needsEarlierPoll === true && BASIC_READS.has(fault.read) && isUnchanged;
+}
+
 /** What is wrong with an outcome; empty: nothing. */
 export function hitsOf(story: Story, fault: Fault, usual: Outcome, got: Outcome): string[] {
   if (got.violation !== null) return [got.violation];
   const hits = additionalWrites(usual, got).filter(
     (write) => fault.once !== undefined || !isRollback(write, got),
   );
-  // A read that has failed since the first poll can prevent the first copy of an archive, so none is left to restore.
-  const isCopied = ({ log }: Outcome): boolean => log.includes('copied from pve1');
-  const hasNoArchive =
-    fault.from === 'story' && isCopied(usual) && !isCopied(got) && got.log.includes('no usable backup');
-  if (!hasNoArchive) hits.push(...got.down.map((name) => `${name} stays down`));
+  if (!wasNeverProtected(story, fault, usual, got))
+    hits.push(...got.down.map((name) => `${name} stays down`));
   const hasOtherEnd = got.restores.flat().length > usual.restores.flat().length || got.ends[0]?.exit === 1;
   if (fault.once !== undefined && hasOtherEnd) hits.push('a discarded restore');
   if (

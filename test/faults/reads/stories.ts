@@ -8,6 +8,8 @@ export interface Story {
   readonly steps: readonly string[];
   /** The polls after the faults have ended. Default: two by cron. */
   readonly after?: readonly string[];
+  /** Its failover rests on what a poll has recorded before the node failed. */
+  readonly needsEarlierPoll?: true;
 }
 
 function story(name: string, scenario: string, before: string, steps: string, after?: string): Story {
@@ -27,10 +29,18 @@ export const STORIES: readonly Story[] = [
   story('node failure', 'node-dies', DIES, 'cron 3'),
   story('node failure of a VM', 'vm-planned-move', DIES, 'cron 4'),
   story('node failure with a standby', 'standby', `cron; ${DIES}`, 'cron 4'),
-  story('node failure with same-vmid', 'same-vmid', DIES, 'cron 4'),
+  { ...story('node failure with same-vmid', 'same-vmid', DIES, 'cron 4'), needsEarlierPoll: true },
   story('partition', 'node-cut-no-fence', 'cron; cut pve1', 'cron 4'),
   story('node shutdown', 'node-shut-down', 'cron; wait 20s; shutdown pve1', 'cron 4', 'revive pve1; cron 3'),
-  story('confirmed failover', 'standalone-dies', `${DIES}; cron 3`, 'run fence confirm attic/pve1; cron 2'),
+  {
+    ...story(
+      'confirmed failover',
+      'standalone-dies',
+      `${DIES}; cron 3`,
+      'run fence confirm attic/pve1; cron 2',
+    ),
+    needsEarlierPoll: true,
+  },
   story('requested failover', 'node-dies', `${DIES}; wait 30s`, 'run failover web'),
   story(
     'failover on the last of two nodes',
