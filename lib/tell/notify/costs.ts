@@ -34,17 +34,18 @@ export function failoverCost(each: readonly About[], now: number, others: readon
 /** The loss that all guests share, which may be empty, and then a line for each guest. */
 export function arrivalLines(each: readonly About[], now: number): [string, ...string[]] {
   const [worst] = each.toSorted((a, b) => (b.lostMs ?? -1) - (a.lostMs ?? -1));
-  const isShared = each.every(({ lostMs }) => lostMs !== undefined && isClose(worst?.lostMs ?? 0, lostMs));
+  // A guest on a working node is backed up after its failure, which leaves no loss to state.
+  const isShared = each.every(({ lostMs = 0 }) => lostMs > 0 && isClose(worst?.lostMs ?? 0, lostMs));
   const areApart = new Set(each.map(({ to }) => to)).size > 1;
   const lineOf = (about: About): string => {
-    const { copy, to, downMs, isUpTo, lostMs } = about;
+    const { copy, to, downMs, isUpTo, lostMs = 0 } = about;
     const place = [copy, areApart && to !== undefined ? `on ${to}` : undefined].filter(Boolean).join(' ');
     const facts = [
       ...(place === '' ? [] : [`is now ${place}`]),
       ...(downMs === undefined
         ? []
         : [`was down for ${isUpTo === true ? 'up to ' : ''}${downtimeOf(downMs)}`]),
-      ...(isShared || lostMs === undefined ? [] : [`lacks the changes ${lostPeriod(about, now)}`]),
+      ...(isShared || lostMs === 0 ? [] : [`lacks the changes ${lostPeriod(about, now)}`]),
     ];
     return facts.length === 0
       ? ''

@@ -112,6 +112,15 @@ test('a failover states once what its guests share, and then what differs', () =
   assert.equal(linesOf([moved('db', { node: 'pve3' }), moved('web')])[0], 'db and web are up again');
 });
 
+test('a copy from a backup that was made after the failure is not said to lack changes', () => {
+  const arrived = (name: string, lostMs: number): Notice => moved(name, { lostMs, backupAt: NOW - lostMs });
+  assert.doesNotMatch(linesOf([arrived('db', 0)]).join('\n'), /changes/);
+  assert.deepEqual(linesOf([arrived('db', 0), arrived('web', 30_000)]).slice(2, 4), [
+    'db was down for 4 min.',
+    'web was down for 4 min, and lacks the changes since 11:59 (30 s).',
+  ]);
+});
+
 test('a copy that is not running is not called up', () => {
   assert.equal(linesOf([moved('web', { isStopped: true })])[0], 'web has moved to pve2');
 });
