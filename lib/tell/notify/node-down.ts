@@ -6,6 +6,7 @@ import { knownOffline } from '../../decide/health/verdict.ts';
 import type { NodeDown } from '../../decide/node-down.ts';
 import { isShutDown } from '../../decide/nodes/shutdown.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
+import { STALE_POLL_ADVICE } from '../../decide/proof/proof.ts';
 import { failOver, ifFailed } from '../../decide/remedies/failed-node.ts';
 import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -47,12 +48,14 @@ export function nodeDownAlert(
       advice`${next}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
     ),
     replacesDown: true,
-    // The remaining node of two has sent this while it had no quorum, and the confirmed failover is about to begin.
-    ...(state.needs['sight']?.parts?.includes(nodeKey({ cluster, node })) === true
-      ? { delayMs: 2 * MINUTE_MS }
-      : {}),
+    ...delayIfReported(state, { cluster, node }),
     action: { kind: 'failover', place: nodeKey({ cluster, node }) },
   };
+}
+
+/** The remaining node of two has reported the other while it had no quorum, and the confirmed failover is about to begin. */
+function delayIfReported({ needs }: Situation['state'], target: Target): Pick<Alert, 'delayMs'> {
+  return needs['sight']?.parts?.includes(nodeKey(target)) === true ? { delayMs: 2 * MINUTE_MS } : {};
 }
 
 /** The title and the advice for a node that is offline. `steps`: the way to continue without it. */
@@ -72,7 +75,7 @@ export function failedNode(
   };
 }
 
-type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'replacesDown'>;
+type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'replacesDown' | 'delayMs'>;
 
 /** Whatever prevents the failover from an offline node, that node's return brings the guest back without loss. */
 export function withFailedNode<T extends Blocked>(
@@ -94,6 +97,8 @@ export function withFailedNode<T extends Blocked>(
   const lostMs = old && Math.max(mayHaveWrittenUntil(state, inventory, current, now) - old.at, 0);
   return {
     ...why,
+    // The poll during which quorum returns can be slow, and the next one has no such obstacle.
+    ...(why.next === STALE_POLL_ADVICE ? delayIfReported(state, current) : {}),
     replacesDown: true,
     about: {
       ...about,

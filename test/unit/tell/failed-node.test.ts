@@ -57,6 +57,23 @@ test('the return of the backups is reported, with the failover that it allows', 
   assert.equal(items?.flatMap(({ remedies }) => remedies)[0]?.kind, 'fail-over');
 });
 
+test('a slow poll just after quorum has returned does not say that no failover is possible', () => {
+  const w = outage().but(({ observation, state, now }) => {
+    state.needs['sight'] = {
+      since: now,
+      toldAt: now,
+      container: null,
+      title: '',
+      text: '',
+      parts: ['home/pve1'],
+    };
+    for (const view of Object.values(observation.clusters)) view.at -= 11_000;
+  });
+  const alert = alertsOf(resultOf(w), w.inventory, w.now).find(({ key }) => key === 'container dns');
+  assert.match(alert?.text ?? '', /the last poll is 11 s old/);
+  assert.equal(alert?.delayMs, 120_000);
+});
+
 test('a clean shutdown is called that, unless a fence has caused it', () => {
   const shutDown = (): World =>
     outage().but(({ state, now }) => {
