@@ -41,8 +41,6 @@ interface Row {
   readonly orElse?: string;
 }
 
-export const STALE_POLL_ADVICE = 'try again';
-
 /**
  * The truth table. The first matching row decides; each row has a test.
  * - 0, unknown: nothing is proven.
@@ -64,7 +62,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.ageMs !== null && Math.abs(e.ageMs) > MAX_READ_AGE_MS,
     rests: (e) => [`the last poll is ${Math.round((e.ageMs ?? 0) / 1000)} s old`],
-    raise: () => [STALE_POLL_ADVICE],
+    raise: () => ['try again'],
   },
   {
     row: 'the views disagree',

@@ -6,7 +6,7 @@ import { knownOffline } from '../../decide/health/verdict.ts';
 import type { NodeDown } from '../../decide/node-down.ts';
 import { isShutDown } from '../../decide/nodes/shutdown.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
-import { STALE_POLL_ADVICE } from '../../decide/proof/proof.ts';
+import { MAX_READ_AGE_MS } from '../../decide/proof/evidence.ts';
 import { failOver, ifFailed } from '../../decide/remedies/failed-node.ts';
 import { unlistedGuests } from '../../decide/unlisted-guests.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -87,7 +87,7 @@ export function withFailedNode<T extends Blocked>(
   if (current === null || why.about != null || !knownOffline(observation, current.cluster, current.node))
     return why;
   // A node that was powered off on purpose is not to be powered on in passing.
-  const { fences = [] } = observation.clusters[current.cluster] ?? {};
+  const { fences = [], at = now } = observation.clusters[current.cluster] ?? {};
   const isOff = fences.some(({ node, power }) => node === current.node && power === 'off');
   const isAboutNode = why.remedies?.some(({ subject }) => subject === nodeKey(current)) === true;
   const { about, next } = failedNode(state, current, null);
@@ -95,10 +95,11 @@ export function withFailedNode<T extends Blocked>(
   // The advised command accepts the age of that backup, so a failover is possible.
   const old = observation.backups.find(({ volid }) => volid === tooOldBackup(decision)?.volid);
   const lostMs = old && Math.max(mayHaveWrittenUntil(state, inventory, current, now) - old.at, 0);
+  // The poll during which quorum returns can be too slow for a proof, and the next one has no such obstacle.
+  const isStale = stoppingGate(decision)?.gate === 'proof' && now - at > MAX_READ_AGE_MS;
   return {
     ...why,
-    // The poll during which quorum returns can be slow, and the next one has no such obstacle.
-    ...(why.next === STALE_POLL_ADVICE ? delayIfReported(state, current) : {}),
+    ...(isStale ? delayIfReported(state, current) : {}),
     replacesDown: true,
     about: {
       ...about,
