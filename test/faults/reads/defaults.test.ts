@@ -58,3 +58,19 @@ for (const failure of ['500 read failed', '403 Permission check failed'])
       'cron 2',
       'expect running games on pve1',
     ]));
+
+test('a later run starts the guest whose start a failed read has prevented after a rehearsal', () =>
+  play('rehearse-three-nodes', [
+    'api PUT /nodes/pve1/lxc/200/config onboot=0',
+    'cron',
+    'answer pve1',
+    'run rehearse pve1 &',
+    'cron 3',
+    'always /GET .*tasks.vmid=200.*typefilter=vzstart/ answers 500 read failed',
+    'plug pve1 on',
+    'cron 2',
+    'join',
+    'no faults',
+    'cron 2',
+    'expect running games on pve1',
+  ]));

@@ -11,7 +11,12 @@ import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import type { PveApi } from '../../../pve/api.ts';
-import { isConfigMissing, isUnknownNode } from '../../../pve/http/failure.ts';
+import {
+  isConfigMissing,
+  isInconclusiveRead,
+  isUnknownNode,
+  type RequestError,
+} from '../../../pve/http/failure.ts';
 import {
   BlockedError,
   messageOf,
@@ -133,15 +138,19 @@ export async function restartGuests(
   const ungated = stopped.filter((guest) => protectedCopy(context, guest) === null);
   const old = await oldCopiesAmong(context, ungated);
   const problems = old.map((guest) => `${labelWithName(guest)} stays stopped because it is an old copy`);
+  let unread: RequestError | undefined;
   for (const guest of stopped.filter((one) => !old.includes(one)))
     try {
       await runStep(context, { name: startStepName(guest), run: (c, r) => start(c, r, guest) });
     } catch (error) {
       rethrowUnlessStepFailed(error, context.signal);
       const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [guest]);
-      if (still !== undefined)
-        problems.push(`${labelWithName(guest)} could not be started again: ${messageOf(error)}`);
+      if (still === undefined) continue;
+      if (isInconclusiveRead(error)) unread ??= error;
+      else problems.push(`${labelWithName(guest)} could not be started again: ${messageOf(error)}`);
     }
+  // The rehearsal then stays open, so that a later run repeats the start.
+  if (unread !== undefined) throw unread;
   return { problems, late: slow.filter((guest) => !stopped.includes(guest)) };
 }
 
