@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guestsAt } from '../../../lib/model/cluster/guest-lookup.ts';
+import { guestsAt, lineagesNaming } from '../../../lib/model/cluster/guest-lookup.ts';
 import type { GuestView } from '../../../lib/model/cluster/observation.ts';
 import { fc } from '../../seeded.ts';
+import { lineOf } from '../../support/decide/parts.ts';
 
 function guest(vmid: number, node: string): GuestView {
   return {
@@ -37,3 +38,14 @@ test('the lookup by vmid matches a linear search, for any list length and after 
     }),
   );
 });
+
+for (const length of [4, 80])
+  test(`a guest gets only its own of ${length} lineage lines`, () => {
+    const lineages = Array.from({ length }, (_, n) => ({
+      node: 'pve1',
+      vmid: 100 + n,
+      line: lineOf({ container: `guest-${n >> 1}` }),
+    }));
+    assert.deepEqual(lineagesNaming({ lineages }, 'guest-1'), lineages.slice(2, 4));
+    assert.deepEqual(lineagesNaming({ lineages }, 'other'), []);
+  });
