@@ -13,6 +13,12 @@ import type { Guest } from './layout.ts';
 /** The default limit of a backup, and the time to stop it. */
 const MAX_FREEZE_MS = 4.1 * HOUR_MS;
 
+/** True: the notification says that the guest gets no backups. False: it ends that alert. Null: neither. */
+function gapNews(text: string, name: string): boolean | null {
+  if (new RegExp(`backup of [^.:→]*\\b${name}\\b[^.:→]* needs no action`).test(text)) return false;
+  return (/\bgets? no backups/.test(text) && text.includes(name)) || null;
+}
+
 export class Backups {
   readonly #home: Home;
   readonly #faults: Set<string>;
@@ -67,14 +73,15 @@ export class Backups {
     if (this.#freezes.length > 1 || this.#freezes.some((ms) => ms > MAX_FREEZE_MS))
       this.#faults.add('24: a hung backup is not stopped, or is repeated in the same night');
     for (const { name, at } of this.#gaps) {
-      const about = this.#home.messages.filter(
-        ({ title, text }) => !title.startsWith('$') && text.includes(name) && /backup|archive/.test(text),
-      );
+      const about = this.#home.messages.flatMap((each) => {
+        const isAlert = each.title.startsWith('$') ? null : gapNews(each.text, name);
+        return isAlert === null ? [] : { at: each.at, isAlert };
+      });
       const relevant = [
         ...about.filter((each) => each.at < at).slice(-1),
         ...about.filter((each) => each.at >= at && each.at <= at + DAY_MS),
       ];
-      if (relevant.every(({ title }) => /^(Resolved|Fixed)/.test(title) && title.includes(name)))
+      if (!relevant.some(({ isAlert }) => isAlert))
         this.#faults.add(
           `24: ${name} gets no backup on ${new Date(at).toDateString()}, and no alert says so`,
         );
