@@ -144,6 +144,7 @@ export class Home {
 
   /** Deletes the archives that the new messages name, and runs `init` if a notification asks for it. */
   async obey(): Promise<void> {
+    await this.#excludeStandbys();
     const news = this.messages.slice(this.#obeyed);
     for (const { volid, node, storage } of this.stage.lab.storages.archives) {
       const at = node ?? 'pve2';
@@ -160,6 +161,18 @@ export class Home {
     );
     if (isAsked && this.nodesOn().length === this.layout.nodes.length) await this.init();
     this.#obeyed = this.messages.length;
+  }
+
+  /** That alert has the command for the job, and refers to `doctor` for the archives. */
+  async #excludeStandbys(): Promise<void> {
+    const advice = /`proxwarden doctor --verbose` lists [^`]*`(pvesh set \S+ --exclude [\d,]+)`/;
+    const command = this.messages
+      .slice(this.#obeyed)
+      .flatMap(({ title, text }) => (title.startsWith('$') ? [] : (advice.exec(text)?.[1] ?? [])))
+      .at(-1);
+    if (command === undefined) return;
+    await runJobCommands(this.stage, command);
+    await this.type('doctor --verbose');
   }
 
   async poll(): Promise<void> {
