@@ -81,7 +81,7 @@ class Life {
   async #notePromise(text: string, guests: readonly Guest[]): Promise<void> {
     const [, count, others = ''] = READY.exec(text) ?? [];
     // The `init` after a new volume has no summary, and promises archives for all guests that it does not name.
-    if (count === undefined && /now keep each other's backups|no space for any guest/.test(text)) {
+    if (count === undefined && /now keep each other's backups|no space for /.test(text)) {
       this.#promised = guests.flatMap(({ name }) => (text.includes(`no space for ${name}`) ? [] : name));
       return;
     }
