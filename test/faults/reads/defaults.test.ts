@@ -3,6 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { loadScenario } from '../../support/harness/scenario.ts';
 import { play } from '../../support/reads/play.ts';
 
 for (const failure of ['500 read failed', '595 No route to host', 'nothing'])
@@ -74,3 +75,28 @@ test('a later run starts the guest whose start a failed read has prevented after
     'cron 2',
     'expect running games on pve1',
   ]));
+
+const MAIL =
+  "notify: { to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }] }";
+
+for (const read of ['tasks.vmid=200.*typefilter=vzstart', 'lxc.200.status'])
+  for (const failure of ['500 read failed', '595 No route to host'])
+    test(`an alert names the guest of a rehearsal while ${read} keeps answering ${failure}`, () =>
+      play('rehearse-three-nodes', [
+        (stage) => stage.inventory(`${loadScenario('rehearse-three-nodes').inventory}\n${MAIL}`),
+        'api PUT /nodes/pve1/lxc/200/config onboot=0',
+        'cron',
+        'answer pve1',
+        'run rehearse pve1 &',
+        'cron 3',
+        `always /GET .*${read}/ answers ${failure}`,
+        'plug pve1 on',
+        'cron 2',
+        'wait 30m',
+        'join',
+        'cron 3',
+        'expect mail /pct start 200/',
+        'no faults',
+        'cron 2',
+        'expect running games on pve1',
+      ]));

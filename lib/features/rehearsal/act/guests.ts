@@ -8,7 +8,7 @@ import { runTask } from '../../../act/operation/task.ts';
 import { isSameVmid } from '../../../decide/copies/clusters-and-vmids.ts';
 import { managedGuests } from '../../../decide/decide.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
-import type { StepRecord } from '../../../model/operation.ts';
+import type { Operation, StepRecord } from '../../../model/operation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import {
@@ -178,6 +178,14 @@ function startStepName(guest: RunningGuest): string {
   return `start ${labelWithName(guest)}`;
 }
 
+/** Whether the journal has a shutdown of the guest, and no completed start. */
+export function isStillShutDown({ steps }: Operation, guest: RunningGuest): boolean {
+  return (
+    steps.some(({ name, task }) => name === shutdownStepName(guest) && task !== null) &&
+    !steps.some(({ name, status }) => name === startStepName(guest) && status === 'done')
+  );
+}
+
 /**
  * Whether a guest may still go down.
  * - `slow`: a shutdown was requested but not seen to finish. Proxmox VE stops waiting, but the guest continues.
@@ -190,8 +198,7 @@ async function pendingShutdown(
   guest: RunningGuest,
 ): Promise<'slow' | 'theirs' | null> {
   const reported = op.steps.find(({ name }) => name === shutdownStepName(guest));
-  const isBack = op.steps.some(({ name, status }) => name === startStepName(guest) && status === 'done');
-  if (reported === undefined || reported.task === null || reported.status === 'done' || isBack) return null;
+  if (reported?.task == null || reported.status === 'done' || !isStillShutDown(op, guest)) return null;
   const { before, type: shutdown } = reported.task;
   const tasks = (await api.tasks(guest.node, { vmid: guest.vmid, since: 0 }, { signal }))
     .filter(({ type }) => /^(vz|qm)(start|stop|shutdown|reboot|reset)$/.test(type))

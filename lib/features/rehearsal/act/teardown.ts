@@ -28,6 +28,7 @@ import { guestLabel, storedKind, guestCommand } from '../../../model/cluster/gue
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
 import { isDrillOf } from '../../../model/copies/drill.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
@@ -39,7 +40,7 @@ import { pollUntil } from '../../../util/poll.ts';
 import { listed } from '../../../util/text.ts';
 import { formatUntil, MINUTE_MS } from '../../../util/units.ts';
 import { stopTestCopy } from '../../drill/act/cleanup.ts';
-import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
+import { isStillShutDown, restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
 import { endInterruptedTasks } from './interrupted-tasks.ts';
 
 /** For this long after a boot, a node is still autostarting its guests in their order. */
@@ -252,16 +253,13 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
   try {
     if (!operations.claim(op)) return null;
     const waitReason = await whyTeardownWaits(own);
-    // Its guests are being failed over by now.
-    if (waitReason !== null && runtime.clock.now() >= until && op.data.left !== true) {
-      op.data.left = true;
-      operations.save(op);
-    }
-    if (waitReason !== null)
+    if (waitReason !== null) {
+      reportIfOverdue(own, waitReason);
       return {
         why: `an earlier rehearsal has not finished: ${waitReason}`,
         fix: `power on ${node} with \`proxwarden fence on ${node} --yes ${node}\` or its power button; if it has failed permanently, run \`pvecm delnode ${node}\` on another node`,
       };
+    }
     const { problems, late } = await tearDownRehearsal(own);
     if (late.length > 0 && runtime.clock.now() < until)
       return {
@@ -285,8 +283,32 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
   } catch (error) {
     rethrowUnlessExpected(error, signal);
     reporter.report({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
+    if (error instanceof PveError) reportIfOverdue(own, messageOf(error));
   }
   return null;
+}
+
+/**
+ * After its limit, a rehearsal no longer holds other work back. The polls handle its protected guests by then, but
+ * nothing else would name the others.
+ */
+function reportIfOverdue({ op, operations, runtime, reporter }: OperationContext, why: string): void {
+  const { until, guests } = rehearsalDataOf(op);
+  if (runtime.clock.now() < until || op.data.left === true) return;
+  const stopped = guests.filter((guest) => guest.container === null && isStillShutDown(op, guest));
+  const commands = stopped.map((guest) => `\`${guestCommand(guest, 'start')}\` on ${guest.node}`);
+  if (stopped.length > 0)
+    reporter.report({
+      kind: 'note',
+      level: 'warn',
+      container: null,
+      urgent: true,
+      title: 'guests may be down after a rehearsal',
+      text: `the rehearsal has shut down ${listed(stopped.map(labelWithName), Infinity)}, and cannot be finished yet: ${why}; ProxWarden keeps trying`,
+      [INTERNAL]: { next: `to start a stopped guest once its node is online, run ${commands.join(', or ')}` },
+    });
+  op.data.left = true;
+  operations.save(op);
 }
 
 /** A copy of the rehearsal that cannot be deleted yet because a backup has locked it; null: there is none. */
