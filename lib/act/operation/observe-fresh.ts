@@ -1,6 +1,6 @@
 /** Observes guests again during an operation, because the data from the start of the run is stale. */
 
-import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
+import { clustersOf, isClusterOf } from '../../decide/copies/clusters-and-vmids.ts';
 import {
   endsSilence,
   isOvertaken,
@@ -73,7 +73,7 @@ async function observeOnce(
   const known = state.read().containers;
   const clusters = guests.flatMap((guest) => clustersOf(guest, known[guest.name]));
   const near = (neighbours ? Object.values(inventory.guests) : []).filter(
-    (c) => c.mode !== 'off' && clustersOf(c, undefined).some((name) => clusters.includes(name)),
+    (c) => c.mode !== 'off' && clusters.some((name) => isClusterOf(c, name)),
   );
   const only = new Set([...near.map((c) => c.name), ...focus]);
   const input: ObserveInput = {

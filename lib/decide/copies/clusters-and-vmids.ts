@@ -20,6 +20,11 @@ export function clustersOf(
   return [...new Set([guest.cluster, ...targets, ...known])];
 }
 
+/** Whether a cluster is the guest's home, or has one of its targets. */
+export function isClusterOf(guest: Pick<ProtectedGuest, 'cluster' | 'nodes'>, cluster: string): boolean {
+  return guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster);
+}
+
 /** The views of those clusters that have been observed. */
 export function viewsOf(
   guest: Pick<ProtectedGuest, 'cluster' | 'nodes'>,
@@ -103,7 +108,7 @@ export function restoreStoragesIn(guest: ProtectedGuest, cluster: string): strin
 /** Whether a vmid belongs to the guest in a cluster, including the original's. False where no copy may be. */
 export function isVmidOfGuest(guest: ProtectedGuest, cluster: string, vmid: number): boolean {
   if (cluster === guest.cluster && vmid === guest.vmid) return true;
-  return isCopyVmid(guest, cluster, vmid) && clustersOf(guest, undefined).includes(cluster);
+  return isCopyVmid(guest, cluster, vmid) && isClusterOf(guest, cluster);
 }
 
 /**

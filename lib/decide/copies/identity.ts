@@ -140,17 +140,17 @@ export function matchesIdentifiers(found: Identifiers, known: Identifiers): bool
  */
 export function identifiersOf(subject: Subject): Identifiers {
   const recorded = recordedIdentifiers(subject);
-  const { macs, uuid } = recorded.macs.length > 0 ? recorded : (referenceConfig(subject) ?? recorded);
-  return { macs: [...new Set([...macs, ...identityNoteOf(subject).macs])], uuid };
+  const reference = referenceConfig(subject, recorded);
+  const { macs, uuid } = recorded.macs.length > 0 ? recorded : (reference ?? recorded);
+  return { macs: [...new Set([...macs, ...identityNoteIn(reference, subject.guest).macs])], uuid };
 }
 
 /**
  * The config of the newest copy, or else of the original. Anyone who may edit some guest's notes can write a line, so
  * that guest must match the record. Without a record, its vmid must be one of the protected guest's.
  */
-function referenceConfig(subject: Subject): GuestDetail | undefined {
+function referenceConfig(subject: Subject, recorded = recordedIdentifiers(subject)): GuestDetail | undefined {
   const { guest, observation, record } = subject;
-  const recorded = recordedIdentifiers(subject);
   const last = (isRecordOf(guest, record) ? record?.current : null) ?? guest;
   const home = observation.clusters[last.cluster];
   const isVacant = home?.quorate === true && guestsAt(home, last.vmid).length === 0;
@@ -196,8 +196,11 @@ function isTagged(detail: GuestDetail): boolean {
 }
 
 export function identityNoteOf(subject: Subject): IdentityNote {
-  const config = referenceConfig(subject);
-  return config === undefined ? NO_IDENTITY_NOTE : parseIdentityNote(config.description, subject.guest.name);
+  return identityNoteIn(referenceConfig(subject), subject.guest);
+}
+
+function identityNoteIn(config: GuestDetail | undefined, { name }: ProtectedGuest): IdentityNote {
+  return config === undefined ? NO_IDENTITY_NOTE : parseIdentityNote(config.description, name);
 }
 
 export function isNotedAsOther(subject: Subject, place: Pick<Copy, 'cluster' | 'vmid'>): boolean {

@@ -1,11 +1,12 @@
 /** Finds signs of life on a node that is presumed failed: a guest there whose service responds. Pure. */
 
+import { guestsAt, guestsInVmidFamily } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { clustersOf } from '../copies/clusters-and-vmids.ts';
+import { isClusterOf, entriesOnCopyVmids } from '../copies/clusters-and-vmids.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
 import { lineageClaims } from '../copies/trusted-lineage.ts';
 import { hasSilentAddress, isForeign } from './foreign-responses.ts';
@@ -33,19 +34,11 @@ export function respondingGuestOn(
   node: string,
 ): RespondingGuest | null {
   let found: RespondingGuest | null = null;
-  // A copy that was being restored when the node stopped responding has never run, so a response is not from it.
-  const guests = view.guests.filter((g) => g.node === node && g.lock !== 'create');
   for (const guest of Object.values(inventory.guests)) {
     const probes = observation.probes[guest.name] ?? [];
     const first = probes.find((p) => p.answered);
-    if (first === undefined || !clustersOf(guest, undefined).includes(view.cluster)) continue;
-    const ofStandbys = standbyVmids(guest.vmid);
-    const epochs = guests
-      .map((ref) => {
-        const wasStandby = ofStandbys.includes(ref.vmid) && roleInView(view, ref) === 'copy';
-        return lowestEpochOf(guest, view.cluster, ref.vmid) ?? (wasStandby ? 1 : null);
-      })
-      .filter((epoch) => epoch !== null);
+    if (first === undefined || !isClusterOf(guest, view.cluster)) continue;
+    const epochs = lowestEpochsOn(guest, view, node);
     if (epochs.length === 0) continue;
     const own = probes.find((p) => p.answered && !isForeign(guest, state.containers[guest.name], p));
     const responding = own ?? first;
@@ -63,6 +56,22 @@ export function respondingGuestOn(
     if (source === 'own') break;
   }
   return found;
+}
+
+/** The lowest possible epoch of each guest on the node that may be a copy of this one. */
+function lowestEpochsOn(guest: ProtectedGuest, view: ClusterView, node: string): number[] {
+  const { cluster } = view;
+  const candidates = [
+    ...guestsAt(view, guest.vmid),
+    ...entriesOnCopyVmids(guest, cluster, view, { at: guestsAt, like: guestsInVmidFamily }),
+  ];
+  const formerStandbys = standbyVmids(guest.vmid)
+    .flatMap((vmid) => guestsAt(view, vmid))
+    .filter((ref) => roleInView(view, ref) === 'copy');
+  // A copy that was being restored when the node stopped responding has never run, so a response is not from it.
+  return [...candidates, ...formerStandbys]
+    .filter((ref) => ref.node === node && ref.lock !== 'create')
+    .flatMap((ref) => lowestEpochOf(guest, cluster, ref.vmid) ?? (formerStandbys.includes(ref) ? 1 : []));
 }
 
 /**

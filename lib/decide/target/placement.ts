@@ -8,7 +8,7 @@ import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { nextArchiveRefusal } from '../backups/archive-space.ts';
 import { transferDestination } from '../backups/keepers.ts';
-import { clustersOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { isClusterOf, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { nodeInMaintenance } from '../suspensions.ts';
 import { antiAffinityConflict } from './anti-affinity.ts';
 import { bridgeIssues, originOf, planBridges } from './bridges.ts';
@@ -198,7 +198,7 @@ function nodeBlocker(
   target: Target,
   { guest, current, observation, vmidIn, state = { maintenance: {} } }: PlacementInput,
 ): Blocker | null {
-  if (!clustersOf(guest, undefined).includes(target.cluster))
+  if (!isClusterOf(guest, target.cluster))
     return {
       what: `ProxWarden does not monitor cluster ${target.cluster} for copies of ${guest.name}`,
       fix: `add ${target.cluster}/${target.node} to nodes of ${guest.name}`,

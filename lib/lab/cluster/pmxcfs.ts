@@ -13,6 +13,8 @@ export class Pmxcfs {
   readonly #nodes: readonly string[];
   readonly #dir: string | undefined;
   readonly #memory = new Map<string, string>();
+  /** The results of `files` in memory, until a file is created or deleted. Every list of guests needs them. */
+  readonly #listings = new Map<string, readonly string[]>();
   readonly #gaps = new Map<number, number>();
 
   constructor(nodes: readonly string[], dir?: string) {
@@ -80,9 +82,14 @@ export class Pmxcfs {
   }
 
   /** The paths of all files in a directory. */
-  files(folder: string): string[] {
-    if (this.#dir === undefined)
-      return [...this.#memory.keys()].filter((path) => path.startsWith(`${folder}/`)).toSorted();
+  files(folder: string): readonly string[] {
+    if (this.#dir === undefined) {
+      const paths =
+        this.#listings.get(folder) ??
+        [...this.#memory.keys()].filter((path) => path.startsWith(`${folder}/`)).toSorted();
+      this.#listings.set(folder, paths);
+      return paths;
+    }
     const directory = join(this.#dir, folder);
     return existsSync(directory)
       ? readdirSync(directory)
@@ -149,6 +156,7 @@ export class Pmxcfs {
   }
 
   #put(path: string, text: string): void {
+    if (!this.#memory.has(path)) this.#listings.clear();
     if (this.#dir === undefined) return void this.#memory.set(path, text);
     const file = join(this.#dir, path);
     mkdirSync(dirname(file), { recursive: true });
@@ -157,6 +165,7 @@ export class Pmxcfs {
   }
 
   #delete(path: string): void {
+    this.#listings.clear();
     if (this.#dir === undefined) this.#memory.delete(path);
     else rmSync(join(this.#dir, path), { force: true });
   }

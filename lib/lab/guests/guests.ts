@@ -7,7 +7,7 @@ import type { RunningCopy } from '../types.ts';
 import type { World } from '../world.ts';
 import { changedConfig, formatConfig, parseConfig } from './config.ts';
 import type { GuestConfig } from './config.ts';
-import { type LabCopy, linkOf, servicesOf, identityOf } from './copy.ts';
+import { type LabCopy, linkOf, servesAt, servicesOf, identityOf } from './copy.ts';
 import { Identities } from './identities.ts';
 import { configPath, KINDS, nameOf, type Kind } from './kind.ts';
 import { Starts } from './starts.ts';
@@ -263,9 +263,7 @@ export class Guests {
 
   running(host?: string): RunningCopy[] {
     const guests = this.copies().filter(
-      (copy) =>
-        copy.state !== 'prelaunch' &&
-        (host === undefined || servicesOf(copy).some((service) => service.host === host)),
+      (copy) => copy.state !== 'prelaunch' && (host === undefined || servesAt(copy, host)),
     );
     return guests.map((copy) => {
       const reachable = this.#world.nodes.get(copy.node).network === 'up' && !copy.linkDown;

@@ -5,7 +5,7 @@
  */
 
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { clustersOf, entriesOnCopyVmids } from '../../decide/copies/clusters-and-vmids.ts';
+import { isClusterOf, entriesOnCopyVmids } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { configPath, type GuestRef, storedKind } from '../../model/cluster/guest-kind.ts';
 import { guestsAt, guestsInVmidFamily } from '../../model/cluster/guest-lookup.ts';
@@ -31,7 +31,7 @@ export async function readOfflineLineages(
   const lineages = [...view.lineages];
   for (const guest of Object.values(inventory.guests)) {
     const known = state.containers[guest.name]?.current?.epoch ?? 0;
-    if (known > 0 || !clustersOf(guest, undefined).includes(view.cluster)) continue;
+    if (known > 0 || !isClusterOf(guest, view.cluster)) continue;
     for (const { type, node, vmid } of entriesOnCopyVmids(guest, view.cluster, view, {
       at: guestsAt,
       like: guestsInVmidFamily,

@@ -375,8 +375,8 @@ export function titleOf(about: About, room = TITLE_MAX): string | undefined {
   const { state } = about;
   const word = state === 'resolved' || state === 'ended' ? (wording.over ?? wording.title) : wording.title;
   const prefix = state === 'resolved' ? RESOLVED : state === 'past' ? EARLIER : '';
-  const titles = [6, 4, 3, 2, 1].map((most) => `${prefix}${word(factsOf(about, most))}`);
-  return titles.find(({ length }) => length <= room) ?? titles.at(-1);
+  const titleWith = (most: number): string => `${prefix}${word(factsOf(about, most))}`;
+  return titleWith([6, 4, 3, 2].find((most) => titleWith(most).length <= room) ?? 1);
 }
 
 /** The step for a warning or an alarm that names none; null: ProxWarden handles it. */

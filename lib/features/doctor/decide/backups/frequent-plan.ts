@@ -5,7 +5,7 @@
 
 import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 import { isFrequentJob } from '../../../../decide/backups/job-interval.ts';
-import { clustersOf, copyVmids } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { clustersOf, isClusterOf, copyVmids } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { allCopies } from '../../../../decide/copies/find-copies.ts';
 import { frequentStorageOf, isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { isAtLeast } from '../../../../model/cluster/node-version.ts';
@@ -61,7 +61,9 @@ export function planFrequentBackups(context: DoctorContext): FrequentPlan {
   }));
   const included = assessed.flatMap(({ subject, why }) => (why === null ? [subject] : []));
   const guestsOn = (site: JobSite): GuestContext[] =>
-    included.filter((subject) => mayBeIn(subject, site.cluster.name) && costOnSite(subject, site) === null);
+    included.filter(
+      (subject) => isClusterOf(subject.guest, site.cluster.name) && costOnSite(subject, site) === null,
+    );
   const used = sites.filter((site) => guestsOn(site).length > 0);
   const wanted = included.map((subject) => ({
     subject,
@@ -83,7 +85,7 @@ export function planFrequentBackups(context: DoctorContext): FrequentPlan {
     lists: lacking.map(({ subject: { guest }, byCluster }) => ({ guest, byCluster })),
     clusters: context.clusters.flatMap((cluster) => {
       const ids = wanted.flatMap(({ subject, bases }) =>
-        mayBeIn(subject, cluster.name)
+        isClusterOf(subject.guest, cluster.name)
           ? bases.map((id) => storageInCluster(subject.guest, cluster.name, id))
           : [],
       );
@@ -92,10 +94,6 @@ export function planFrequentBackups(context: DoctorContext): FrequentPlan {
       return bases.length === 0 ? [] : [{ cluster, bases, jobs: jobChanges(cluster, own, guestsOn) }];
     }),
   };
-}
-
-function mayBeIn({ guest }: GuestContext, cluster: string): boolean {
-  return clustersOf(guest, undefined).includes(cluster);
 }
 
 /** The node writes to the first backup server of its guests that would survive it; null: there is none. */
