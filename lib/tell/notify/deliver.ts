@@ -13,7 +13,7 @@ import { FailedError, messageOf } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { errorInResponse, replyText } from '../response-errors.ts';
-import { httpRequestOf, type HttpRequest } from './http-requests.ts';
+import { httpRequestsOf, type HttpRequest } from './http-requests.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
 import { sendThroughProxmox } from './proxmox.ts';
@@ -45,8 +45,11 @@ export async function deliver(
   try {
     if (via.kind === 'exec') return await runProgram(via, message, runtime, signal, failed);
     if (via.kind === 'proxmox') return await sendThroughProxmox(message, runtime, signal);
-    if (via.kind !== 'email')
-      return await sendHttp(httpRequestOf(via, message, read), tlsOf(via), runtime, signal, failed);
+    if (via.kind !== 'email') {
+      for (const part of httpRequestsOf(via, message, read))
+        await sendHttp(part, tlsOf(via), runtime, signal, failed);
+      return;
+    }
     const password = via.password === undefined ? null : read(via.password);
     await withDeadline(runtime.clock, TIMEOUT_MS, signal, (inner) =>
       runtime.mail(mailOf(via, message, password), TIMEOUT_MS, inner),

@@ -1,8 +1,8 @@
-/** Builds each service's HTTP request for a message. Pure: the caller supplies the secrets. */
+/** Builds each service's HTTP requests for a message. Pure: the caller supplies the secrets. */
 
 import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import type { SecretRef, UrlRef } from '../../model/inventory/references.ts';
-import { fillTemplate, messageText, shorten, shortenBytes, type Message } from './message.ts';
+import { fillTemplate, messageText, partsOf, shorten, shortenBytes, type Message } from './message.ts';
 
 export interface HttpRequest {
   readonly url: string;
@@ -16,13 +16,26 @@ type HttpVia = Exclude<NotifyChannel, { readonly kind: 'email' | 'exec' | 'proxm
 const NTFY_PRIORITY = { info: 3, warning: 4, urgent: 5 } as const;
 const NTFY_TAG = { info: 'white_check_mark', warning: 'warning', urgent: 'rotating_light' } as const;
 const GOTIFY_PRIORITY = { info: 4, warning: 6, urgent: 9 } as const;
-/** ntfy turns a text of more than 4,096 bytes into an attachment, or refuses it. */
-const NTFY_BYTES = 4000;
-/** Limits of the services, in characters. */
-const MAX_LENGTH = { slack: 30_000, discord: 1900, telegram: 4000 } as const;
+/** In characters. ntfy counts bytes, and turns a text of more than 4,096 into an attachment, or refuses it. */
+const MAX_LENGTH: Readonly<Record<HttpVia['kind'], number>> = {
+  ntfy: 4000,
+  slack: 30_000,
+  discord: 1900,
+  telegram: 4000,
+  gotify: Infinity,
+  webhook: Infinity,
+};
 
-/** `read`: returns the secret behind a reference. Throws the errors of `read`. */
-export function httpRequestOf(via: HttpVia, message: Message, read: (ref: SecretRef) => string): HttpRequest {
+/** To be sent in this order. `read`: returns the secret behind a reference. Throws the errors of `read`. */
+export function httpRequestsOf(
+  via: HttpVia,
+  message: Message,
+  read: (ref: SecretRef) => string,
+): HttpRequest[] {
+  return partsOf(message, MAX_LENGTH[via.kind]).map((part) => httpRequestOf(via, part, read));
+}
+
+function httpRequestOf(via: HttpVia, message: Message, read: (ref: SecretRef) => string): HttpRequest {
   const urlOf = (ref: UrlRef): string => (ref.kind === 'url' ? ref.url : read(ref));
   switch (via.kind) {
     case 'ntfy': {
@@ -37,7 +50,7 @@ export function httpRequestOf(via: HttpVia, message: Message, read: (ref: Secret
         {
           topic: decodeURIComponent(topic),
           title: shorten(title, 200),
-          message: shortenBytes(text === '' ? title : text, NTFY_BYTES),
+          message: shortenBytes(text === '' ? title : text, MAX_LENGTH.ntfy),
           priority: NTFY_PRIORITY[urgency],
           tags: [NTFY_TAG[urgency]],
           click: message.url,

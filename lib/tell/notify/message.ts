@@ -59,6 +59,37 @@ export function withHost(message: Message, host: string, runsOnAllNodes = false)
   };
 }
 
+/** More would bury the first one, and exceed the rate limits of the services. */
+const MAX_PARTS = 5;
+
+/**
+ * The messages that carry one through a service with a limit of `most` bytes. Its further events would otherwise be
+ * lost until their reminders. An event stays together with its indented lines, and the last part takes all that is left.
+ */
+export function partsOf(message: Message, most: number): Message[] {
+  const { buttons: _buttons, ...continued } = message;
+  const room =
+    most - Buffer.byteLength(`${message.title}${message.url ?? ''}${continuedTitle(MAX_PARTS, MAX_PARTS)}`);
+  const [first = '', ...blocks] = message.text.split(/\n(?! )/);
+  const texts = [first];
+  for (const block of blocks) {
+    const joined = `${texts.at(-1) ?? ''}\n${block}`;
+    if (texts.length < MAX_PARTS && Buffer.byteLength(joined) > room) texts.push(block);
+    else texts[texts.length - 1] = joined;
+  }
+  // One alarm is enough to wake the owner.
+  const urgency = message.urgency === 'urgent' ? 'warning' : message.urgency;
+  return texts.map((text, index) =>
+    index === 0
+      ? { ...message, text }
+      : { ...continued, title: continuedTitle(index + 1, texts.length), text, urgency },
+  );
+}
+
+function continuedTitle(part: number, count: number): string {
+  return `Continued, part ${part} of ${count}`;
+}
+
 /** Title, text and link as one plain text of at most `most` characters. */
 export function messageText({ title, text, url }: Message, most: number): string {
   const whole = text === '' ? title : `${title}\n${text}`;

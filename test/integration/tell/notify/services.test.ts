@@ -9,6 +9,7 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { SMTPServer } from 'smtp-server';
+import * as z from 'zod';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
@@ -103,6 +104,41 @@ test('ntfy: truncates a long text to the byte limit at a character boundary', as
   );
   assert.ok(messages.every((text) => !text.includes('\ufffd')));
 });
+
+for (const [service, field, limit, setting] of [
+  ['ntfy', 'message', 4000, (url) => `"${url}"`],
+  ['discord', 'content', 1900, () => 'env:T'],
+  ['telegram', 'text', 4000, (url) => `{ token: env:K, chat: 1, url: "${url}" }`],
+] satisfies [string, string, number, (url: string) => string][])
+  for (const [events, isWhole] of [
+    [3, true],
+    [30, true],
+    [1000, false],
+  ] as const)
+    test(`${service}: a message with ${events} events continues in up to five, and splits no event`, async (t) => {
+      const { port, heard } = await web(t);
+      const url = `http://127.0.0.1:${port}/topic`;
+      const all = Array.from(
+        { length: events },
+        (_, n) => `Also: event ${n}\n  → Step ${n}.\n  ${'ü'.repeat(90)}`,
+      );
+      const message = { ...MESSAGE, text: all.join('\n'), buttons: [{ label: 'Review', url, body: 'x' }] };
+      const to = { ...target(t, `${service}: ${setting(url)}`), statusPage: 'http://10.0.0.5/status' };
+      await deliver(to, message, systemRuntime({ T: url, K: TOKEN }));
+      const bodies = heard.map(({ body }) => z.record(z.string(), z.unknown()).parse(JSON.parse(body)));
+      const texts = bodies.map((body) => String(body[field]));
+      assert.ok(texts.every((text) => (service === 'ntfy' ? Buffer.byteLength(text) : text.length) <= limit));
+      assert.equal(
+        all.every((event) => texts.filter((text) => text.includes(event)).length === 1),
+        isWhole,
+      );
+      assert.deepEqual([texts.length === 1, texts.length <= 5], [events === 3, true]);
+      if (service === 'ntfy')
+        assert.deepEqual(
+          bodies.map(({ priority, actions }) => [priority, actions !== undefined]),
+          bodies.map((_, n) => (n === 0 ? [5, true] : [4, false])),
+        );
+    });
 
 test('slack, discord: the URL is a secret, and text from nodes cannot mention users', async (t) => {
   const { port, heard } = await web(t);
