@@ -61,10 +61,11 @@ export async function withFreeSpaceWatch<T>(
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'refused') await Promise.all(watches.map((watch) => watch.checkLog()));
-    const reason = watches.find(({ stoppedFor }) => stoppedFor !== null)?.stoppedFor ?? null;
-    if (reason === null) throw error;
-    throw new PveError(`the ${taskName(restore.task)} was stopped because ${reason}`, {
+    const watch = watches.find(({ stoppedFor }) => stoppedFor !== null);
+    if (watch === undefined) throw error;
+    throw new PveError(`the ${taskName(restore.task)} was stopped because ${watch.stoppedFor}`, {
       outcome: error.outcome,
+      hint: `free space on ${watch.place()}`,
       cause: error,
     });
   }
@@ -109,7 +110,7 @@ class FreeSpaceWatch {
           )
             this.#report(
               'unread',
-              `cannot monitor the free space of ${this.#place()}, so the restore may fill it: ${error.message}`,
+              `cannot monitor the free space of ${this.place()}, so the restore may fill it: ${error.message}`,
             );
         }
         await clock.sleep(pauseMs, signal);
@@ -129,7 +130,7 @@ class FreeSpaceWatch {
       if (log.some((line) => WRITE_FAILED.test(line))) this.#alert('probably filled up');
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
-      this.#report('unread', `cannot determine whether ${this.#place()} filled up: ${error.message}`);
+      this.#report('unread', `cannot determine whether ${this.place()} filled up: ${error.message}`);
     }
   }
 
@@ -158,7 +159,7 @@ class FreeSpaceWatch {
       rethrowUnlessExpected(error, context.signal);
       this.#report(
         'unstoppable',
-        `${this.#place()} is almost full, and the restore is still running: ${messageOf(error)}`,
+        `${this.place()} is almost full, and the restore is still running: ${messageOf(error)}`,
       );
     }
   }
@@ -167,7 +168,7 @@ class FreeSpaceWatch {
     const { op, reporter } = this.#context;
     if (this.#reported.has('full')) return;
     this.#reported.add('full');
-    const title = `${this.#place()} ${what}`;
+    const title = `${this.place()} ${what}`;
     const next = `On ${this.#restore.task.node}, run \`journalctl -k -g 'I/O error|read-only'\`, free some space, and restart the affected guests`;
     reporter.report({
       kind: 'note',
@@ -187,7 +188,7 @@ class FreeSpaceWatch {
     reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
   }
 
-  #place(): string {
+  place(): string {
     return `${this.#storage} on ${this.#restore.task.node}`;
   }
 }

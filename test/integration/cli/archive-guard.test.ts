@@ -79,6 +79,34 @@ for (const [pool, summary] of [
     assert.match((await home.init()).text, summary);
   });
 
+/** The VM has 20 GiB of data, and its archive 12 GiB. The lab's ZFS compresses nothing. `pool`: the GiB on pve2. */
+function vmOnZfs(t: TestContext, pool: number) {
+  const zfs = { id: 'local-zfs', type: 'zfspool', sparse: true, content: ['rootdir', 'images'] };
+  return archiveHome(t, {
+    outside: ['10.0.0.1:0', '10.0.0.9:0', '10.0.0.9:2049'],
+    storages: [LOCAL, { ...zfs, sizeMiBOn: { pve1: 141 * 1024, pve2: pool * 1024 } }, NAS],
+    vms: [{ ...vm(101, 'cloud', 'pve1', 60, 20), storage: zfs.id }],
+  });
+}
+
+test('a VM on ZFS is ready if its data fits uncompressed', async (t) => {
+  const home = await vmOnZfs(t, 24);
+  assert.match((await home.init()).text, /1 of 1 guest is ready/);
+  await home.outage();
+});
+
+test('a VM on ZFS is not verified if only its archive fits, and its stopped restore asks for space', async (t) => {
+  const home = await vmOnZfs(t, 19);
+  assert.match(
+    (await home.init()).text,
+    /could not be verified:\s+cloud: its data may not fit on local-zfs of pve2.* 20 GiB before compression/,
+  );
+  await home.steps('kill pve1');
+  await home.polls(4);
+  const { text } = await home.run('failover --node pve1', [[/./, 'yes']]);
+  assert.match(text, /→ free space on local-zfs on pve2; .*`proxwarden failover cloud`/);
+});
+
 test('a guest that is added later is not ready if the others use up the memory of its target', async (t) => {
   const home = await archiveHome(t, {
     nodes: [

@@ -1,6 +1,10 @@
-/** Lists the VMs that may not fit on their target. A backup server reports only the nominal size of their disks. Pure. */
+/**
+ * Lists the VMs that may not fit on their target. A backup server reports only the nominal size of their disks, and ZFS
+ * may compress their data less than the archive does. Pure.
+ */
 
 import { freeSpaceReserve } from '../../../../decide/target/disk-space.ts';
+import { diskUsedBy } from '../../../../model/cluster/guest-lookup.ts';
 import { isPbsSnapshot } from '../../../../model/cluster/volid.ts';
 import { groupBy, sum } from '../../../../util/lists.ts';
 import { formatSize } from '../../../../util/units.ts';
@@ -13,16 +17,17 @@ export function unverifiedVmSizes(
   consequences: readonly Consequence[],
 ): NotVerified[] {
   const restores = consequences.flatMap(({ event, cluster, node, container, action }) => {
-    if (event !== 'node-dies' || action?.from.type !== 'qemu' || !isPbsSnapshot(action.volid ?? ''))
-      return [];
-    const { target, takes } = action;
-    const { storages = [] } = facts.observation.clusters[target.cluster] ?? {};
+    if (event !== 'node-dies' || action?.from.type !== 'qemu') return [];
+    const { from, target, takes, volid } = action;
+    const { clusters } = facts.observation;
+    const { storages = [] } = clusters[target.cluster] ?? {};
+    const data = isPbsSnapshot(volid ?? '') ? Infinity : (diskUsedBy(clusters[from.cluster], from) ?? 0);
     return storages.flatMap((pool) => {
       const need = pool.node === target.node ? takes?.needs?.[pool.storage] : undefined;
       if (need === undefined) return [];
-      const unknown = Math.max((takes?.disks[pool.storage] ?? 0) - need.bytes, 0);
+      const unknown = Math.max(Math.min(takes?.disks[pool.storage] ?? 0, data) - need.bytes, 0);
       const free = (pool.total ?? Infinity) - freeSpaceReserve(pool) - need.usedBefore - need.bytes;
-      return { cluster, node, container, unknown, free, place: `${pool.storage} of ${pool.node}` };
+      return { cluster, node, container, data, unknown, free, place: `${pool.storage} of ${pool.node}` };
     });
   });
   // The VMs of one node share the space.
@@ -30,16 +35,14 @@ export function unverifiedVmSizes(
     (group) => {
       const free = Math.min(...group.map((each) => each.free));
       const most = sum(group.map(({ unknown }) => unknown));
-      return group.flatMap(({ cluster, container, unknown, place }) =>
-        unknown === 0 || most <= free
-          ? []
-          : {
-              cluster,
-              container,
-              key: 'size',
-              text: `its data may not fit on ${place}, which can spare ${formatSize(Math.max(free, 0))} for VM disks of ${formatSize(most)}; the backup server does not report how full they are`,
-            },
-      );
+      return group.flatMap(({ cluster, container, data, unknown, place }) => {
+        if (unknown === 0 || most <= free) return [];
+        const why =
+          data === Infinity
+            ? `, which can spare ${formatSize(Math.max(free, 0))} for VM disks of ${formatSize(most)}; the backup server does not report how full they are`
+            : `, which lacks up to ${formatSize(most - free)}; the VM has ${formatSize(data)} before compression`;
+        return { cluster, container, key: 'size', text: `its data may not fit on ${place}${why}` };
+      });
     },
   );
 }
