@@ -114,12 +114,15 @@ export const batch: Bench = async ({ quick }) => {
     await againstAttached(some, ofSome),
     await againstAttached(many, ofMany),
     againstBest(`power cut: ${many} restores`, ofMany),
-    ratio(
-      `power cut: CPU time for ${many} containers`,
-      meanCpuMs(manyRuns),
-      [`${few} containers`, meanCpuMs(fewRuns)],
-      16,
-    ),
+    {
+      ...ratio(
+        `power cut: CPU time for ${many} containers`,
+        meanCpuMs(manyRuns),
+        [`${few} containers`, meanCpuMs(fewRuns)],
+        11,
+      ),
+      limit: 'each poll and each proof covers all guests, and a longer recovery has more of both',
+    },
     figure(
       `confirmed failover: from the command until the last of ${some} containers responds`,
       confirmed.lastMs,
