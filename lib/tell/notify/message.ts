@@ -64,13 +64,15 @@ const MAX_PARTS = 5;
 
 /**
  * The messages that carry one through a service with a limit of `most` bytes. Its further events would otherwise be
- * lost until their reminders. An event stays together with its indented lines, and the last part takes all that is left.
+ * lost until their reminders. An event keeps its indented lines if they fit, and the last part takes all that is left.
  */
 export function partsOf(message: Message, most: number): Message[] {
   const { buttons: _buttons, ...continued } = message;
   const room =
     most - Buffer.byteLength(`${message.title}${message.url ?? ''}${continuedTitle(MAX_PARTS, MAX_PARTS)}`);
-  const [first = '', ...blocks] = message.text.split(/\n(?! )/);
+  const [first = '', ...blocks] = message.text
+    .split(/\n(?! )/)
+    .flatMap((block) => (Buffer.byteLength(block) > room ? block.split('\n') : block));
   const texts = [first];
   for (const block of blocks) {
     const joined = `${texts.at(-1) ?? ''}\n${block}`;

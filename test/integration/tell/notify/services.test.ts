@@ -140,6 +140,15 @@ for (const [service, field, limit, setting] of [
         );
     });
 
+test('ntfy: an event that exceeds the limit alone continues too', async (t) => {
+  const { port, heard } = await web(t);
+  const guests = Array.from({ length: 100 }, (_, n) => `  guest${n}: ${'x'.repeat(60)}`);
+  const text = ['→ Step.', 'Also: many guests', ...guests, 'Also: the last event'].join('\n');
+  await deliver(target(t, `ntfy: "http://127.0.0.1:${port}/topic"`), { ...MESSAGE, text }, systemRuntime({}));
+  const parts = heard.map(({ body }) => z.object({ message: z.string() }).parse(JSON.parse(body)).message);
+  assert.equal(parts.join('\n'), text);
+});
+
 test('slack, discord: the URL is a secret, and text from nodes cannot mention users', async (t) => {
   const { port, heard } = await web(t);
   await send(target(t, 'slack: env:T'), { T: `http://127.0.0.1:${port}/services/${TOKEN}` });
