@@ -78,7 +78,7 @@ export async function openCachedInventory(
   };
 }
 
-function digestOfSources({ root, sources }: InventoryDirectory): string {
+export function digestOfSources({ root, sources }: InventoryDirectory): string {
   const hash = createHash('sha256').update(JSON.stringify(root));
   for (const { file, text } of sources) hash.update(JSON.stringify([file, text.length])).update(text);
   return hash.digest('hex');

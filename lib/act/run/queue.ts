@@ -8,6 +8,7 @@ import { decide } from '../../decide/decide.ts';
 import { wasFailoverDue } from '../../decide/gate.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
+import { hasBegunRollback } from '../../model/phase.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import { executeOperation } from '../failover/execute.ts';
@@ -79,7 +80,7 @@ async function fillSlots(
     waiting = waiting.filter(({ guest }) => !changed.some(({ container }) => container === guest.name));
     // What has stopped one failover, such as the node's return, may stop all.
     const hasFailed = changed.some(
-      ({ kind, status }) => kind === 'failover' && status !== 'running' && status !== 'done',
+      (op) => op.kind === 'failover' && !['running', 'done'].includes(stageOf(op)),
     );
     const queued = waiting.map(({ guest }) => guest);
     const isBusy = (name: string): boolean =>
@@ -114,10 +115,15 @@ function watchPolls({ state }: ActContext, guests: readonly ProtectedGuest[]): (
   return newlyDue;
 }
 
-/** The operations that have started or ended. */
+/** A rollback frees the slot before the operation ends. */
+function stageOf(op: Operation): Operation['status'] | 'rolling-back' {
+  return op.status === 'running' && hasBegunRollback(op) ? 'rolling-back' : op.status;
+}
+
+/** The operations that have started, begun their rollback or ended. */
 function changedSince(before: readonly Operation[], now: readonly Operation[]): Operation[] {
-  const statuses = new Map(before.map(({ id, status }) => [id, status]));
-  return now.filter(({ id, status }) => statuses.get(id) !== status);
+  const stages = new Map(before.map((op) => [op.id, stageOf(op)]));
+  return now.filter((op) => stages.get(op.id) !== stageOf(op));
 }
 
 /** The failovers that these guests need now. Scheduled runs report and handle every other decision. */

@@ -12,6 +12,8 @@ import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { tryTakeOver } from '../../act/run/operations.ts';
 import { workThroughQueue } from '../../act/run/queue.ts';
 import { isQueued } from '../../decide/gate.ts';
+import { digestOfSources } from '../../inventory/cache.ts';
+import { readInventoryDirectory } from '../../inventory/read/files.ts';
 import type { Decision } from '../../model/decision.ts';
 import { Lease, type Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
@@ -19,7 +21,7 @@ import { EXIT, InputError, LockedError, messageOf, type ExitCode } from '../../u
 import { pollUntil } from '../../util/poll.ts';
 import { listed } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
-import { type CommonArgs, directoryFlags } from '../directories.ts';
+import { type CommonArgs, directoryFlags, inventoryPath } from '../directories.ts';
 import { openValidInventory } from '../open-inventory.ts';
 import { withSession, type Session } from '../session.ts';
 
@@ -94,17 +96,28 @@ export async function runWorker(args: CommonArgs, invocation: Invocation): Promi
     });
   const handover = Handover.parse(JSON.parse(text));
   return withSession(args, invocation, { steps: true, despiteBroken: true, quiet: true }, async (session) => {
-    const { guests, digest } = session.inventory;
+    const { guests } = session.inventory;
     const isDone = await workThroughQueue(session, {
       operations: await takeOver(session, handover),
       guests: handover.queued.flatMap((name) => guests[name] ?? []),
       polled: handover.polled.flatMap((name) => guests[name] ?? []),
-      hasInventoryChanged: async () =>
-        (await openValidInventory(args, invocation)).inventory.digest !== digest,
+      hasInventoryChanged: watchInventory(session),
     });
     await checkJobCoverage(session);
     return isDone ? EXIT.ok : EXIT.failed;
   });
+}
+
+/** The queue asks at each free slot, so the inventory is opened again only after an edit of its files. */
+function watchInventory({ args, invocation, inventory }: Session): () => Promise<boolean> {
+  let unchanged: string | undefined;
+  return async () => {
+    if (digestOfSources(readInventoryDirectory(inventoryPath(args, invocation))) === unchanged) return false;
+    const now = await openValidInventory(args, invocation);
+    if (now.inventory.digest !== inventory.digest) return true;
+    unchanged = now.opened?.sourceDigest;
+    return false;
+  };
 }
 
 /** Takes the operations from the run, which may still be busy with housekeeping. */
