@@ -97,6 +97,21 @@ export async function takeOverUnlessFinished(context: ActContext, op: Operation)
   return true;
 }
 
+/** Waits until another process has ended the operation, has exited, or makes no progress. Returns the last journal. */
+export async function followOperation(
+  { operations, runtime, signal }: ActContext,
+  op: Operation,
+): Promise<Operation> {
+  const since = runtime.clock.now();
+  for (;;) {
+    const latest = operations.load(op.id);
+    const idleMs = runtime.clock.now() - lastProgressAt([latest], since);
+    if (latest.status !== 'running' || !operations.hasOwner(latest) || Math.abs(idleMs) >= FOLLOW_IDLE_MS)
+      return latest;
+    await waitingFor(`the failover of ${op.container}`, runtime.clock.sleep(FOLLOW_EVERY_MS, signal));
+  }
+}
+
 function problemOf({ container }: Operation, error: ProxwardenError): PollProblem {
   const { hint } = error;
   // Lost quorum has one alert for the whole cluster.

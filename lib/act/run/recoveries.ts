@@ -95,6 +95,28 @@ export async function continueRecoveries(
   return [...decisions.values()];
 }
 
+/**
+ * For each of these requests, the newest failover that another process is executing, or has ended after `since`. The
+ * service takes a guest with automatic failover as soon as its node is confirmed as off.
+ */
+export function failoversByOthers(
+  { operations, runtime }: ActContext,
+  requests: readonly FailoverRequest[],
+  since: number,
+): Operation[] {
+  const self = runtime.runner?.self ?? thisProcess();
+  const found = operations
+    .recent()
+    .operations.filter(
+      (op) => op.kind === 'failover' && op.action?.sourceAlive === false && !sameOwner(op.lease, self),
+    )
+    .filter((op) => (op.endedAt === null ? operations.hasOwner(op) : op.endedAt >= since));
+  // That failover has chosen its own target.
+  return requests
+    .filter(({ mode, to }) => mode === 'by-hand' && to === undefined)
+    .flatMap((request) => found.findLast(({ container }) => container === request.container) ?? []);
+}
+
 /** The guests whose failover a recovery will start. */
 export function guestsInRecoveries(context: ActContext): Set<string> {
   const recoveries = (context.state.read().recoveries ?? []).filter((each) => isUnderWay(context, each));

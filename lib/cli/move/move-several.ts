@@ -6,8 +6,8 @@ import { DISTURBANCE_RETRY_MS } from '../../act/failover/preflight.ts';
 import { forecastOf } from '../../act/operation/forecast.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { awaitAll, executeDecisions } from '../../act/run/batch.ts';
-import { takeOverUnlessFinished } from '../../act/run/operations.ts';
-import { addRecoveries, recoveredNode } from '../../act/run/recoveries.ts';
+import { followOperation, takeOverUnlessFinished } from '../../act/run/operations.ts';
+import { addRecoveries, failoversByOthers, recoveredNode } from '../../act/run/recoveries.ts';
 import { refusalOf } from '../../decide/refusal.ts';
 import { timeText, totalText } from '../../decide/times/forecast.ts';
 import { lastProgressAt } from '../../decide/times/last-progress.ts';
@@ -67,18 +67,21 @@ export async function moveSeveral(
   const { invocation, reporter } = session;
   const { io } = invocation;
   const { dryRun, json } = args;
+  const since = session.runtime.clock.now();
+  const byOthers = (): Operation[] => (dryRun ? [] : failoversByOthers(session, requests, since));
   const moving = decisions.filter(isActionable);
-  const left = decisions.filter((decision) => !isActionable(decision)).map(skippedGuest);
+  const refused = decisions.filter((decision) => !isActionable(decision)).map(skippedGuest);
   const lines = decisions.map((decision) => decisionLine(decision, dryRun));
   const saved = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
   const count = moving.length + resumed.length;
-  if (json && (dryRun || count === 0)) io.out(toJson({ decisions, ...saved }));
+  const isIdle = count === 0 && byOthers().length === 0;
+  if (json && (dryRun || isIdle)) io.out(toJson({ decisions, ...saved }));
   else if (dryRun && moving.length > 0) {
     const names = moving.map(({ container }) => container).join(' ');
     for (const line of [...lines, ...(plan === null ? [] : [planLine(plan, names)])]) printOut(io, line);
   }
-  if (count === 0) throw new BlockedError(...notMovedMessage(left, dryRun));
-  if (dryRun) return left.length === 0 ? EXIT.unhealthy : EXIT.blocked;
+  if (isIdle) throw new BlockedError(...notMovedMessage(refused, dryRun));
+  if (dryRun) return refused.length === 0 ? EXIT.unhealthy : EXIT.blocked;
   if (moving.length > 0 && !(await confirmAtTerminal(questionOf(session, decisions), args, invocation)))
     for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
   if (requests.length > 0 && moving.some((decision) => recoveredNode(decision) !== null))
@@ -97,13 +100,17 @@ export async function moveSeveral(
     ...resumed.map(resume),
     executeDecisions(session, moving, run, { waitMs: MAX_WAIT_MS }),
   ]);
+  const hasEnded = ({ container }: { readonly container: string }): boolean =>
+    ended.some((result) => result.container === container);
+  for (const op of byOthers()) if (!hasEnded(op)) ended.push(resultOf(await followOperation(session, op)));
+  const left = refused.filter((guest) => !hasEnded(guest));
   if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
   await reporter.end();
   if (json) io.out(toJson({ operations: ended, left }));
   else for (const { status, text } of ended) if (status === 'done') printOutcome(io, text);
   const unfinished = ended.filter(({ status }) => status !== 'done');
   const notStarted = moving
-    .filter(({ container }) => !ended.some((moveResult) => moveResult.container === container))
+    .filter((decision) => !hasEnded(decision))
     .map(({ container }) => ({ container, text: 'still queued, or being handled by another run' }));
   const all = [...left, ...notStarted, ...unfinished];
   if (all.length === 0) return EXIT.ok;
@@ -118,7 +125,7 @@ function resultOf({ id, container, status, data }: Operation): MoveResult {
     ? { ...about, text: `${container} was failed over to ${data.target?.node ?? '?'} by another run` }
     : {
         ...about,
-        text: `another run has resumed ${id} (${status})`,
+        text: `another run has not completed ${id} (${status})`,
         next: `run \`proxwarden history ${container}\``,
       };
 }

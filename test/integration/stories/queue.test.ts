@@ -203,3 +203,32 @@ test('a full poll follows when a failover in the queue is cancelled', async (t) 
   // The failover notices the maintenance when its slot becomes free.
   assert.deepEqual(polls, [0, 50]);
 });
+
+const NODE_REQUEST = 'run failover --node pve1 --yes';
+
+for (const [what, guests, steps] of [
+  ['its only guest', 1, ['cron --detach', NODE_REQUEST]],
+  ['some of the guests', GUESTS, ['cron --detach', NODE_REQUEST]],
+  ['the named guests', 2, ['cron --detach', 'run failover web web-2 --yes']],
+  ['guests that wait in both queues', GUESTS, ['cron --detach', 'wait 20s', NODE_REQUEST]],
+] as const)
+  test(`a requested recovery succeeds if the service has taken ${what}`, async (t) => {
+    const stage = await afterPowerCut(t, { ...SETUP, guests });
+    await play(stage, ...steps, 'expect exit 0', 'expect said /web was failed over to pve. by another run/');
+    assert.deepEqual(
+      failovers(stage).map(({ status }) => status),
+      Array<string>(guests).fill('done'),
+    );
+  });
+
+for (const [what, steps, request] of [
+  ['is cancelled', ['after /POST .nodes.pve[23].lxc vmid/: plug pve1 on'], NODE_REQUEST],
+  ['loses its process', ['after /POST .nodes.pve[23].lxc vmid/: systemd ends what is left'], NODE_REQUEST],
+  ['may have another target', [], `${NODE_REQUEST} --to pve3`],
+] as const)
+  test(`a requested recovery does not succeed if the service's failover ${what}`, async (t) => {
+    const stage = await afterPowerCut(t, { ...SETUP, guests: 1 });
+    const from = stage.clock.now();
+    await play(stage, ...steps, 'cron --detach', request, 'expect said /web was not moved/');
+    assert.ok(stage.clock.now() - from < 5 * 60_000);
+  });
