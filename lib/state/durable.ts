@@ -140,10 +140,11 @@ export function readText(path: string): string | null {
 /** Enough for the state of 60,000 guests. Reading takes six times as much memory. */
 const MAX_BYTES = 64 * 1024 * 1024;
 
-export function readBytes(path: string): Buffer | null {
+/** Returns `known` itself if the file has the same bytes. */
+export function readBytes(path: string, known?: Buffer): Buffer | null {
   let bytes: Buffer;
   try {
-    bytes = readRegularFile(path, { most: MAX_BYTES }).bytes;
+    bytes = readRegularFile(path, { most: MAX_BYTES, known }).bytes;
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return null;
     throw fileFailure(path, `read ${path}`, error);
@@ -183,6 +184,8 @@ export interface JsonFile<T> {
   readonly indent?: number;
   /** Compress the file. For files that grow with the fleet and are stored where size is limited. */
   readonly packed?: boolean;
+  /** The fields hold a record for each guest, and a write changes few of those. */
+  readonly hasRecords?: boolean;
 }
 
 interface Validated<T> {
@@ -223,7 +226,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
   #content(): Validated<T> | null {
     // Some files never exist, and a failed open costs several times as much as this check.
     if (this.#wasMissing && isMissing(this.path)) return null;
-    const bytes = readBytes(this.path);
+    const bytes = readBytes(this.path, this.#seen?.bytes);
     this.#wasMissing = bytes === null;
     if (bytes === null) return null;
     if (this.#seen?.bytes.equals(bytes) !== true) {
@@ -247,7 +250,8 @@ export class DurableJson<T> implements SyncAdapter<T> {
     if (!checked.success)
       throw new Error(`bug: invalid data for the ${what} at ${firstIssue(checked.error)}`);
     // The keys are now in the schema's order, so `version` comes first.
-    const short = JSON.stringify(checked.data);
+    const short =
+      this.#file.hasRecords === true ? stringifyRecords(checked.data, 2) : JSON.stringify(checked.data);
     const isCompact = packed || indent === 0 || short.length > READABLE_LENGTH;
     const plain = Buffer.from(`${isCompact ? short : JSON.stringify(checked.data, null, indent)}\n`);
     if (plain.length > MAX_BYTES)
@@ -323,6 +327,22 @@ function isMissing(path: string): boolean {
     !isOnClusterFs(path) &&
     trySyscall(() => lstatSync(path, { throwIfNoEntry: false }) === undefined) === true
   );
+}
+
+const frozenTexts = new WeakMap<object, string>();
+
+/** Like JSON.stringify for plain data, but converts each frozen object at that depth only once. */
+function stringifyRecords(value: unknown, depth: number): string {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return JSON.stringify(value);
+  if (depth === 0) {
+    const text = frozenTexts.get(value) ?? JSON.stringify(value);
+    if (Object.isFrozen(value)) frozenTexts.set(value, text);
+    return text;
+  }
+  const fields = Object.entries(value)
+    .filter(([, inner]) => inner !== undefined)
+    .map(([key, inner]) => `${JSON.stringify(key)}:${stringifyRecords(inner, depth - 1)}`);
+  return `{${fields.join(',')}}`;
 }
 
 function versionOf(parsed: unknown): number | null {

@@ -9,7 +9,7 @@ import { errnoOf, messageOf, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { WEEK_MS } from '../util/units.ts';
 import { giveToOwner } from './directory/owner.ts';
-import { deepFreeze, DurableJson, fileFailure, readText } from './durable.ts';
+import { DurableJson, fileFailure, readText } from './durable.ts';
 
 type JournalFile = DurableJson<Operation>;
 
@@ -49,10 +49,11 @@ export function openJournalFolder(folder: string, clock: Clock): JournalFolder {
     const problems: OperationProblem[] = [];
     for (const file of journalNames(folder).map(fileOf))
       try {
-        const op = isWanted(file) ? (ended.get(file) ?? readJournal(file)) : null;
+        const op = isWanted(file) ? (ended.get(file) ?? peekJournal(file)) : null;
         if (op === null) continue;
-        if (op.status !== 'running') ended.set(file, deepFreeze(op));
-        operations.push(op);
+        if (op.status !== 'running') ended.set(file, op);
+        // A claim replaces the fields of a running operation.
+        operations.push(op.status === 'running' ? { ...op } : op);
       } catch (error) {
         if (!(error instanceof StateError)) throw error;
         const { path } = file;
@@ -87,9 +88,17 @@ function journalFile(path: string): JournalFile {
   });
 }
 
+/** A copy that the caller may change. */
 export function readJournal(file: JournalFile): Operation | null {
-  const { path } = file;
-  const found = file.read();
+  return withMatchingId(file, file.read());
+}
+
+/** The frozen content, which costs no copy. */
+export function peekJournal(file: JournalFile): Operation | null {
+  return withMatchingId(file, file.peek());
+}
+
+function withMatchingId({ path }: JournalFile, found: Operation | null): Operation | null {
   if (found !== null && !path.endsWith(`/${found.id}.json`))
     throw new StateError(
       `operation journal ${path} belongs to another operation (${plainText(found.id, 80)}) and was left unchanged; move the file away`,
@@ -100,7 +109,7 @@ export function readJournal(file: JournalFile): Operation | null {
 /** The operation in that file; null if it is still running, or the file is unreadable or missing. */
 export function readEndedJournal(file: JournalFile): Operation | null {
   try {
-    const op = readJournal(file);
+    const op = peekJournal(file);
     return op === null || op.status === 'running' ? null : op;
   } catch (error) {
     if (!(error instanceof StateError)) throw error;

@@ -13,6 +13,7 @@ import { type JOURNAL_FOLDERS, stateLocation } from './directory/location.ts';
 import { isOffline } from './directory/members.ts';
 import { fileFailure } from './durable.ts';
 import {
+  peekJournal,
   readJournal,
   readEndedJournal,
   journalNames,
@@ -60,7 +61,7 @@ export interface OperationStore {
   renew(op: Operation): void;
   /** Throws InputError for an id that isn't known, StateError for a journal that can't be read. */
   load(id: string): Operation;
-  /** All journals, oldest first, and the files that can't be read. Ended operations are frozen. */
+  /** All journals, oldest first, and the files that can't be read. An operation can be changed only after `claim`. */
   list(): Journals;
   /**
    * Like `list`, without ended operations that started more than a week ago. A run needs no more, and this stays fast
@@ -152,7 +153,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   }
 
   function readOwn(op: Operation): Operation {
-    const found = readJournal(fileOf(`${op.id}.json`));
+    const found = peekJournal(fileOf(`${op.id}.json`));
     if (found === null)
       throw new StateError(
         `the journal of operation ${op.id} of ${op.container} has disappeared from ${folder}, so this run stops; check in the cluster how far the operation got`,
@@ -296,7 +297,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
       liveness(lease) === 'unknown' && !sameOwner(lease, self) && !isLeaseValid(lease, clock.now(), liveness),
     claim(op) {
       // Check without the lock first, so that a process that waits for a running owner doesn't contend for it.
-      const seen = readJournal(fileOf(`${op.id}.json`));
+      const seen = peekJournal(fileOf(`${op.id}.json`));
       if (seen === null || seen.status !== 'running') return false;
       if (!sameOwner(seen.lease, self) && isLeaseValid(seen.lease, clock.now(), liveness)) return false;
       return withLockSync(dir, { clock }, (assertHeld) => {

@@ -44,7 +44,7 @@ export interface StateStore {
    * lock. Throws LockedError, StateError, and InputError as assertSupportedFileSystem.
    *
    * `shallow`: `mutate` only replaces top-level fields and guests' records, whose contents are frozen. The other records
-   * are then neither copied nor validated again. It is for the updates that every failover makes.
+   * are then neither copied nor validated again. It is for the updates that every failover or poll makes.
    */
   update(mutate: (state: State) => void, options?: { readonly shallow: boolean }): Promise<State>;
 }
@@ -141,6 +141,7 @@ function stateFile(folder: string): DurableJson<StoredState> {
     schema: StateFile,
     version: 1,
     packed,
+    hasRecords: true,
     ifDamaged: 'refuse',
     what: 'state file',
     advice:

@@ -18,6 +18,8 @@ export class NotAFileError extends Error {
 interface ReadOptions {
   readonly most?: number;
   readonly follow?: boolean;
+  /** The bytes of an earlier read. If the file still has them, they are returned, and no memory is allocated. */
+  readonly known?: Buffer | undefined;
 }
 
 interface FileContent {
@@ -61,7 +63,7 @@ export function keepsChanging(path: string): Error {
 
 function readOnce(
   path: string,
-  { most = Number.POSITIVE_INFINITY, follow = true }: ReadOptions,
+  { most = Number.POSITIVE_INFINITY, follow = true, known }: ReadOptions,
 ): FileContent {
   const file = openSync(
     path,
@@ -70,6 +72,7 @@ function readOnce(
   try {
     const status = fstatSync(file);
     if (!status.isFile()) throw new NotAFileError();
+    if (known?.length === status.size && hasContent(file, known)) return { bytes: known, mode: status.mode };
     const parts: Buffer[] = [];
     for (let remaining = most + 1; remaining > 0;) {
       const expected = parts.length === 0 ? Math.max(status.size, CHUNK_BYTES) : CHUNK_BYTES;
@@ -86,6 +89,18 @@ function readOnce(
     };
   } finally {
     closeSync(file);
+  }
+}
+
+const comparisonBuffer = Buffer.allocUnsafe(64 * 1024);
+
+/** Reads to the file's end, whatever size it reports, and leaves its position unchanged. */
+function hasContent(file: number, bytes: Buffer): boolean {
+  for (let offset = 0; ;) {
+    const length = readSync(file, comparisonBuffer, 0, comparisonBuffer.length, offset);
+    if (length === 0) return offset === bytes.length;
+    if (!comparisonBuffer.subarray(0, length).equals(bytes.subarray(offset, offset + length))) return false;
+    offset += length;
   }
 }
 

@@ -279,15 +279,17 @@ function setEntry({ guest, changes }: GuestContext, backup: PreOutageBackup, now
 
 async function storeChanges({ state }: ActContext, changes: readonly EntryChange[]): Promise<void> {
   if (changes.length === 0) return;
-  await state.update((s) => {
-    for (const change of changes) applyChange(s, change);
-  });
+  await state.update(
+    (s) => {
+      for (const change of changes) applyChange(s, change);
+    },
+    { shallow: true },
+  );
 }
 
 function applyChange({ containers }: State, { guest, backup, now }: EntryChange): void {
-  const record = containers[guest];
-  if (record === undefined) return;
-  const before = record.kept ?? [];
+  if (containers[guest] === undefined) return;
+  const { kept: before = [], ...record } = containers[guest];
   const old = before.find((earlier) => isSameArchive(earlier, backup));
   let kept = before.flatMap((earlier) => (earlier === old ? (now ?? []) : [earlier]));
   if (now !== null && old === undefined) kept.push(now);
@@ -296,8 +298,7 @@ function applyChange({ containers }: State, { guest, backup, now }: EntryChange)
     const first = kept.find(isOfOutage);
     kept = kept.map((each) => (each === first || each === now ? each : { ...each, released: true }));
   }
-  if (kept.length > 0) record.kept = kept;
-  else delete record.kept;
+  containers[guest] = kept.length > 0 ? { ...record, kept } : record;
 }
 
 function isOfOutage({ suspectedAt, released }: PreOutageBackup): boolean {

@@ -70,15 +70,15 @@ async function observeOnce(
   const { runtime, apis, state, signal, timeouts, lineages } = context;
   const inventory = withGuests(context.inventory, guests);
   const focus = new Set(guests.map(({ name }) => name));
-  const known = state.read().containers;
-  const clusters = guests.flatMap((guest) => clustersOf(guest, known[guest.name]));
+  const stored = state.read();
+  const clusters = guests.flatMap((guest) => clustersOf(guest, stored.containers[guest.name]));
   const near = (neighbours ? Object.values(inventory.guests) : []).filter(
     (c) => c.mode !== 'off' && clusters.some((name) => isClusterOf(c, name)),
   );
   const only = new Set([...near.map((c) => c.name), ...focus]);
   const input: ObserveInput = {
     inventory,
-    state: assumed === undefined ? state.read() : withRecords(state.read(), focus, assumed),
+    state: assumed === undefined ? stored : withRecords(stored, focus, assumed),
     apis,
     runtime,
     signal,

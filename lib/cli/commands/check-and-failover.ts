@@ -22,7 +22,7 @@ import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode 
 import { formatDuration } from '../../util/units.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../directories.ts';
-import { runDirsOf, openEffectiveInventory } from '../open-inventory.ts';
+import { runDirsOf, openEffectiveInventory, openValidInventory } from '../open-inventory.ts';
 import { captureLog } from '../run/capture-log.ts';
 import { ChangeLog } from '../run/change-log.ts';
 import { watchConfirmations } from '../run/confirmations.ts';
@@ -92,7 +92,7 @@ async function pollAndReport(args: RunArgs, given: Invocation, runOnce: RunOnce)
   const quickPolls = pace === null || !isPlain(args) ? null : new QuickPoller(pace, invocation, folder);
   const options = { steps: true, despiteBroken: true, despiteIsolation: true, quiet: args.quiet };
   const look = async (seriesRun: SeriesRun): Promise<IterationResult> => {
-    const still = await quickPolls?.pollIfUnchanged(() => openEffectiveInventory(args, invocation));
+    const still = await quickPolls?.pollIfUnchanged(() => openValidInventory(args, invocation));
     if (still != null) return still;
     changes?.beginPoll();
     return withSession(args, invocation, options, async (session) => {

@@ -193,3 +193,41 @@ describe('describeBadJson', () => {
     for (const [text, where] of cases) assert.match(describeBadJson(text), where, text);
   });
 });
+
+describe('a file that is read and written repeatedly', () => {
+  const Records = z.object({ version: z.literal(1), records: z.record(z.string(), z.unknown()) });
+  const open = (): DurableJson<z.infer<typeof Records>> =>
+    new DurableJson(join(newDir(), 'records.json'), {
+      schema: Records,
+      version: 1,
+      ifDamaged: 'refuse',
+      what: 'record file',
+      advice: 'move it away',
+      indent: 0,
+      hasRecords: true,
+    });
+
+  for (const at of [0, 65_500, 65_536, 199_999])
+    test(`shows another writer's change of byte ${at}, although its size and time are the same`, () => {
+      const file = open();
+      const text = 'a'.repeat(200_000);
+      file.write({ version: 1, records: { text } });
+      assert.equal(file.peek(), file.peek());
+      const { atime, mtime } = statSync(file.path);
+      const changed = { version: 1, records: { text: `${text.slice(0, at)}b${text.slice(at + 1)}` } };
+      writeFileSync(file.path, `${JSON.stringify(changed)}\n`);
+      utimesSync(file.path, atime, mtime);
+      assert.deepEqual(file.peek(), changed);
+    });
+
+  test('has the JSON of its data, whether a record is frozen or has changed', () => {
+    const file = open();
+    const [frozen, changing] = [Object.freeze({ a: 1 }), { b: [1, undefined] }];
+    const records = { frozen, changing, 'a "name"': null, absent: undefined, list: [{}], empty: {} };
+    for (const more of [2, 3]) {
+      changing.b.push(more);
+      file.write({ version: 1, records });
+      assert.equal(readFileSync(file.path, 'utf8'), `${JSON.stringify({ version: 1, records })}\n`);
+    }
+  });
+});
