@@ -1,6 +1,6 @@
 /** The host of a URL as sockets and configs expect it: an IPv6 address has no brackets. */
 export function hostIn(url: string | URL): string {
-  return new URL(url).hostname.replace(/^\[|\]$/g, '');
+  return (url instanceof URL ? url : new URL(url)).hostname.replace(/^\[|\]$/g, '');
 }
 
 /** Removes the user, password and query from the URLs in a text. A pasted password may contain `/` and `@`. */

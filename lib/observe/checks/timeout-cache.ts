@@ -27,13 +27,21 @@ const MAX_COUNTED_WAIT_MS = 3_200;
  */
 const MIN_RETRY_INTERVAL_MS = 1_000;
 
-/** `alive` is called at the first sign of life, however long the full response takes. */
-type Query<T> = (signal: AbortSignal, alive: () => void) => Promise<T>;
+/**
+ * `alive` is called at the first sign of life, however long the full response takes. The listener of `onHurry` is called
+ * if a poll needs that sign, because it does not wait for the response.
+ */
+export type Query<T> = (
+  signal: AbortSignal,
+  alive: () => void,
+  onHurry: (listener: () => void) => void,
+) => Promise<T>;
 
 interface PendingQuery<T> {
   readonly since: number;
   readonly heard: Promise<T>;
   readonly isAlive: () => boolean;
+  readonly hurry: () => void;
 }
 
 interface TrackerContext {
@@ -98,7 +106,8 @@ class TimeoutTracker<T> {
     for (const [key, { ask }] of this.#silent) if (!this.#open.has(key)) this.#begin(key, ask);
   }
 
-  async #within(ms: number, { heard, isAlive }: PendingQuery<T>, known: T): Promise<T> {
+  async #within(ms: number, { heard, isAlive, hurry }: PendingQuery<T>, known: T): Promise<T> {
+    hurry();
     const inTime = new AbortController();
     const late = this.#watch.clock.sleep(ms, inTime.signal).then(() => (isAlive() ? heard : known));
     late.catch(() => undefined);
@@ -113,9 +122,14 @@ class TimeoutTracker<T> {
     const { clock, signal } = this.#watch;
     const since = clock.now();
     let alive = false;
+    const listeners: (() => void)[] = [];
     const runQuery = async (): Promise<T> => {
       try {
-        const answer = await ask(signal, () => (alive = true));
+        const answer = await ask(
+          signal,
+          () => (alive = true),
+          (listener) => listeners.push(listener),
+        );
         const at = Math.max(since, clock.now() - MAX_COUNTED_WAIT_MS);
         if (!this.#isSilence(answer)) {
           this.#answered.set(key, clock.now());
@@ -127,7 +141,10 @@ class TimeoutTracker<T> {
         if (this.#open.get(key) === pendingQuery) this.#open.delete(key);
       }
     };
-    const pendingQuery = { since, heard: runQuery(), isAlive: () => alive };
+    const hurry = (): void => {
+      for (const listener of listeners.splice(0)) listener();
+    };
+    const pendingQuery = { since, heard: runQuery(), isAlive: () => alive, hurry };
     this.#open.set(key, pendingQuery);
     // If nothing awaits this query any more, the next one will hit the same error.
     pendingQuery.heard.then(
@@ -173,8 +190,13 @@ export interface TimeoutCache {
   close(): void;
 }
 
+/** Each proof asks for the keys of all checks. */
+const specTexts = new WeakMap<ProbeSpec, string>();
+
 export function probeKey(guest: string, spec: ProbeSpec): string {
-  return `${guest} ${JSON.stringify(spec)}`;
+  const text = specTexts.get(spec) ?? JSON.stringify(spec);
+  specTexts.set(spec, text);
+  return `${guest} ${text}`;
 }
 
 /** When the oldest timed-out query behind a view started, epoch ms; Infinity: the view has none. */

@@ -35,3 +35,26 @@ for (const written of [
     await clock.advance(10);
     assert.equal((await poll()).answered, true);
   });
+
+for (const joinsAfterMs of [0, 150, 250])
+  test(`a poll tests the port ${joinsAfterMs} ms after a retry has begun, which does not`, async () => {
+    const clock = new VirtualClock();
+    const asked: string[] = [];
+    let accepts = false;
+    const probe: Runtime['probe'] = async (spec, signal) => {
+      asked.push(spec.kind);
+      const ok = accepts && spec.kind === 'tcp';
+      await clock.sleep(ok ? 5 : spec.timeoutMs, signal);
+      return { probe: spec.label, ok, answered: accepts, latencyMs: null, reason: '', attempts: 1 };
+    };
+    const timeouts = createTimeoutCache(clock, undefined);
+    const deps = { runtime: { ...systemRuntime({}), clock, probe }, signal: undefined, timeouts };
+    const poll = () =>
+      clock.run(probeWithTimeoutCache(check.parse({ http: 'http://10.0.0.5/' }), 'db', deps));
+    assert.equal((await poll()).answered, false);
+    timeouts.probes.retryAll();
+    await clock.advance(joinsAfterMs);
+    assert.deepEqual(new Set(asked), new Set(['http']));
+    accepts = true;
+    assert.equal((await poll()).answered, true);
+  });
