@@ -13,9 +13,11 @@ export function expectedVmids(
   const originals = Object.values(guests).filter(
     ({ name }) => seen === undefined && containers[name]?.known?.isOriginalGone !== true,
   );
-  const copies = Object.values(containers).flatMap(({ current, known, attempts }) =>
-    [current ?? [], known?.copies ?? [], attempts].flat(),
-  );
+  const copies = Object.values(containers).flatMap(({ current, known, attempts }) => [
+    ...(current === null ? [] : [current]),
+    ...(known?.copies ?? []),
+    ...attempts,
+  ]);
   const recorded = [...originals, ...copies].filter((copy) => copy.cluster === cluster);
   return [...(seen ?? []), ...recorded.map(({ vmid }) => vmid)];
 }

@@ -5,7 +5,7 @@
  */
 
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { backupsNaming, detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -62,11 +62,11 @@ export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
 
 /** Started copies that are known from their backups, since a backup contains its copy's lineage line. */
 function copiesKnownFromBackups({ guest, observation, macs }: OwnVmidInput): Copy[] {
-  return observation.backups.flatMap(({ archived, vmid: of }) => {
+  return backupsNaming(observation, guest.name).flatMap(({ archived, vmid: of }) => {
     const line = archived?.lineage;
     const ours = macs.size === 0 || archived?.macs.some((mac) => macs.has(mac)) === true;
     // A line inherited from a restored archive does not describe the guest that was backed up.
-    if (line?.container !== guest.name || line.vmid !== of || line.phase !== 'live' || !ours) return [];
+    if (line?.vmid !== of || line.phase !== 'live' || !ours) return [];
     const { cluster, node, vmid, epoch, phase, at: since, operation } = line;
     return [{ cluster, node, vmid, epoch, phase, since, operation }];
   });

@@ -26,7 +26,9 @@ type Entries = Pick<Inventory, 'guests' | 'removed'>;
 /** The present name of a mark's guest. The stored name stays unless it does not fit and exactly one entry does. */
 export function presentName({ guests, removed = [] }: Entries, mark: Mark): string {
   const { container, cluster, vmid } = mark;
-  const named = [getOwn(guests, container) ?? [], removed.filter(({ name }) => name === container)].flat();
+  const named = [getOwn(guests, container), ...removed.filter(({ name }) => name === container)].filter(
+    (guest) => guest !== undefined,
+  );
   // An operator may have put the vmid of a copy into the entry.
   const isRelated = (guest: ProtectedGuest): boolean =>
     guest.cluster === cluster && guest.vmid >= POOL_STEP && guest.vmid % POOL_STEP === vmid % POOL_STEP;

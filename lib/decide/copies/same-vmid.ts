@@ -5,6 +5,7 @@
 
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
@@ -25,10 +26,9 @@ export function copyThatTookVmid(
   view: ClusterView,
   { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>,
 ): string | null {
-  const copy = view.lineages.find(({ node: at, vmid: own, line }) => {
+  const copy = lineagesAt(view, vmid).find(({ node: at, line }) => {
     const before = parseCopyKey(line.supersedes);
     return (
-      own === vmid &&
       at !== node &&
       lineageMatchesGuest(line, { cluster: view.cluster, node: at, vmid }) &&
       before?.vmid === vmid &&

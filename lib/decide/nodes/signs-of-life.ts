@@ -40,8 +40,6 @@ export function respondingGuestOn(
     if (first === undefined || !isClusterOf(guest, view.cluster)) continue;
     const epochs = lowestEpochsOn(guest, view, node);
     if (epochs.length === 0) continue;
-    const own = probes.find((p) => p.answered && !isForeign(guest, state.containers[guest.name], p));
-    const responding = own ?? first;
     // If a later copy is on another node, the response comes from that copy.
     const runsElsewhere = lineageClaims(guest, observation, undefined).believed.some(
       ({ cluster, node: at, line }) =>
@@ -50,6 +48,8 @@ export function respondingGuestOn(
         epochs.every((epoch) => epoch < line.epoch),
     );
     if (runsElsewhere || runsAtHome(guest, observation, view)) continue;
+    const own = probes.find((p) => p.answered && !isForeign(guest, state.containers[guest.name], p));
+    const responding = own ?? first;
     const source = own === undefined ? 'foreign' : hasSilentAddress(guest, probes) ? 'partial' : 'own';
     if (found === null || source !== 'foreign')
       found = { container: guest.name, probe: responding.probe, source };

@@ -4,6 +4,7 @@ import { groupBy } from '../../util/lists.ts';
 import type { Lineage } from '../copies/lineage.ts';
 import { POOL_STEP } from '../inventory/vmid-pool.ts';
 import type { ClusterView, GuestDetail, GuestView, Observation } from './observation.ts';
+import type { BackupView } from './storage.ts';
 
 /** Up to this length, a search through a list is faster than an index. */
 const LINEAR_SEARCH_MAX = 32;
@@ -34,6 +35,7 @@ const guests = new ListIndex(({ vmid }: GuestView) => vmid);
 const details = new ListIndex(({ vmid }: GuestDetail) => vmid);
 const lineages = new ListIndex(({ vmid }: LineageEntry) => vmid);
 const lineagesByName = new ListIndex(({ line }: LineageEntry) => line.container);
+const backupsByLineageName = new ListIndex(({ archived }: BackupView) => archived?.lineage?.container);
 const guestsByOriginalVmid = new ListIndex(({ vmid }: GuestView) => vmid % POOL_STEP);
 const detailsByOriginalVmid = new ListIndex(({ vmid }: GuestDetail) => vmid % POOL_STEP);
 
@@ -84,6 +86,14 @@ export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): C
 /** The lineage lines that name this protected guest. */
 export function lineagesNaming(view: Pick<ClusterView, 'lineages'>, name: string): ClusterView['lineages'] {
   return lineagesByName.at(view.lineages, name);
+}
+
+/** The backups whose archived lineage line names this protected guest. */
+export function backupsNaming(
+  { backups }: Pick<Observation, 'backups'>,
+  name: string,
+): readonly BackupView[] {
+  return backupsByLineageName.at(backups, name);
 }
 
 type GuestList = Pick<ClusterView, 'guests'> | undefined;

@@ -108,7 +108,7 @@ export const STANDBY_STEP = 100_000;
  * others are spares in case those are taken.
  */
 export function standbyVmids(vmid: number): readonly number[] {
-  return Array.from({ length: 9 }, (_, index) => toDrillRange(vmid + (index + 1) * STANDBY_STEP));
+  return [1, 2, 3, 4, 5, 6, 7, 8, 9].map((step) => toDrillRange(vmid + step * STANDBY_STEP));
 }
 
 /** The same vmids in the guest's order of preference. */
