@@ -2,6 +2,11 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, w
 import { dirname, join } from 'node:path';
 import { configPath, KINDS, parseConfigPath, type Kind } from '../guests/kind.ts';
 
+interface GuestPlace {
+  readonly vmid: number;
+  readonly node: string;
+}
+
 /**
  * The cluster file system with the guest configs: `nodes/NODE/lxc/ID.conf`, `nodes/NODE/qemu-server/ID.conf`. When it
  * is backed by a directory, files are reread on every access, so moving one manually has the same effect as on a real
@@ -13,8 +18,9 @@ export class Pmxcfs {
   readonly #nodes: readonly string[];
   readonly #dir: string | undefined;
   readonly #memory = new Map<string, string>();
-  /** The results of `files` in memory, until a file is created or deleted. Every list of guests needs them. */
+  /** The results of `files` and `all` in memory, until a file is created or deleted. Every list of guests needs them. */
   readonly #listings = new Map<string, readonly string[]>();
+  #guests: readonly GuestPlace[] | undefined;
   readonly #gaps = new Map<number, number>();
 
   constructor(nodes: readonly string[], dir?: string) {
@@ -151,12 +157,13 @@ export class Pmxcfs {
       .toSorted((x, y) => x - y);
   }
 
-  all(): { vmid: number; node: string }[] {
-    return this.#nodes.flatMap((node) => this.list(node).map((vmid) => ({ vmid, node })));
+  all(): readonly GuestPlace[] {
+    if (this.#dir !== undefined) this.#guests = undefined;
+    return (this.#guests ??= this.#nodes.flatMap((node) => this.list(node).map((vmid) => ({ vmid, node }))));
   }
 
   #put(path: string, text: string): void {
-    if (!this.#memory.has(path)) this.#listings.clear();
+    if (!this.#memory.has(path)) this.#forgetListings();
     if (this.#dir === undefined) return void this.#memory.set(path, text);
     const file = join(this.#dir, path);
     mkdirSync(dirname(file), { recursive: true });
@@ -164,8 +171,13 @@ export class Pmxcfs {
     renameSync(`${file}.tmp`, file);
   }
 
-  #delete(path: string): void {
+  #forgetListings(): void {
     this.#listings.clear();
+    this.#guests = undefined;
+  }
+
+  #delete(path: string): void {
+    this.#forgetListings();
     if (this.#dir === undefined) this.#memory.delete(path);
     else rmSync(join(this.#dir, path), { force: true });
   }

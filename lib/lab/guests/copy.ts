@@ -63,11 +63,3 @@ export function servicesOf({ disk, ip }: LabCopy): readonly ServiceSpec[] {
     ? services
     : services.map((service) => (service.host === firstIp ? { ...service, host: ip } : service));
 }
-
-/** Whether one of `servicesOf` is at that address. Each probe asks every copy, so this allocates nothing. */
-export function servesAt({ disk, ip }: LabCopy, address: string): boolean {
-  const firstIp = disk?.content.firstIp;
-  return (
-    disk?.content.services?.some(({ host }) => (host === firstIp ? (ip ?? host) : host) === address) === true
-  );
-}

@@ -1,3 +1,4 @@
+import { addTo } from '../../util/lists.ts';
 import { ApiError } from '../api/http.ts';
 import { guestsOf, type ServiceSpec } from '../spec.ts';
 import type { Disk } from '../storage/storage.ts';
@@ -7,7 +8,7 @@ import type { RunningCopy } from '../types.ts';
 import type { World } from '../world.ts';
 import { changedConfig, formatConfig, parseConfig } from './config.ts';
 import type { GuestConfig } from './config.ts';
-import { type LabCopy, linkOf, servesAt, servicesOf, identityOf } from './copy.ts';
+import { type LabCopy, linkOf, servicesOf, identityOf } from './copy.ts';
 import { Identities } from './identities.ts';
 import { configPath, KINDS, nameOf, type Kind } from './kind.ts';
 import { Starts } from './starts.ts';
@@ -27,6 +28,8 @@ interface Beginning {
 export class Guests {
   readonly #world: World;
   readonly #copies = new Map<string, LabCopy>();
+  /** Each probe looks up an address. Undefined after a change. */
+  #byAddress: Map<string, LabCopy[]> | undefined;
   /** By hostname: the node on which the guest's services fail; null: on every node. */
   readonly #broken = new Map<string, string | null>();
   /** Network namespaces of VMs, by node and vmid. They persist after the VM stops. */
@@ -42,6 +45,32 @@ export class Guests {
 
   copies(): readonly LabCopy[] {
     return [...this.#copies.values()];
+  }
+
+  #store(copy: LabCopy): void {
+    this.#copies.set(`${copy.node}/${copy.vmid}`, copy);
+    this.#byAddress = undefined;
+  }
+
+  #remove({ node, vmid }: LabCopy): void {
+    this.#copies.delete(`${node}/${vmid}`);
+    this.#byAddress = undefined;
+  }
+
+  /** Changes what a disk contains, which may include the addresses of its services. */
+  rewrite(disk: Disk, change: Partial<Disk['content']>): void {
+    disk.content = { ...disk.content, ...change };
+    this.#byAddress = undefined;
+  }
+
+  #servingAt(host: string): readonly LabCopy[] {
+    if (this.#byAddress === undefined) {
+      this.#byAddress = new Map();
+      for (const copy of this.#copies.values())
+        for (const address of new Set(servicesOf(copy).map((service) => service.host)))
+          addTo(this.#byAddress, address, copy);
+    }
+    return this.#byAddress.get(host) ?? [];
   }
 
   copy(node: string, vmid: number): LabCopy | undefined {
@@ -114,7 +143,7 @@ export class Guests {
     const kind = this.kindOf(vmid);
     const config = parseConfig(this.#world.cfs.read(node, vmid) ?? '');
     const hostname = nameOf(kind, vmid, config.values);
-    this.#copies.set(`${node}/${vmid}`, {
+    this.#store({
       node,
       vmid,
       kind,
@@ -136,7 +165,7 @@ export class Guests {
   /** Adds or replaces a copy unchanged, for a guest that does not boot, such as a migrated VM. */
   put(copy: LabCopy): void {
     this.#world.statd.note();
-    this.#copies.set(`${copy.node}/${copy.vmid}`, copy);
+    this.#store(copy);
     this.changed();
   }
 
@@ -173,7 +202,7 @@ export class Guests {
     if (copy === undefined) return;
     this.#world.statd.note();
     recordWrites(this.#world, copy);
-    this.#copies.delete(`${node}/${vmid}`);
+    this.#remove(copy);
     if (copy.kind === 'qemu')
       this.#world.locks.cleanUp(node, vmid, () => this.copy(node, vmid) !== undefined);
     if (how !== '')
@@ -188,7 +217,7 @@ export class Guests {
     this.#world.statd.note();
     // If QEMU was started without its guest, the guest boots only now.
     const bootedAt = copy.state === 'prelaunch' ? this.#world.core.now() : copy.bootedAt;
-    this.#copies.set(`${node}/${vmid}`, { ...copy, state, bootedAt });
+    this.#store({ ...copy, state, bootedAt });
     this.#world.core.event(`${node}: VM ${vmid} (${copy.hostname}) ${how}`);
     this.#announce(this.copy(node, vmid));
   }
@@ -197,7 +226,7 @@ export class Guests {
   hang(node: string, vmid: number): void {
     const copy = this.copy(node, vmid);
     if (copy === undefined) return;
-    this.#copies.set(`${node}/${vmid}`, { ...copy, hangs: true });
+    this.#store({ ...copy, hangs: true });
     this.#world.core.event(`${node}: VM ${vmid} (${copy.hostname}) hangs`);
     this.changed();
   }
@@ -205,7 +234,7 @@ export class Guests {
   /** Detaches a VM's network interfaces from their bridges, as root would. */
   setApart(copy: LabCopy): void {
     if (copy.apart === true) return;
-    this.#copies.set(`${copy.node}/${copy.vmid}`, { ...copy, apart: true });
+    this.#store({ ...copy, apart: true });
     this.namespaces.add(`${copy.node}/${copy.vmid}`);
     this.#world.core.event(`${copy.node}: network of VM ${copy.vmid} (${copy.hostname}) set apart`);
   }
@@ -214,7 +243,7 @@ export class Guests {
   reset(node: string, vmid: number, owner: string): void {
     const copy = this.copy(node, vmid);
     if (copy === undefined) return;
-    this.#copies.set(`${node}/${vmid}`, { ...copy, bootedAt: this.#world.core.now() });
+    this.#store({ ...copy, bootedAt: this.#world.core.now() });
     this.#world.core.event(`${node}: VM ${vmid} (${copy.hostname}) reset by ${owner}`);
     this.#announce(copy);
   }
@@ -234,13 +263,13 @@ export class Guests {
     const copy = this.copy(node, vmid);
     const text = this.#world.cfs.read(node, vmid);
     if (copy === undefined || text === null) return;
-    this.#copies.set(`${node}/${vmid}`, { ...copy, ...linkOf(parseConfig(text)) });
+    this.#store({ ...copy, ...linkOf(parseConfig(text)) });
     this.changed();
   }
 
   /** Power loss: removes all copies on the node immediately. */
   nodeLost(node: string): void {
-    for (const copy of this.copies()) if (copy.node === node) this.#copies.delete(`${node}/${copy.vmid}`);
+    for (const copy of this.copies()) if (copy.node === node) this.#remove(copy);
     this.starts.nodeLost(node);
     for (const namespace of this.namespaces)
       if (namespace.startsWith(`${node}/`)) this.namespaces.delete(namespace);
@@ -262,8 +291,8 @@ export class Guests {
   }
 
   running(host?: string): RunningCopy[] {
-    const guests = this.copies().filter(
-      (copy) => copy.state !== 'prelaunch' && (host === undefined || servesAt(copy, host)),
+    const guests = (host === undefined ? this.copies() : this.#servingAt(host)).filter(
+      ({ state }) => state !== 'prelaunch',
     );
     return guests.map((copy) => {
       const reachable = this.#world.nodes.get(copy.node).network === 'up' && !copy.linkDown;

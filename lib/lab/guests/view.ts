@@ -101,8 +101,9 @@ export function guestResource(
   node: string,
   vmid: number,
 ): Record<string, unknown> {
-  const kind = world.guests.kindOf(vmid);
-  const config = parseConfig(world.cfs.read(node, vmid, kind) ?? '');
+  const ofContainer = world.cfs.read(node, vmid, 'lxc');
+  const kind = ofContainer === null ? 'qemu' : 'lxc';
+  const config = parseConfig(ofContainer ?? world.cfs.read(node, vmid, kind) ?? '');
   const { values } = config;
   const managed = world.ha.resources.get(`${KINDS[kind].ha}:${vmid}`);
   const pool = world.attached.pools.get(vmid);

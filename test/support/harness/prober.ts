@@ -119,6 +119,7 @@ function failedLookup(
   network: Network,
   from: string | null,
 ): Partial<ProbeResult> {
+  if (network.nameServer === undefined) return {};
   const [name] = addressOf(spec);
   const { nameServers } = routeTo(name, network);
   return name === '' ||

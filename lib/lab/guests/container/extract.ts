@@ -58,7 +58,7 @@ export async function extract(
     if (!snapshot && /^unprivileged: 1$/m.test(archive.config) && world.storages.losesTar(request.node)) {
       world.core.event(`${request.node}: CT ${request.vmid} loses its tar`);
       await filling.writeHalf();
-      for (const disk of disks) disk.content = { ...disk.content, services: [] };
+      for (const disk of disks) world.guests.rewrite(disk, { services: [] });
       return;
     }
     const error = writeError ?? (isTooSmall ? NO_SPACE : await filling.writeHalf());
