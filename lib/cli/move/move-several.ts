@@ -94,7 +94,7 @@ export async function moveSeveral(
   };
   const resume = async (op: Operation): Promise<void> => {
     if (await takeOverUnlessFinished(session, op)) await run(op);
-    else ended.push(resultOf(session.operations.load(op.id)));
+    else ended.push(reportOtherRun(session, session.operations.load(op.id)));
   };
   await awaitAll(session, [
     ...resumed.map(resume),
@@ -102,7 +102,8 @@ export async function moveSeveral(
   ]);
   const hasEnded = ({ container }: { readonly container: string }): boolean =>
     ended.some((result) => result.container === container);
-  for (const op of byOthers()) if (!hasEnded(op)) ended.push(resultOf(await followOperation(session, op)));
+  for (const op of byOthers())
+    if (!hasEnded(op)) ended.push(reportOtherRun(session, await followOperation(session, op)));
   const left = refused.filter((guest) => !hasEnded(guest));
   if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
   await reporter.end();
@@ -118,16 +119,18 @@ export async function moveSeveral(
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
 }
 
-/** The result of an operation that another process has run. */
-function resultOf({ id, container, status, data }: Operation): MoveResult {
+/** The result of an operation that another process has run. A success is reported here, since no progress has shown it. */
+function reportOtherRun({ reporter }: Session, { id, container, status, data }: Operation): MoveResult {
   const about = { container, operation: id, status };
-  return status === 'done'
-    ? { ...about, text: `${container} was failed over to ${data.target?.node ?? '?'} by another run` }
-    : {
-        ...about,
-        text: `another run has not completed ${id} (${status})`,
-        next: `run \`proxwarden history ${container}\``,
-      };
+  if (status !== 'done')
+    return {
+      ...about,
+      text: `another run has not completed ${id} (${status})`,
+      next: `run \`proxwarden history ${container}\``,
+    };
+  const text = `${container} was failed over to ${data.target?.node ?? '?'} by another run`;
+  reporter.report({ kind: 'note', level: 'info', container: null, text });
+  return { ...about, text };
 }
 
 function questionOf(session: Session, decisions: readonly Decision[]): string {

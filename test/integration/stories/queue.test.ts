@@ -214,7 +214,10 @@ for (const [what, guests, steps] of [
 ] as const)
   test(`a requested recovery succeeds if the service has taken ${what}`, async (t) => {
     const stage = await afterPowerCut(t, { ...SETUP, guests });
-    await play(stage, ...steps, 'expect exit 0', 'expect said /web was failed over to pve. by another run/');
+    await play(stage, ...steps, 'expect exit 0');
+    // A terminal gets only the first, and a pipe the second.
+    for (const stream of ['err', 'out'])
+      await play(stage, `expect said /${stream} +web was failed over to pve. by another run/`);
     assert.deepEqual(
       failovers(stage).map(({ status }) => status),
       Array<string>(guests).fill('done'),
