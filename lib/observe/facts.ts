@@ -55,6 +55,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   backupLocks: 'evidence',
   migrations: 'evidence',
   onbootOff: 'evidence',
+  onbootUnread: 'evidence',
   hasWeightedVotes: 'evidence',
   problems: 'evidence',
   remedies: 'evidence',

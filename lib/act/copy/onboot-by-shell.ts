@@ -154,6 +154,10 @@ export async function withOnbootOff(
       observation = withViews(observation, { ...view, onbootOff });
     } catch (error) {
       rethrowUnlessExpected(error, signal);
+      const guard = context.op?.data.guard;
+      if (guard?.group !== BLOCKED_BY_SHELL || !isHaSidOf(guard.sid, vmid)) continue;
+      const onbootUnread = [...(view.onbootUnread ?? []), { node, vmid }];
+      observation = withViews(observation, { ...view, onbootUnread });
     }
   }
   return observation;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KINDS, playHome, type Home, type StoryStep } from './one-guest.ts';
+import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep } from './one-guest.ts';
 
 /** Beside web, a VM with that check, which is blocked for lack of a backup. */
 function withBlockedVm(check: string): Home {
@@ -95,3 +95,21 @@ test('a rollback that waits gives way to a failover if its node fails', () =>
     'run failover web --confirm-off pve1',
     'expect answers web',
   ]));
+
+for (const kind of KINDS)
+  for (const [who, { more, ...setup }, failover] of [
+    ['a confirmed', { more: '' }, 'run failover --node pve1 --confirm-off pve1'],
+    ['an automatic', AUTOMATIC, 'cron 3'],
+  ] as const)
+    test(`${who} failover waits if the original's onboot cannot be read back (${kind})`, () =>
+      playHome({ ...setup, kind, more: `${more}\nshell: { ssh: { user: root } }` }, [
+        'cron',
+        `after ${RESTORE}: 4 times /SHELL read-config/ answers nothing`,
+        'kill pve1',
+        'cron 2',
+        failover,
+        'expect running web on pve2',
+        'run history web',
+        'expect not said /cancelled/',
+        'expect 1 calls of /SHELL set-onboot/',
+      ]));
