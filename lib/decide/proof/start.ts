@@ -226,6 +226,8 @@ export function copyObjections({
     : [definiteObjection(`${guestLabel(copy)} is locked (${detail.lock})`)];
 }
 
+const TEST_SHELL: Advice = { text: 'run `proxwarden doctor` to test the root shell', remedies: [] };
+
 function otherCopyObjections(input: StartInput, other: Copy): Objection[] {
   const { guest, copy, inventory, observation, state, now } = input;
   if (stoppedByJournal(input).some((old) => isSameLocation(old, other))) return [];
@@ -263,6 +265,7 @@ function otherCopyObjections(input: StartInput, other: Copy): Objection[] {
       found.push({
         text: gate.ok ? problem : gate.evidence,
         lacksEvidence: view.haProblem !== undefined || (gate.ok && isUnread),
+        ...(gate.ok && isUnread ? { next: TEST_SHELL } : {}),
         blockable: gate.ok,
       });
   }

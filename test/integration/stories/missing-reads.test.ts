@@ -113,3 +113,14 @@ for (const kind of KINDS)
         'expect not said /cancelled/',
         'expect 1 calls of /SHELL set-onboot/',
       ]));
+
+test("no copy starts for as long as the original's onboot cannot be read back", () =>
+  playHome({ ...AUTOMATIC, more: `${AUTOMATIC.more}\nshell: { ssh: { user: root } }` }, [
+    'cron',
+    `after ${RESTORE}: always /SHELL read-config/ answers nothing`,
+    'kill pve1',
+    'cron 5',
+    'expect nothing runs of web',
+    'expect 1 mails of /cannot be read through the root shell/',
+    'expect 1 mails of /`proxwarden doctor` to test the root shell/',
+  ]));
