@@ -156,7 +156,7 @@ export async function withOnbootOff(
       rethrowUnlessExpected(error, signal);
       const guard = context.op?.data.guard;
       if (guard?.group !== BLOCKED_BY_SHELL || !isHaSidOf(guard.sid, vmid)) continue;
-      const onbootUnread = [...(view.onbootUnread ?? []), { node, vmid }];
+      const onbootUnread = [...(view.onbootUnread ?? []), { node, vmid, why: error.message }];
       observation = withViews(observation, { ...view, onbootUnread });
     }
   }

@@ -256,10 +256,10 @@ function otherCopyObjections(input: StartInput, other: Copy): Objection[] {
   // A copy that was never started has had onboot=0 since its restore, so it does not start when its node returns.
   if (!apiResponds(view, other.node) && other.phase !== 'restored') {
     const { gate, settled } = decideRetirement(guest, other, view, false, { state, observation });
-    const isUnread =
-      view.onbootUnread?.some(({ node, vmid }) => node === other.node && vmid === other.vmid) === true;
+    const unread = view.onbootUnread?.find(({ node, vmid }) => node === other.node && vmid === other.vmid);
+    const isUnread = unread !== undefined;
     const problem = isUnread
-      ? `the config of ${key} cannot be read through the root shell`
+      ? `the onboot setting of ${key} is unknown (${unread.why})`
       : `the autostart block of ${key} is not in place`;
     if (!settled)
       found.push({

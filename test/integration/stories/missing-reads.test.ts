@@ -121,6 +121,6 @@ test("no copy starts for as long as the original's onboot cannot be read back", 
     'kill pve1',
     'cron 5',
     'expect nothing runs of web',
-    'expect 1 mails of /cannot be read through the root shell/',
+    'expect 1 mails of /onboot setting of CT 101 on pve1 is unknown .*the connection to pve. was lost/',
     'expect 1 mails of /`proxwarden doctor` to test the root shell/',
   ]));
