@@ -94,8 +94,10 @@ export function impliedDependencyGate(guestCase: GuestCase): Gate | null {
     const gate = now - since < MAX_WAIT_MS ? waitGate : fail;
     return gate(
       'needs',
-      `the guest started to fail while ${name} was down and may depend on it, so a failover would not help`,
-      `fix ${name}, or run \`proxwarden failover ${guest.name}\` to fail over anyway; set \`needs: []\` in the inventory if the guest has no dependencies`,
+      isCause
+        ? `the guest started to fail while ${name} was down and may depend on it, so a failover would not help`
+        : `${name} has just recovered, and the guest may depend on it, so it gets time to reconnect`,
+      `${isCause ? `fix ${name}` : 'wait'}, or run \`proxwarden failover ${guest.name}\` to fail over anyway; set \`needs: []\` in the inventory if the guest has no dependencies`,
     );
   }
   return null;

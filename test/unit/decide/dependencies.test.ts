@@ -53,7 +53,10 @@ test('a guest gets time to reconnect to a recovered dependency', () => {
       verdict: { kind: 'healthy', reason: '' },
       streak: { kind: 'healthy', since: NOW - minutes * MINUTE },
     });
-  assert.equal(back(1).decides('cloud').kind, 'wait');
+  // The state does not show which of the two failed first, and dns needs no repair.
+  const waiting = back(1).decides('cloud');
+  assert.match(said(waiting), /^wait: needs: dns has just recovered, and the guest may depend on it/);
+  assert.match(waiting.gates.find(({ ok }) => !ok)?.flip ?? '', /^wait, or run `proxwarden failover cloud`/);
   assert.equal(back(2).decides('cloud').kind, 'failover');
   assert.equal(back(10).decides('cloud').kind, 'failover');
 });
