@@ -1,18 +1,14 @@
 /**
  * Performs quick polls between the runs of one command (`--for 55s --every 10s`). While all is healthy, checking the
- * services and the old copies is enough. While the guests of a failed node queue for restores, the nodes and the
- * failovers are watched too. A full run follows once a minute, and as soon as any of these or the inventory changes.
+ * services and the old copies is enough. While a node is off, the nodes are watched too, and so are the failovers while
+ * its guests queue for restores. A full run follows once a minute, and as soon as any of these or the inventory changes.
  */
 
 import type { RunResult } from '../../act/check-and-failover.ts';
-import { guestsWithOldCopies, staysStopped } from '../../decide/copies/old-copies.ts';
 import { planQuickPolls, type QuickPollPlan } from '../../decide/health/next-poll.ts';
 import { endsSilence, recordReachability } from '../../decide/nodes/unreachable-since.ts';
 import { watchdogNodes } from '../../decide/nodes/watchdog.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   areMembersUnchanged,
@@ -36,7 +32,6 @@ interface FullRun extends RunContext, QuickPollPlan, Pick<RunResult, 'state' | '
   readonly at: number;
   readonly store: Session['state'];
   readonly run: IterationResult;
-  readonly oldCopies: readonly Copy[];
 }
 
 export class QuickPoller {
@@ -92,16 +87,7 @@ export class QuickPoller {
     const isQuiet = result.outcomes.length + result.findings.length + result.problems.length === 0;
     const plan =
       isQuiet && !notifier.hasNews() ? planQuickPolls(inventory, result, operations.running()) : null;
-    if (plan === null) return;
-    const oldCopies = guestsWithOldCopies({ ...result, inventory })
-      .flatMap(({ old }) => old)
-      // A failed node is watched instead of its copies.
-      .filter(
-        ({ cluster, node }) =>
-          plan.recovering.length === 0 || apiResponds(observation.clusters[cluster], node),
-      );
-    if (oldCopies.every((copy) => staysStopped(detailOfCopy(observation, copy))))
-      this.#last = { ...plan, store, at, run, inventory, operations, state, observation, oldCopies };
+    if (plan !== null) this.#last = { ...plan, store, at, run, inventory, operations, state, observation };
   }
 
   /** Records a sign of life of a failed node, since the full run that follows may no longer find it. */
@@ -119,9 +105,11 @@ export class QuickPoller {
   /** No check reveals that an old copy was started, because either copy passes it. */
   async #areClustersUnchanged(last: FullRun): Promise<boolean> {
     const { inventory, observation, oldCopies, recovering } = last;
+    const isDegraded = ({ nodes }: ClusterView): boolean =>
+      recovering.length > 0 || nodes.some(({ online }) => !online);
     // A watchdog's wait starts when a poll finds its node offline, and the guests may respond for another minute.
     const views = Object.values(observation.clusters).filter(
-      ({ cluster }) => recovering.length + watchdogNodes(inventory.clusters[cluster]).length > 0,
+      (view) => isDegraded(view) || watchdogNodes(inventory.clusters[view.cluster]).length > 0,
     );
     if (oldCopies.length + views.length === 0) return true;
     const { runtime, signal } = this.#invocation;
@@ -131,10 +119,9 @@ export class QuickPoller {
         const [api, cluster] = [apis.get(view.cluster), inventory.clusters[view.cluster]];
         if (api === undefined || cluster === undefined) return false;
         const deps = { api, cluster, runtime, signal };
-        const isUnchanged =
-          recovering.length > 0
-            ? areNodesUnchanged(view, deps, (changed) => this.#record(last, changed))
-            : areMembersUnchanged(view, deps);
+        const isUnchanged = isDegraded(view)
+          ? areNodesUnchanged(view, deps, (changed) => this.#record(last, changed))
+          : areMembersUnchanged(view, deps);
         if (!(await isUnchanged)) return false;
       }
       return await allStayStopped(oldCopies, apis, signal);

@@ -12,7 +12,7 @@ import { copiesOf } from './find-copies.ts';
 import { copyName } from './names.ts';
 import { trackedGuests } from './removed-guests.ts';
 
-interface Poll {
+export interface Poll {
   readonly inventory: Inventory;
   readonly observation: Observation;
   readonly state: State;

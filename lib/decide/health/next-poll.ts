@@ -1,12 +1,14 @@
 /** Decides when the next poll is due, and how thorough it must be. Pure. */
 
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
-import type { Decision } from '../../model/decision.ts';
+import type { Copy, Decision } from '../../model/decision.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
 import { supportsHaRules } from '../copies/ha-guard.ts';
+import { guestsWithOldCopies, staysStopped, type Poll } from '../copies/old-copies.ts';
 import { isQueued } from '../gate.ts';
 import { showsSignOfLife } from '../nodes/unreachable-since.ts';
 import { graceLeftMs, graceOverlapMs } from './grace.ts';
@@ -18,25 +20,49 @@ export interface QuickPollPlan {
   readonly healthy: readonly ProtectedGuest[];
   /** Guests whose failovers are running or queued. Empty unless some are queued. */
   readonly recovering: readonly ProtectedGuest[];
+  /** The old copies that must stay stopped. A failed node is watched instead of its copies. */
+  readonly oldCopies: readonly Copy[];
 }
 
 /**
  * What quick polls have to watch. Null: a problem exists, is being counted or has not ended yet, which requires full
- * runs. Manually stopped guests are no problem. Neither is a failed node while its guests queue for restores, which may
- * take hours: the process that executes `running` decides on each of them itself.
+ * runs. Manually stopped guests are no problem. Neither is a failed node whose guests have recovered, which may stay off
+ * for days, or whose guests queue for restores: the process that executes `running` decides on each of them itself.
  */
 export function planQuickPolls(
-  { guests }: Pick<Inventory, 'guests'>,
-  { observation, state, decisions }: NextPollInput,
+  inventory: Inventory,
+  { observation, state, decisions }: Pick<NextPollInput, 'decisions'> & Omit<Poll, 'inventory'>,
   running: readonly Pick<Operation, 'kind' | 'container'>[],
 ): QuickPollPlan | null {
+  const views = Object.values(observation.clusters);
+  if (views.some((view) => !view.quorate || isArming(view, state))) return null;
+  const guests = guestsToWatch(inventory, { state, decisions }, running);
+  if (guests === null) return null;
+  const old = guestsWithOldCopies({ inventory, observation, state }).flatMap((guest) => guest.old);
+  const placesOf = (copies: readonly Copy[]): Set<string> => new Set(copies.map(nodeKey));
+  const [left, inUse] = [placesOf(old), placesOf(decisions.flatMap(({ current }) => current ?? []))];
+  const isSettled = (cluster: string, node: NodeView): boolean => {
+    if (showsSignOfLife(node)) return node.online && node.apiAnswers === true;
+    const place = nodeKey({ cluster, node: node.name });
+    return guests.recovering.length > 0 || (left.has(place) && !inUse.has(place));
+  };
+  if (!views.every(({ cluster, nodes }) => nodes.every((node) => isSettled(cluster, node)))) return null;
+  const oldCopies = old.filter(
+    ({ cluster, node }) =>
+      observation.clusters[cluster]?.nodes.find(({ name }) => name === node)?.online !== false,
+  );
+  return oldCopies.every((copy) => staysStopped(detailOfCopy(observation, copy)))
+    ? { ...guests, oldCopies }
+    : null;
+}
+
+function guestsToWatch(
+  { guests }: Pick<Inventory, 'guests'>,
+  { state, decisions }: Omit<NextPollInput, 'observation'>,
+  running: readonly Pick<Operation, 'kind' | 'container'>[],
+): Omit<QuickPollPlan, 'oldCopies'> | null {
   const moving = new Set(running.flatMap(({ kind, container }) => (kind === 'failover' ? [container] : [])));
   const hasQueue = moving.size > 0 && decisions.some(isQueued);
-  const isSettled = (node: NodeView): boolean =>
-    (node.online && node.apiAnswers === true) || (hasQueue && !showsSignOfLife(node));
-  if (!Object.values(observation.clusters).every((view) => view.quorate && view.nodes.every(isSettled)))
-    return null;
-  if (Object.values(observation.clusters).some((view) => isArming(view, state))) return null;
   const healthy: ProtectedGuest[] = [];
   const recovering: ProtectedGuest[] = [];
   for (const decision of decisions) {

@@ -168,18 +168,20 @@ test('a poll that is killed while it protects the backups of several guests leav
   assert.deepEqual(entries(), []);
 });
 
-/**
- * Plays one minute of the service while guests are queued, with `steps` at 25 s. Returns the seconds of its full polls.
- * The first two copies respond at 4 s, and `web-8` runs on another node.
- */
-async function fullPollsBesideQueue(t: TestContext, steps: string[] = []): Promise<number[]> {
-  const stage = await afterPowerCut(t, { ...SETUP, sizeMiB: 4096, others: 1 });
-  await play(stage, 'cron --detach');
+/** Plays one minute of the service, with `steps` at 25 s. Returns the seconds of its full polls. */
+async function fullPollsOfNextMinute(stage: Stage, steps: string[]): Promise<number[]> {
   const before = stage.clock.now();
   const minute = Math.ceil(before / 60_000) * 60_000;
   for (const step of steps) await play(stage, `in ${Math.round((minute - before) / 1000) + 25}s: ${step}`);
   await play(stage, `cron ${SERVICE_FLAGS}`);
   return stage.state().recentRuns.flatMap((at) => (at < minute ? [] : [Math.floor((at - minute) / 1000)]));
+}
+
+/** Guests are queued. The first two copies respond at 4 s, and `web-8` runs on another node. */
+async function fullPollsBesideQueue(t: TestContext, steps: string[] = []): Promise<number[]> {
+  const stage = await afterPowerCut(t, { ...SETUP, sizeMiB: 4096, others: 1 });
+  await play(stage, 'cron --detach');
+  return fullPollsOfNextMinute(stage, steps);
 }
 
 test('the service makes one full poll a minute while the queue moves', async (t) => {
@@ -203,6 +205,29 @@ test('a full poll follows when a failover in the queue is cancelled', async (t) 
   // The failover notices the maintenance when its slot becomes free.
   assert.deepEqual(polls, [0, 50]);
 });
+
+/** The only guest of the failed node has recovered, and `web-2` runs on another node. */
+async function fullPollsAfterRecovery(t: TestContext, steps: string[] = []): Promise<number[]> {
+  const stage = await afterPowerCut(t, { ...SETUP, guests: 1, others: 1 });
+  await play(stage, 'cron 4', 'expect answers web');
+  return fullPollsOfNextMinute(stage, steps);
+}
+
+test('the service makes one full poll a minute while a node whose guests have recovered stays off', async (t) => {
+  assert.deepEqual(await fullPollsAfterRecovery(t), [0]);
+});
+
+for (const [what, step] of [
+  ['a guest on another node fails', 'break web-2'],
+  ['the recovered guest fails', 'break web'],
+  ['the failed node returns', 'plug pve1 on'],
+  ['the API of another node hangs', 'hang pve2'],
+  ['another node fails', 'kill pve2'],
+] as const)
+  test(`the next poll is a full one if ${what} after a recovery`, async (t) => {
+    const [, second = Infinity] = await fullPollsAfterRecovery(t, [step]);
+    assert.ok(second >= 30 && second < 40, String(second));
+  });
 
 const NODE_REQUEST = 'run failover --node pve1 --yes';
 

@@ -40,6 +40,26 @@ for (const [what, change] of Object.entries(TROUBLE))
     assert.equal(asked(settled().but(change)), null);
   });
 
+/** dns has moved to pve2, and pve1 is still off. */
+const recovered = (): World => settled().copy().dies('pve1');
+
+test('checks only the services while the failed node has nothing but old copies', () => {
+  assert.deepEqual(asked(recovered()), ['dns']);
+});
+
+const LATER_TROUBLE: Readonly<Record<string, (w: World) => unknown>> = {
+  ...TROUBLE,
+  'the failed node replies to a ping': (w) => Object.assign(w.node('pve1'), { pingAnswers: true }),
+  'the API of the failed node responds': (w) => Object.assign(w.node('pve1'), { apiAnswers: true }),
+  'the failed node has left the cluster': (w) => w.view.nodes.splice(0, 1),
+  'a guest on the failed node still responds': (w) =>
+    w.has({ name: 'web', vmid: 102 }).dies('pve1').answers('web', 'ok').record('web', { successes: 2 }),
+};
+for (const [what, change] of Object.entries(LATER_TROUBLE))
+  test(`full runs continue after a recovery when ${what}`, () => {
+    assert.equal(asked(recovered().but(change)), null);
+  });
+
 test('polls again after half an interval while counting, at the end of a grace period, and not otherwise', () => {
   const after = (w: World): number =>
     nextUsefulPollMs(
