@@ -100,10 +100,9 @@ export async function moveSeveral(
     ...resumed.map(resume),
     executeDecisions(session, moving, run, { waitMs: MAX_WAIT_MS }),
   ]);
+  for (const op of byOthers()) await addOtherRun(session, ended, op);
   const hasEnded = ({ container }: { readonly container: string }): boolean =>
     ended.some((result) => result.container === container);
-  for (const op of byOthers())
-    if (!hasEnded(op)) ended.push(reportOtherRun(session, await followOperation(session, op)));
   const left = refused.filter((guest) => !hasEnded(guest));
   if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
   await reporter.end();
@@ -117,6 +116,19 @@ export async function moveSeveral(
   if (all.length === 0) return EXIT.ok;
   const failed = unfinished.some(({ status }) => status !== 'cancelled') || started.some(isRollbackOfFailure);
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
+}
+
+/**
+ * Waits for another process's failover, and adds its result. A success replaces this command's own failure, whose advice
+ * would have the operator move a guest that has recovered.
+ */
+async function addOtherRun(session: Session, ended: MoveResult[], op: Operation): Promise<void> {
+  const index = ended.findIndex(({ container }) => container === op.container);
+  const own = ended[index];
+  if (own?.status === 'done') return;
+  const latest = await followOperation(session, op);
+  if (own === undefined) ended.push(reportOtherRun(session, latest));
+  else if (latest.status === 'done') ended[index] = reportOtherRun(session, latest);
 }
 
 /** The result of an operation that another process has run. A success is reported here, since no progress has shown it. */

@@ -260,3 +260,13 @@ for (const [what, steps, request] of [
     await play(stage, ...steps, 'cron --detach', request, 'expect said /web was not moved/');
     assert.ok(stage.clock.now() - from < 5 * 60_000);
   });
+
+test('a requested recovery succeeds if the service has repeated one of its failovers meanwhile', async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(stage, 'in 20s: run maintenance web-3 --for 20s', `in 45s: cron ${SERVICE_FLAGS}`, NODE_REQUEST);
+  await play(stage, 'expect exit 0', 'expect not said /not moved/');
+  assert.deepEqual(
+    failovers(stage).flatMap(({ container, status }) => (container === 'web-3' ? status : [])),
+    ['cancelled', 'done'],
+  );
+});
