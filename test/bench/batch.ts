@@ -121,7 +121,7 @@ export const batch: Bench = async ({ quick }) => {
         [`${few} containers`, meanCpuMs(fewRuns)],
         11,
       ),
-      limit: 'each poll and each proof covers all guests, and a longer recovery has more of both',
+      limit: 'each poll covers all guests, and a longer recovery has more polls',
     },
     figure(
       `confirmed failover: from the command until the last of ${some} containers responds`,
