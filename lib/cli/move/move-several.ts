@@ -119,8 +119,8 @@ export async function moveSeveral(
 }
 
 /**
- * Waits for another process's failover, and adds its result. A success replaces this command's own failure, whose advice
- * would have the operator move a guest that has recovered.
+ * Waits for another process's failover, and adds its result. A success or a later attempt replaces this command's own
+ * failure, whose reason and advice are then outdated.
  */
 async function addOtherRun(session: Session, ended: MoveResult[], op: Operation): Promise<void> {
   const index = ended.findIndex(({ container }) => container === op.container);
@@ -128,7 +128,8 @@ async function addOtherRun(session: Session, ended: MoveResult[], op: Operation)
   if (own?.status === 'done') return;
   const latest = await followOperation(session, op);
   if (own === undefined) ended.push(reportOtherRun(session, latest));
-  else if (latest.status === 'done') ended[index] = reportOtherRun(session, latest);
+  else if (latest.status === 'done' || latest.createdAt > session.operations.load(own.operation).createdAt)
+    ended[index] = reportOtherRun(session, latest);
 }
 
 /** The result of an operation that another process has run. A success is reported here, since no progress has shown it. */

@@ -270,3 +270,17 @@ test('a requested recovery succeeds if the service has repeated one of its failo
     ['cancelled', 'done'],
   );
 });
+
+test("a requested recovery reports the later failure if the service's repetition fails too", async (t) => {
+  const stage = await afterPowerCut(t);
+  await play(
+    stage,
+    'in 20s: run maintenance web-3 --for 20s',
+    `in 45s: cron ${SERVICE_FLAGS}`,
+    'after /POST .nodes.pve[23].lxc vmid=1000107/: always /POST .nodes.pve[23].lxc vmid=1000103/ answers 500',
+    NODE_REQUEST,
+    'expect said /web-3 was not moved: another run has not completed/',
+    'expect said /run `proxwarden history web-3`/',
+    'expect exit 4',
+  );
+});
