@@ -275,6 +275,10 @@ export const StoredState = z.object({
     .optional(),
   /** When the poll began that last changed them. */
   needsReadAt: z.number().optional(),
+  /** Only in the stored form: the entries of `needs` that earlier releases must not see (state/legacy.ts). */
+  newerNeeds: z.record(z.string(), Need.loose()).optional(),
+  /** Like `needsReadAt`, for the polls of this release beside an earlier one. */
+  newerNeedsReadAt: z.number().optional(),
   /** By host: the alert that its runs fail. It is not in `needs`, where any other host's run would resolve it. */
   failedRuns: z.record(z.string(), Need).optional(),
 });
