@@ -5,7 +5,7 @@ import type { BackupView } from '../model/cluster/storage.ts';
 import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
 import type { GateName } from '../model/gate-rules.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
-import { joinAdvice, nextStep } from '../model/remedy.ts';
+import { nextStep, type Remedy } from '../model/remedy.ts';
 import { shellWord } from '../util/text.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { acceptedBackup } from './backups/choose.ts';
@@ -41,15 +41,41 @@ export function reasonOf(decision: Decision): string {
   return gate === undefined ? decision.why : gate.evidence;
 }
 
-/** All obstacles, and the steps that remove them, in the same order. */
-export function refusalOf(decision: Decision): { readonly text: string } & ReturnType<typeof nextStep> {
-  const obstacles = obstaclesOf(decision);
-  const steps = new Map(
-    obstacles.flatMap((gate) => (gate.flip === null ? [] : [[gate.flip, adviceOf(gate)]])),
-  );
+export interface Refusal {
+  readonly text: string;
+  readonly next?: string | undefined;
+  readonly remedies?: readonly Remedy[] | undefined;
+}
+
+/** Each obstacle, with the step that removes it. */
+export function refusalsOf(decision: Decision): Refusal[] {
+  const all = obstaclesOf(decision).map((gate) => ({ text: gate.evidence, ...nextStep(adviceOf(gate)) }));
+  return all.length === 0 ? [{ text: decision.why }] : all;
+}
+
+/** The steps without the clauses that they repeat. A clause that concludes several steps stays with the last of them. */
+export function withoutRepeats(steps: readonly string[]): string[] {
+  const all = [...new Set(steps)].map((step) => step.split(/; (?=(?:[^`]*`[^`]*`)*[^`]*$)/));
+  const given = new Set<string>();
+  return all.flatMap((clauses, index) => {
+    const isDueLater = (clause: string): boolean =>
+      clause === clauses.at(-1) && all.slice(index + 1).some((later) => later.at(-1) === clause);
+    const kept = clauses.filter((clause) => !given.has(clause) && !isDueLater(clause));
+    for (const clause of kept) given.add(clause);
+    return kept.join('; ') || [];
+  });
+}
+
+/** The reasons, steps and dangerous remedies of several refusals, each once. */
+export function combined(refusals: readonly Refusal[]): {
+  reasons: string[];
+  steps: string[];
+  remedies: Remedy[];
+} {
   return {
-    text: obstacles.map(({ evidence }) => evidence).join('. Also, ') || decision.why,
-    ...(steps.size === 0 ? {} : nextStep(joinAdvice([...steps.values()], '. Also, '))),
+    reasons: [...new Set(refusals.map(({ text }) => text))],
+    steps: withoutRepeats(refusals.flatMap(({ next }) => next ?? [])),
+    remedies: [...new Map(refusals.map(({ next, remedies = [] }) => [next, remedies])).values()].flat(),
   };
 }
 

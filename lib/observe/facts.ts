@@ -11,6 +11,7 @@ type Lifetimes<T> = Readonly<Record<keyof T, 'evidence' | 'fact'>>;
 
 const CLUSTER: Lifetimes<ClusterView> = {
   mayGuard: 'fact',
+  privilegesProblem: 'fact',
   offByShell: 'fact',
   maySysModify: 'fact',
   mayNameDisks: 'fact',

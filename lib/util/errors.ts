@@ -24,6 +24,8 @@ export class ProxwardenError extends Error {
   readonly remedies: readonly object[];
   /** The message without its subject, for readers who already know the subject. */
   readonly reason: string;
+  /** The message and the hint in parts, if there are several obstacles. */
+  readonly list: ObstacleList | undefined;
   constructor(message: string, options: ErrorDetails & { exitCode: ExitCode }) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = new.target.name;
@@ -32,11 +34,31 @@ export class ProxwardenError extends Error {
     this.hint = hint?.text;
     this.remedies = hint?.remedies ?? [];
     this.reason = options.reason ?? message;
+    this.list = options.list;
   }
 }
 
 type Hint = string | { readonly text: string; readonly remedies: readonly object[] } | null;
-type ErrorDetails = { hint?: Hint | undefined; cause?: unknown; reason?: string };
+type ErrorDetails = { hint?: Hint | undefined; cause?: unknown; reason?: string; list?: ObstacleList };
+
+/** A terminal shows each reason and each step on its own line. */
+export interface ObstacleList {
+  readonly heading: string;
+  readonly reasons: readonly string[];
+  readonly steps: readonly string[];
+}
+
+/** The arguments of an error with any number of obstacles. `remedies`: the dangerous ones among the steps. */
+export function withObstacles(list: ObstacleList, remedies: readonly object[] = []): [string, ErrorDetails] {
+  const { heading, reasons, steps } = list;
+  return [
+    `${heading}: ${reasons.join('; ')}`,
+    {
+      hint: steps.length === 0 ? null : { text: steps.join('; '), remedies },
+      ...(reasons.length > 1 || steps.length > 1 ? { list } : {}),
+    },
+  ];
+}
 
 /** The arguments of an error whose message is `SUBJECT: REASON`. */
 export function withSubject(
@@ -163,6 +185,14 @@ export function messageOf(error: unknown): string {
   // Node's error for a name with several addresses has no message.
   const inner = error instanceof AggregateError ? error.errors.map(messageOf) : [];
   return inner.join(', ') || (errnoOf(error) ?? error.name);
+}
+
+/** A failed read as a clause. The error of a request mostly names its subject already; otherwise `what` does. */
+export function failedReadText(what: string, error: unknown): string {
+  const message = messageOf(error);
+  return /^(reading|listing) .*: /.test(message)
+    ? message.replace(': ', ' failed: ')
+    : `reading ${what} failed: ${message}`;
 }
 
 /**

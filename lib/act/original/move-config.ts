@@ -18,7 +18,13 @@ import { withGuestDetails } from '../../observe/cluster/view-details.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  failedReadText,
+  messageOf,
+  rethrowUnlessRequestFailed,
+} from '../../util/errors.ts';
 import { pollForEffect } from '../operation/read-back.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -259,7 +265,7 @@ async function replicatedVmids(api: PveApi, { signal }: OperationContext): Promi
     return jobs.flatMap(({ vmid, enabled }) => (enabled ? [vmid] : []));
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    throw new BlockedError(`cannot read the replication jobs: ${messageOf(error)}`, { cause: error });
+    throw new BlockedError(failedReadText('the replication jobs', error), { cause: error });
   }
 }
 

@@ -8,13 +8,13 @@ import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { awaitAll, executeDecisions } from '../../act/run/batch.ts';
 import { followOperation, takeOverUnlessFinished } from '../../act/run/operations.ts';
 import { addRecoveries, failoversByOthers, recoveredNode } from '../../act/run/recoveries.ts';
-import { refusalOf } from '../../decide/refusal.ts';
+import { combined, refusalsOf, withoutRepeats, type Refusal } from '../../decide/refusal.ts';
 import { timeText, totalText } from '../../decide/times/forecast.ts';
 import { lastProgressAt } from '../../decide/times/last-progress.ts';
 import type { Decision, FailoverRequest, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { isRollbackOfFailure } from '../../model/phase.ts';
-import { hintOf, nextStep, type Advice, type Remedy } from '../../model/remedy.ts';
+import { hintOf, nextStep } from '../../model/remedy.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { decisionLine } from '../../tell/progress/format.ts';
 import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
@@ -26,6 +26,7 @@ import {
   messageOf,
   ReadOnlyStateError,
   rethrowUnlessExpected,
+  withObstacles,
   type ExitCode,
 } from '../../util/errors.ts';
 import { counted, listed } from '../../util/text.ts';
@@ -70,7 +71,7 @@ export async function moveSeveral(
   const since = session.runtime.clock.now();
   const byOthers = (): Operation[] => (dryRun ? [] : failoversByOthers(session, requests, since));
   const moving = decisions.filter(isActionable);
-  const refused = decisions.filter((decision) => !isActionable(decision)).map(skippedGuest);
+  const refused = decisions.filter((decision) => !isActionable(decision));
   const lines = decisions.map((decision) => decisionLine(decision, dryRun));
   const saved = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
   const count = moving.length + resumed.length;
@@ -80,7 +81,7 @@ export async function moveSeveral(
     const names = moving.map(({ container }) => container).join(' ');
     for (const line of [...lines, ...(plan === null ? [] : [planLine(plan, names)])]) printOut(io, line);
   }
-  if (isIdle) throw new BlockedError(...notMovedMessage(refused, dryRun));
+  if (isIdle) throw new BlockedError(...notMovedMessage(refused.flatMap(obstaclesOfGuest), dryRun));
   if (dryRun) return refused.length === 0 ? EXIT.unhealthy : EXIT.blocked;
   if (moving.length > 0 && !(await confirmAtTerminal(questionOf(session, decisions), args, invocation)))
     for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
@@ -106,13 +107,13 @@ export async function moveSeveral(
   const left = refused.filter((guest) => !hasEnded(guest));
   if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
   await reporter.end();
-  if (json) io.out(toJson({ operations: ended, left }));
+  if (json) io.out(toJson({ operations: ended, left: left.map(skippedGuest) }));
   else for (const { status, text } of ended) if (status === 'done') printOutcome(io, text);
   const unfinished = ended.filter(({ status }) => status !== 'done');
   const notStarted = moving
     .filter((decision) => !hasEnded(decision))
     .map(({ container }) => ({ container, text: 'still queued, or being handled by another run' }));
-  const all = [...left, ...notStarted, ...unfinished];
+  const all = [...left.flatMap(obstaclesOfGuest), ...notStarted, ...unfinished];
   if (all.length === 0) return EXIT.ok;
   const failed = unfinished.some(({ status }) => status !== 'cancelled') || started.some(isRollbackOfFailure);
   throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
@@ -199,25 +200,33 @@ async function executeInQueue(
   }
 }
 
-interface SkippedGuest {
+interface SkippedGuest extends Refusal {
   readonly container: string;
-  readonly text: string;
-  readonly next?: string | undefined;
-  readonly remedies?: readonly Remedy[] | undefined;
 }
 
+function obstaclesOfGuest(decision: Decision): SkippedGuest[] {
+  return refusalsOf(decision).map((refusal) => ({ container: decision.container, ...refusal }));
+}
+
+/** For JSON, which has one entry for each guest. */
 function skippedGuest(decision: Decision): SkippedGuest {
-  return { container: decision.container, ...refusalOf(decision) };
+  const { reasons, steps, remedies } = combined(refusalsOf(decision));
+  const step = steps.length === 0 ? null : { text: steps.join('; '), remedies };
+  return { container: decision.container, text: reasons.join('; '), ...nextStep(step) };
 }
 
 /** The message and hint for guests that were not moved, without duplicates. */
-function notMovedMessage(left: readonly SkippedGuest[], dryRun: boolean): [string, { hint?: Advice }] {
-  const names = left.map(({ container }) => container);
+function notMovedMessage(left: readonly SkippedGuest[], dryRun: boolean): ReturnType<typeof withObstacles> {
+  const names = [...new Set(left.map(({ container }) => container))];
   const all = left.map((guest) => ({ ...guest, title: '' }));
-  const hint = { text: nextSteps(all).join('; '), remedies: left.flatMap(({ remedies = [] }) => remedies) };
   const verb = dryRun ? 'would not be' : names.length === 1 ? 'was not' : 'were not';
-  return [
-    `${listed(names)} ${verb} moved: ${reasonsOf({ all }).join('; ')}`,
-    hint.text === '' ? {} : { hint },
-  ];
+  const list = {
+    heading: `${listed(names)} ${verb} moved`,
+    reasons: names.length === 1 ? combined(left).reasons : reasonsOf({ all }),
+    steps: withoutRepeats(nextSteps(all)),
+  };
+  return withObstacles(
+    list,
+    left.flatMap(({ remedies = [] }) => remedies),
+  );
 }

@@ -7,7 +7,7 @@ import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import { waitForOwnBackup } from '../../act/operation/own-backup.ts';
 import { addSingleRecovery } from '../../act/run/recoveries.ts';
 import { isFailback } from '../../decide/gate.ts';
-import { refusalOf } from '../../decide/refusal.ts';
+import { combined, refusalsOf } from '../../decide/refusal.ts';
 import { confirmByFlag } from '../../decide/remedies/replies.ts';
 import { timeText } from '../../decide/times/forecast.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
@@ -17,7 +17,7 @@ import type { Operation } from '../../model/operation.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { decisionLine, explainDecision } from '../../tell/progress/format.ts';
-import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import { BlockedError, EXIT, InputError, withObstacles, type ExitCode } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { Session } from '../session.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
@@ -82,11 +82,9 @@ export async function moveGuest(
     }
   }
   if (decision.kind === 'blocked') {
-    const refusal = refusalOf(decision);
-    throw new BlockedError(
-      `${guest.name} ${dryRun ? 'would not be' : 'was not'} failed ${isFailback(decision) ? 'back' : 'over'}: ${refusal.text}`,
-      { hint: refusal.next },
-    );
+    const { reasons, steps } = combined(refusalsOf(decision));
+    const heading = `${guest.name} ${dryRun ? 'would not be' : 'was not'} failed ${isFailback(decision) ? 'back' : 'over'}`;
+    throw new BlockedError(...withObstacles({ heading, reasons, steps }));
   }
   if (dryRun) return EXIT.unhealthy;
   await confirmIfRunning(session, decision, args);

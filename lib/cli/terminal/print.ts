@@ -2,7 +2,7 @@ import { InventoryError } from '../../inventory/problems.ts';
 import type { Event } from '../../model/events.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
-import type { ExitCode, ProxwardenError } from '../../util/errors.ts';
+import type { ExitCode, ObstacleList, ProxwardenError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
 import type { Io } from './io.ts';
@@ -57,12 +57,14 @@ interface CommandFailure {
   readonly message: string;
   readonly hint?: string | undefined;
   readonly exitCode: ExitCode;
+  readonly list?: ObstacleList | undefined;
 }
 
 /** Prints a command's error and the next step, as text or as one line of JSON. */
-export function printFailure(io: Io, { message, hint, exitCode }: CommandFailure): void {
+export function printFailure(io: Io, { message, hint, exitCode, list }: CommandFailure): void {
   if (io.json === true) return io.err(JSON.stringify({ kind: 'error', exitCode, message, hint }));
   const shown = io.shownFailures ?? [];
+  if (list !== undefined) return printObstacles(io, list, shown);
   const rest = shown.reduce(
     (text, cause) => text.replace(`: ${cause}`, '').replace(`; ${cause}`, ''),
     message,
@@ -71,11 +73,22 @@ export function printFailure(io: Io, { message, hint, exitCode }: CommandFailure
   if (hint !== undefined) printErr(io, `  → ${hint}`);
 }
 
+/** `shown`: the reasons that the progress has printed already. */
+function printObstacles(io: Io, { heading, reasons, steps }: ObstacleList, shown: readonly string[]): void {
+  const news = reasons.filter((reason) => !shown.some((cause) => reason.endsWith(cause))).map(oneLine);
+  if (news.length > 1) {
+    printErr(io, `proxwarden: ${heading}:`);
+    for (const reason of news) printErr(io, `  - ${reason}`);
+  } else printErr(io, ['proxwarden', heading, ...news].join(': '));
+  for (const step of steps) printErr(io, `  → ${oneLine(step)}`);
+}
+
 /** The message on one line; an inventory with several problems gets a line for each. */
 export function toCommandFailure(error: ProxwardenError): CommandFailure {
   return {
     message: error instanceof InventoryError ? error.message : oneLine(error.message),
     hint: error.hint === undefined ? undefined : oneLine(error.hint),
     exitCode: error.exitCode,
+    list: error.list,
   };
 }

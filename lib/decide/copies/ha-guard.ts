@@ -165,8 +165,8 @@ export function guardObstacle(view: ClusterView, original: Copy): GuardObstacle 
   if (view.mayGuard === false) return { why: 'the token lacks the privilege to create HA entries', fix };
   if (view.mayGuard === null)
     return {
-      why: "the token's privilege to create HA entries could not be checked",
-      fix: 'wait for the next run',
+      why: view.privilegesProblem ?? "the token's privilege to create HA entries could not be checked",
+      fix: 'try again in a minute; if that fails too, check `journalctl -u pveproxy` on a node',
     };
   return null;
 }

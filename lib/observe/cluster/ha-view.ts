@@ -5,7 +5,7 @@ import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Cluster } from '../../model/inventory/inventory.ts';
 import type { PveReads } from '../../pve/api.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { failedReadText, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 
 interface HaState {
   readonly entries: HaEntry[];
@@ -41,7 +41,7 @@ export async function readHaState(
     return { entries, groups, rules, ignores, maintenance, problem: undefined };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    const problem = `cannot read the HA entries: ${messageOf(error)}`;
+    const problem = failedReadText('the HA entries', error);
     problems.push(problem);
     return { entries: [], groups: [], rules: [], ignores: false, maintenance: [], problem };
   }
@@ -61,7 +61,7 @@ export async function readLrms(
     return await api.haLrms({ signal });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    problems.push(`cannot read the HA manager status: ${messageOf(error)}`);
+    problems.push(failedReadText('the state of the HA manager', error));
     return null;
   }
 }

@@ -15,7 +15,7 @@ import {
 } from '../../model/cluster/reading.ts';
 import { pathsWith } from '../../model/cluster/roles.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
-import { messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
+import { failedReadText, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
 import { exclusionReader } from '../backups/backup-facts.ts';
 import { mayHaveFirstBackup, readUnpackedSizes } from '../backups/backup-results.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
@@ -45,7 +45,7 @@ export async function withGuestDetails(
       details.push(await api.guestDetail(node, vmid, { signal, statusMs: STATUS_TIMEOUT_MS }));
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
-      problems.push(`cannot read guest ${vmid} on ${node}: ${messageOf(error)}`);
+      problems.push(failedReadText(`guest ${vmid} on ${node}`, error));
     }
   });
   // The lineage line of a stopped copy may be cached. If the copy is read now, its new line replaces the cached one.
@@ -130,7 +130,8 @@ export async function readPrivileges(
     };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    return { ...shell, problems: [`cannot read the token's privileges: ${messageOf(error)}`] };
+    const problem = failedReadText("the token's privileges", error);
+    return { ...shell, privilegesProblem: problem, problems: [problem] };
   }
 }
 

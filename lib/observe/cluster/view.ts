@@ -21,7 +21,7 @@ import type { Runtime } from '../../model/runtime.ts';
 import type { PveReads } from '../../pve/api.ts';
 import { isNoResponse } from '../../pve/http/failure.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { failedReadText, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { createTimeoutCache, type TimeoutCache } from '../checks/timeout-cache.ts';
 import { pingNode } from '../nodes/node-ping.ts';
@@ -317,7 +317,7 @@ async function readTagged(
       } catch (error) {
         rethrowUnlessRequestFailed(error, signal);
         unread.push({ node, vmid });
-        problems.push(`cannot read ${guestLabel(guest)} on ${node}: ${messageOf(error)}`);
+        problems.push(failedReadText(`${guestLabel(guest)} on ${node}`, error));
       }
     }),
   );

@@ -3,7 +3,7 @@
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { failedReadText, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 /** Reads them only if one of `configs` is a VM's. */
@@ -23,6 +23,6 @@ export async function readZfsReservations(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     // ZFS itself refuses a reservation that does not fit, so the restore may still be tried.
-    return { problems: [`cannot read the storage configuration: ${messageOf(error)}`] };
+    return { problems: [failedReadText('the storage configuration', error)] };
   }
 }

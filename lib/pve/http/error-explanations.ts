@@ -278,7 +278,6 @@ const KNOWN_ERRORS: readonly Entry[] = [
     'this requires root@pam, not an API token',
     'restore the guest manually with `pct restore`',
   ],
-  [/Method '.*' not implemented|method '.*' not available/, 'the API does not have this route'],
   [
     /Parameter verification failed/,
     'Proxmox VE rejects the parameters that ProxWarden sent',
@@ -291,6 +290,9 @@ const KNOWN_ERRORS: readonly Entry[] = [
  * the subject that failed, which supplies the vmid for suggested commands.
  */
 export function explainPveError(serverText: string, about: string): string {
+  // PVE's message only repeats the route, which `about` names.
+  if (/Method '.*' not implemented|method '.*' not available/.test(serverText))
+    return 'the API does not have this route';
   const [, kindLabel, vmid = 'VMID'] = /(CT|VM|guest) (\d+)/.exec(about) ?? [];
   for (const [pattern, meaning, advice] of KNOWN_ERRORS) {
     const match = pattern.exec(serverText);

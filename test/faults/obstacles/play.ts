@@ -118,11 +118,11 @@ export async function failOver(scene: Scene): Promise<void> {
 async function follow(
   scene: Scene,
   { manual = [] }: Obstacle,
-  advice: string,
+  advice: readonly string[],
   command: string,
 ): Promise<void> {
   const moves: string[] = [];
-  for (const part of advice.split('. Also, ')) {
+  for (const part of advice) {
     const [, ...steps] = manual.find(([pattern]) => pattern.test(part)) ?? [];
     await scene.do(...steps);
     if (steps.length > 0 && !part.includes(', and run `')) continue;
@@ -156,8 +156,8 @@ async function play(scene: Scene, obstacle: Obstacle): Promise<void> {
     ? (await scene.run('status')).output
     : output.slice(Math.max(output.lastIndexOf('proxwarden: '), 0));
   // A failback that keeps the original has its advice in the result.
-  const advice = /(?<=→ ).*/.exec(refusal)?.[0] ?? refusal.slice(refusal.lastIndexOf('\n') + 1);
-  scene.host = /run proxwarden on (pve\d)/.exec(advice)?.[1] ?? scene.host;
+  const advice = refusal.match(/(?<=→ ).*/g) ?? [refusal.slice(refusal.lastIndexOf('\n') + 1)];
+  scene.host = /run proxwarden on (pve\d)/.exec(advice.join())?.[1] ?? scene.host;
   assert.match(refusal, says);
   await follow(scene, obstacle, advice, command);
   const copies = runningCopies(scene).map(({ node, vmid }) => `${node}/${vmid}`);

@@ -66,6 +66,11 @@ function isCircular(advice: string, refused: string): boolean {
   return rest !== advice && !/\w/.test(rest.replaceAll(NO_REMEDY, ''));
 }
 
+function repeatedSteps(hints: readonly string[]): string[] {
+  const steps = hints.flatMap((hint) => hint.replace(/^→ /, '').split(/; |\. (?:Also, )?/));
+  return steps.filter((step, index) => steps.indexOf(step) < index);
+}
+
 /** The nodes on which the text advises a command now. `its node` is that of the command's vmid. */
 function nodesAdvised(text: string, nodeOf: ReadonlyMap<string, string>): string[] {
   const [now = ''] = text.split(/\b(?:power on|(?:[Ww]hen|[Oo]nce) \S+ is back|back online)\b/);
@@ -87,21 +92,28 @@ export async function adviceViolations(log: string, messages: readonly string[] 
   const off = new Set<string>();
   const nodeOf = new Map<string, string>();
   /** By host. A node that fails during a command may be unknown to it. */
-  const running = new Map<string, { line: string; off: string[]; hint?: string }>();
+  const running = new Map<string, { line: string; off: string[]; hints: string[] }>();
+  let followsHint = false;
   for (const entry of log.split(/\n(?=\S)/)) {
     const [, host = '', source, text = ''] = /^\S+ +(?:(\w+):)?(\S+) +(.*)/s.exec(entry.trim()) ?? [];
     const [, node, power] = /^node (\S+): power (lost|on)/.exec(text) ?? [];
     if (node !== undefined) off[power === 'on' ? 'delete' : 'add'](node);
     for (const [, vmid = '', on = ''] of text.matchAll(/(?:CT|VM) (\d+) on (pve\d)/g)) nodeOf.set(vmid, on);
-    if (source === '$') running.set(host, { line: text, off: [...off] });
+    if (source === '$') running.set(host, { line: text, off: [...off], hints: [] });
     const command = running.get(host);
     if (command === undefined) continue;
     for (const line of READS_NO_CLUSTER.test(command.line) ? [] : text.split('\n'))
       for (const on of nodesAdvised(line, nodeOf))
         if (off.has(on) && command.off.includes(on)) faults.push(`${on} is off, but the advice is: ${line}`);
-    if (text.startsWith('→')) command.hint = text;
-    if (source === 'exit' && /^[24]$/.test(text) && isCircular(command.hint ?? '', command.line))
-      faults.push(`\`${command.line}\` advises only itself ${command.hint}`);
+    // The hints of one refusal follow each other.
+    if (text.startsWith('→')) command.hints = [...(followsHint ? command.hints : []), text];
+    followsHint = text.startsWith('→');
+    if (source !== 'exit') continue;
+    const hint = command.hints.join(' ');
+    if (/^[24]$/.test(text) && isCircular(hint, command.line))
+      faults.push(`\`${command.line}\` advises only itself ${hint}`);
+    for (const step of repeatedSteps(command.hints))
+      faults.push(`\`${command.line}\` advises twice: ${step}`);
   }
   return [...new Set(faults)].map((fault) => `9: ${fault}`);
 }
