@@ -11,6 +11,7 @@ import { fileExists, isOnClusterFs } from '../util/cluster-files.ts';
 import { createDirectory } from '../util/directory.ts';
 import { errnoOf, InputError, StateError } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
+import { writeGitIgnore } from './directory/git-ignore.ts';
 import {
   JOURNAL_FOLDERS,
   assertSupportedFileSystem,
@@ -66,6 +67,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
   const file = stateFile(folder);
   const kinds = kindsFile(folder);
   let seen = false;
+  let hasGitIgnore = isOnClusterFs(folder);
   /** While the files are unchanged, readers get the same object. */
   let last: { stored: StoredState; guests: Kinds | undefined; state: State } | undefined;
   /** The state to use when there is no file. Throws StateError if this process has seen the file before. */
@@ -122,6 +124,8 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
       return withLock(folder, { clock }, (assertHeld) => {
         for (const part of ['.', ...JOURNAL_FOLDERS, 'plans'])
           removeStaleTempFiles(join(folder, part), clock.now());
+        if (!hasGitIgnore) writeGitIgnore(folder);
+        hasGitIgnore = true;
         open(assertHeld, shallow).update(mutate);
         seen = true;
         return read();

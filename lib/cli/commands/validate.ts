@@ -22,6 +22,7 @@ import type { Invocation } from '../command.ts';
 import { inventoryDir, inventoryPath, stateDir, type CommonArgs } from '../directories.ts';
 import { openInventoryFromArgs } from '../open-inventory.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
+import { findTrackedFiles } from '../tracked-files.ts';
 
 interface ValidateArgs extends CommonArgs {
   readonly schema: boolean;
@@ -40,6 +41,9 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
     (args.against === undefined ? inventoryPath : inventoryDir)(args, invocation),
     { env },
   );
+  const tracked = (await findTrackedFiles(inventory, stateDir(args, invocation), invocation)).map(
+    ({ text, fix }) => `${text} → ${fix}`,
+  );
   if (args.against !== undefined) {
     const { io, runtime, signal, cwd } = invocation;
     const side = (version: Inventory) => ({ inventory: version, programs: programDigests(version) });
@@ -50,6 +54,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
       (folder) => side(loadInventory(folder, { env })),
     );
     printWarnings(io, [
+      ...tracked,
       ...nodeTypoWarnings(inventory.clusters, inventory.guests),
       ...fileWarnings(inventory),
     ]);
@@ -64,6 +69,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
   const guests = Object.values(inventory.guests);
   const protectedOnes = guests.filter((c) => c.mode === 'protect');
   const warnings = [
+    ...tracked,
     ...inventory.warnings,
     ...fileWarnings(inventory),
     ...graceWarnings(protectedOnes),

@@ -188,6 +188,16 @@ test('the workflows run in a separate inventory repository, with the installed p
     },
   );
 
+  await t.test('inventory: the comment warns of a committed token', async () => {
+    const ran = await pull(7, 'me/inventory', () => {
+      writeFileSync(join(work, 'inventory', 'home.token'), 'text');
+      edit((text) => text.replace(/file:\S+\/token/, 'file:home.token'))();
+    });
+    assert.equal(ran.code, 0, says(ran));
+    assert.match(github.things[0]?.body ?? '', /git tracks the secret file home\.token.*replace the token/);
+    assert.deepEqual(github.writes.splice(0), ['PATCH /issues/comments/1']);
+  });
+
   await t.test('inventory: updates the earlier comment when the inventory becomes invalid', async () => {
     const broken = await pull(
       7,

@@ -25,6 +25,11 @@ export function fs(setup: DoctorSetup, stateFs: DoctorSetup['runner']['stateFs']
   setup.runner = { ...setup.runner, stateFs };
 }
 
+/** Has git track the state or a secret. */
+export function tracked(setup: DoctorSetup, kind: 'secret' | 'state'): void {
+  setup.runner = { ...setup.runner, tracked: [{ kind, text: `git tracks the ${kind}`, fix: 'untrack it' }] };
+}
+
 /** Adds a line to a container's entry. */
 export function entry(setup: DoctorSetup, name: string, line: string): void {
   yaml(setup, `  ${name}:\n`, `  ${name}:\n    ${line}\n`);

@@ -12,6 +12,7 @@ import {
   pin,
   reply,
   rights,
+  tracked,
   saved,
   small,
   trap,
@@ -50,6 +51,8 @@ export const WORLDS: readonly Fault[] = [
   ['backup-history-short', (p) => withFrequentJob(p, { job: { prune: { 'keep-last': 7 } } })],
   ['only-runs', (p) => yaml(p, "http: 'http://10.0.0.104/'", 'runs: true')],
   ['state-volatile', (p) => fs(p, { kind: 'volatile', type: 'overlay' })],
+  ['state-tracked', (p) => tracked(p, 'state')],
+  ['secret-tracked', (p) => tracked(p, 'secret')],
   ['state-shared', (p) => fs(p, { kind: 'shared', type: 'nfs4' })],
   ['state-untried', (p) => fs(p, { kind: 'unknown', type: null })],
   [

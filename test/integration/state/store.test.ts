@@ -115,7 +115,7 @@ describe('update', () => {
     const state = openState(dir, deps).read();
     assert.equal(state.lastRunAt, 90);
     assert.equal(Object.keys(state.told).length, 90);
-    assert.deepEqual(readdirSync(dir), ['lock', 'state.json']);
+    assert.deepEqual(readdirSync(dir), ['.gitignore', 'lock', 'state.json']);
   });
 
   test('refuses to read or update a corrupt or newer state file, and leaves it unchanged', async () => {

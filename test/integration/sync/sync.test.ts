@@ -15,7 +15,7 @@ import { withPinnedFiles } from '../../../lib/inventory/pin-files.ts';
 import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
 import { readInventoryDirectory } from '../../../lib/inventory/read/files.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import { password } from '../../secrets.ts';
+import { password, tokenSecret } from '../../secrets.ts';
 import { listen } from '../../support/observe/probe-helpers.ts';
 import { cluster, follow, git, guest, repository, write } from './repository.ts';
 
@@ -96,6 +96,30 @@ test('a conflict with an edited or ignored file changes nothing', async (t) => {
   follow(output);
   await sync();
   assert.deepEqual(titles(), [REFUSED, APPLIED]);
+});
+
+for (const isReplaced of [false, true])
+  test(`a commit that removes the token from git keeps the ${isReplaced ? 'replaced ' : ''}file`, async (t) => {
+    const old = `a@pve!old=${tokenSecret()}\n`;
+    const { clone, dir, push, sync, guests, revision } = repository(t, {
+      'home.yaml': cluster('file:home.token'),
+      'home.token': old,
+    });
+    const [file, token] = [join(dir, 'home.token'), isReplaced ? old.replace('old', 'new') : old];
+    writeFileSync(file, token);
+    chmodSync(file, 0o600);
+    const commit = push({ ...DB, 'home.token': null, '.gitignore': '*.token\n' });
+    await sync();
+    assert.deepEqual([guests(), revision()], [['db', 'web'], { commit, edited: false }]);
+    assert.equal(readFileSync(file, 'utf8'), token);
+    assert.equal(git(clone, 'status', '--porcelain'), '');
+  });
+
+test('a commit that deletes a hook in use is refused for that reason', async (t) => {
+  const { dir, push, sync } = repository(t, { ...HOOKED, 'hooks/a.sh': '#!/bin/sh\n' });
+  push({ 'hooks/a.sh': null });
+  assert.match(await sync(2), /it deletes \S+a\.sh/);
+  assert.ok(existsSync(join(dir, 'hooks/a.sh')));
 });
 
 test('local edits that were merged unchanged are no conflict', async (t) => {

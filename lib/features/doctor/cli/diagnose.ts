@@ -2,6 +2,7 @@
 
 import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster, withMovedEndpoints } from '../../../cli/connect.ts';
+import { findTrackedFiles } from '../../../cli/tracked-files.ts';
 import { clustersOf } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import { dataOf } from '../../../model/operation.ts';
@@ -14,7 +15,7 @@ import { readStandbys } from '../../../state/standbys.ts';
 import { openState } from '../../../state/store.ts';
 import { messageOf, ProxwardenError } from '../../../util/errors.ts';
 import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
-import type { DoctorFacts } from '../decide/facts.ts';
+import type { DoctorFacts, HostFacts } from '../decide/facts.ts';
 import { collectFacts, type ClusterAccess } from '../observe/collect-facts.ts';
 import { runnerFacts } from '../observe/runner-facts.ts';
 
@@ -48,7 +49,8 @@ export async function runDiagnosis(
   for (const config of Object.values(inventory.clusters))
     if (wanted.has(config.name) || wanted.has(config.pair?.peer.cluster ?? ''))
       access.set(config.name, await openAccess(config, inventory, invocation));
-  let runner = await runnerFacts(stateDir, runtime);
+  const tracked = await findTrackedFiles(inventory, stateDir, invocation);
+  let runner: HostFacts = { ...(await runnerFacts(stateDir, runtime)), tracked };
   let state = emptyState();
   let drilled: DoctorFacts['drilled'];
   let drilling: DoctorFacts['drilling'];

@@ -126,6 +126,12 @@ export interface HostFacts {
   readonly stateProblem: string | null;
   /** How suitable the state directory's file system is, and its type (null: unknown). */
   readonly stateFs: FileSystemSupport & { readonly type: string | null };
+  /** The secrets and the state that git tracks. */
+  readonly tracked?: readonly {
+    readonly kind: 'secret' | 'state';
+    readonly text: string;
+    readonly fix: string;
+  }[];
 }
 
 export interface DoctorFacts {
@@ -193,6 +199,8 @@ export const FINDINGS = {
   'state-untried': ['note', 'the file system of the state directory is untested'],
   'state-shared': ['note', 'several ProxWarden hosts can share the state directory'],
   'state-torn': ['warn', 'before Proxmox VE 8.3, a crash can damage the state in /etc/pve'],
+  'state-tracked': ['warn', 'git tracks the state'],
+  'secret-tracked': ['warn', 'git tracks a secret file'],
   'runner-alone': ['warn', 'the nodes share the state, but only one runs check-and-failover'],
   'cron-silent': ['warn', 'check-and-failover has not run for more than three intervals'],
   'cron-rare': ['fail', 'check-and-failover runs too rarely to count consecutive failures'],

@@ -32,7 +32,7 @@ export function saveSnapshot(clone: string, dir: string, commit: string, { kept,
 /** `isRewritten`: the operator has accepted a history that does not contain HEAD. */
 export async function moveWorkTree(
   git: Git,
-  { commit, paths, merged }: Update,
+  { commit, paths, merged, untracked }: Update,
   isRewritten: boolean,
 ): Promise<void> {
   // git accepts an edit that equals the commit only if it is staged.
@@ -40,8 +40,19 @@ export async function moveWorkTree(
   // A snapshot's hard links change the files' times, which `reset` would take for edits.
   if (isRewritten) await git.run('update-index', '-q', '--refresh');
   const merge = ['merge', '--ff-only', '--no-squash', '--no-autostash', '--no-overwrite-ignore'];
-  await git.run(...(isRewritten ? ['reset', '--keep'] : merge), '--quiet', commit);
+  if (untracked.length > 0) await moveAndKeep(git, commit, untracked);
+  else await git.run(...(isRewritten ? ['reset', '--keep'] : merge), '--quiet', commit);
   flush(git.clone, paths);
+}
+
+/** A merge would delete the `kept` files. This fast-forward starts from a tree without them, so they never vanish. */
+async function moveAndKeep(git: Git, commit: string, kept: readonly string[]): Promise<void> {
+  const staging = git.withIndex(syncPath(git.clone, 'work', 'index'));
+  await staging.run('read-tree', 'HEAD');
+  for (const index of [staging, git]) await index.forPaths(kept, 'update-index', '--force-remove');
+  await git.run('update-index', '-q', '--refresh');
+  await git.run('read-tree', '-m', '-u', await staging.run('write-tree'), commit);
+  await git.run('reset', '--soft', commit);
 }
 
 /** Resets the files that an unfinished fast-forward has written to HEAD. Those that were edited since are kept. */

@@ -1,14 +1,15 @@
 /** Builds the inventory that a commit and the local edits would give, outside of the work tree, and validates it. */
 
-import { mkdirSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { loadInventory, loadInventoryDirectory, InventoryError } from '../../../inventory/load.ts';
+import { formatProblem } from '../../../inventory/problems.ts';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';
 import { syncPath } from '../../../inventory/read/clone.ts';
 import { type InventoryDirectory, isInventoryFile, readSnapshot } from '../../../inventory/read/files.ts';
 import { findUnreadFiles } from '../../../inventory/read/unread-files.ts';
-import { secretLocations } from '../../../inventory/secret-locations.ts';
+import { privateFiles, secretLocations } from '../../../inventory/secret-locations.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { whyCommitIsTooLarge } from '../../../system/commit-limits.ts';
 import { BlockedError, InputError } from '../../../util/errors.ts';
@@ -26,6 +27,8 @@ export interface Update {
   readonly paths: readonly string[];
   /** The local edits that the commit contains exactly. */
   readonly merged: readonly string[];
+  /** The secrets that the commit removes from git. They stay in the work tree. */
+  readonly untracked: readonly string[];
   /** What a snapshot has to preserve, relative to the inventory directory. */
   readonly kept: ReadonlySet<string>;
   readonly inventory: Inventory;
@@ -67,8 +70,14 @@ export async function prepareUpdate(
     throw new InputError(excess, {
       hint: `revert it, or check the free space and run ${git.advice(`merge --ff-only ${commit}`)}, then \`proxwarden validate\``,
     });
-  const changed = (await changedPaths(git, 'HEAD', commit)).filter(isUtf8Name);
   const [before, after] = [await filesOf(git, 'HEAD'), await filesOf(git, commit)];
+  const untracked = (current === null ? [] : privateFiles(current))
+    .filter((path) => existsSync(path))
+    .map((path) => relative(clone, path))
+    .filter((path) => before.has(path) && !after.has(path));
+  const changed = (await changedPaths(git, 'HEAD', commit)).filter(
+    (path) => isUtf8Name(path) && !untracked.includes(path),
+  );
   for (const name of pathsWithin(clone, dir, after))
     if (!isUtf8Name(name) && !name.includes(sep) && isInventoryFile(name))
       throw new InputError(`the file name ${name} is not UTF-8`, { hint: 'rename the file in a new commit' });
@@ -88,15 +97,19 @@ export async function prepareUpdate(
   const candidate = join(proposed, relative(clone, dir));
   mirror(dir, candidate, { kept, omitted: new Set(pathsWithin(clone, dir, changed)) });
   await staging.forPaths(written, 'checkout-index', '--force', `--prefix=${proposed}/`);
-  const inventory = usableInventory(readSnapshot(dir, candidate), current, service, (path) =>
-    path.startsWith(dir + sep) ? join(candidate, relative(dir, path)) : path,
+  const deleted = changed.filter((path) => !after.has(path)).map((path) => join(clone, path));
+  const inventory = namingDeletions(deleted, current, () =>
+    usableInventory(readSnapshot(dir, candidate), current, service, (path) =>
+      path.startsWith(dir + sep) ? join(candidate, relative(dir, path)) : path,
+    ),
   );
   const inside = pathsWithin(clone, dir, written);
-  const named = new Set([...inventoryPrograms(inventory), ...secretLocations(inventory).files]);
+  const named = new Set(namedFiles(inventory));
   return {
     commit,
     paths: changed.filter((path) => !merged.includes(path)),
     merged,
+    untracked,
     kept,
     inventory,
     candidate,
@@ -105,6 +118,27 @@ export async function prepareUpdate(
       unread: findUnreadFiles(candidate).filter((path) => inside.includes(path)),
     },
   };
+}
+
+function namedFiles(inventory: Inventory): string[] {
+  return [...inventoryPrograms(inventory), ...secretLocations(inventory).files];
+}
+
+/** The loader would call a file missing that the owner can see in the clone. */
+function namingDeletions(
+  deleted: readonly string[],
+  current: Inventory | null,
+  load: () => Inventory,
+): Inventory {
+  try {
+    return load();
+  } catch (error) {
+    const used = (current === null ? [] : namedFiles(current)).filter((path) => deleted.includes(path));
+    if (!(error instanceof InventoryError) || used.length === 0) throw error;
+    throw new InputError(`it deletes ${listed(used)}; ${error.problems.map(formatProblem).join('; ')}`, {
+      hint: 'restore what the inventory still uses in a new commit',
+    });
+  }
 }
 
 /** `locate` finds a file that is not in place yet. Throws InputError if the service could not use the inventory. */

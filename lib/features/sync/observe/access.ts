@@ -3,7 +3,7 @@
  * them nor become the service's user, so this goes by owners and modes.
  */
 
-import { realpathSync, statSync, type Stats } from 'node:fs';
+import { existsSync, realpathSync, statSync, type Stats } from 'node:fs';
 import { dirname, sep } from 'node:path';
 import { inventoryPrograms } from '../../../inventory/program-digests.ts';
 import { errorCode } from '../../../inventory/read/files.ts';
@@ -51,7 +51,10 @@ export function accessProblems(
       );
     } catch (error) {
       const code = errorCode(error);
-      if (code === 'ENOENT') return 'does not exist → create it on this host';
+      if (code === 'ENOENT')
+        return existsSync(path)
+          ? 'is in use, but the commit would delete it → restore it in a new commit, or remove it from the inventory'
+          : 'does not exist → create it on this host';
       if (code === 'EACCES' && used?.files.includes(path) === true) return null;
       return `cannot be examined (${code}) → let the clone's owner enter its directory`;
     }

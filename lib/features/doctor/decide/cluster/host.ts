@@ -39,6 +39,7 @@ export function checkHost(context: DoctorContext): DoctorFinding[] {
     );
   found.push(
     ...checkStateFilesystem(context, about),
+    ...(runner.tracked ?? []).map(({ kind, text, fix }) => finding(`${kind}-tracked`, about, text, fix)),
     ...checkSchedule(context, about),
     ...checkPause(context, about),
     ...checkAlertTarget(context, about),
