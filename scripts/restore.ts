@@ -23,7 +23,8 @@ export const restore = defineCommand({
       .option('vmid', {
         type: 'number',
         requiresArg: true,
-        describe: 'the vmid of the copy (required without --start)',
+        describe:
+          "the vmid of the copy (required without --start). The copy has the guest's addresses, so disconnect it before you start it: `pct set VMID --delete net0`, or `qm set` for a VM",
       })
       .option('backup', {
         type: 'string',

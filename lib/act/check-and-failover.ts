@@ -20,6 +20,7 @@ import { withoutLostBackups } from './operation/lost-backup.ts';
 import { busyGuests, operationsSince } from './operation/running.ts';
 import type { ReconcileFinding } from './original/finding.ts';
 import { executeDecisions } from './run/batch.ts';
+import { duplicateFindings } from './run/duplicates.ts';
 import { acknowledgeBoot } from './run/instance-notes.ts';
 import { loneNodeOf, recordNewerCopies } from './run/newer-copies.ts';
 import type { Executor, RunOperations } from './run/operations.ts';
@@ -116,7 +117,16 @@ export async function decideOnGuests(
   const decisions = requested.filter((d) => options.only?.has(d.container) ?? true);
   if (!options.dryRun) await markFailoversDown(context, decisions);
   await reportDecisions(context, decisions, options);
-  return { ...poll, busy: held, decisions, findings: left };
+  // These reads come last, so that no decision waits for them.
+  const assessments = options.only === undefined ? assess(inventory, observation, finalState) : null;
+  const duplicates =
+    assessments === null ? [] : await duplicateFindings(context, observation, assessments, options);
+  return {
+    ...poll,
+    busy: held,
+    decisions,
+    findings: [...left, ...(options.dryRun ? duplicates : await reconcile(context, duplicates))],
+  };
 }
 
 /** Starts the operations that the decisions require. */

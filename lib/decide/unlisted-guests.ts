@@ -8,10 +8,10 @@ import type { Inventory } from '../model/inventory/inventory.ts';
 import type { State } from '../model/state/state.ts';
 import { isVmidOfGuest } from './copies/clusters-and-vmids.ts';
 
-/** Templates, ProxWarden's copies and guests of Proxmox HA need no entry. */
+/** Templates, ProxWarden's copies, duplicates of protected guests and guests of Proxmox HA need no entry. */
 export function unlistedGuests(
   { guests }: Pick<Inventory, 'guests'>,
-  { containers }: Pick<State, 'containers'>,
+  { containers, knownVmids }: Pick<State, 'containers' | 'knownVmids'>,
   { cluster, guests: seen, ha }: ClusterView,
 ): GuestView[] {
   const entries = Object.values(guests);
@@ -23,6 +23,7 @@ export function unlistedGuests(
   );
   return seen
     .filter(({ vmid, template, tags }) => !template && !current.has(vmid) && !tags.includes(PROXWARDEN_TAG))
+    .filter(({ vmid }) => knownVmids?.[cluster]?.duplicates?.includes(vmid) !== true)
     .filter(({ vmid }) => !ha.some(({ sid }) => isHaSidOf(sid, vmid)))
     .filter(({ vmid }) => !entries.some((guest) => isVmidOfGuest(guest, cluster, vmid)))
     .toSorted((a, b) => a.vmid - b.vmid);
@@ -57,12 +58,13 @@ export function updateKnownVmids(
   if (!quorate || seen.length === 0) return;
   const existing = new Set(seen.map(({ vmid }) => vmid));
   const exists = (vmid: number): boolean => existing.has(vmid);
-  const { listed = [], announced = [] } = state.knownVmids?.[cluster] ?? {};
+  const { listed = [], announced = [], duplicates } = state.knownVmids?.[cluster] ?? {};
   state.knownVmids = {
     ...state.knownVmids,
     [cluster]: {
       listed: listed.filter(exists),
       announced: announced.filter(exists),
+      ...(duplicates === undefined ? {} : { duplicates: duplicates.filter(exists) }),
       seen: [...existing].toSorted((a, b) => a - b),
     },
   };

@@ -16,6 +16,7 @@ const RULES = {
   container: { item: 'action-required', subject: 'guest', inStatus: 'top', seenIn: 'copies' },
   down: { item: 'guest-down', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   again: { item: 'flapping', subject: 'guest', inStatus: 'top', seenIn: 'state' },
+  duplicate: { item: 'duplicate-mac', subject: 'guest', inStatus: 'top', seenIn: 'copies' },
   'stopped-by-hand': { item: 'stopped-manually', subject: 'guest', inStatus: 'own-line', seenIn: 'state' },
   uncopied: { item: 'backup-not-copied', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   unsaved: { item: 'no-backups', subject: 'guest', inStatus: 'top', seenIn: 'state' },

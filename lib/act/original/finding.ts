@@ -22,6 +22,8 @@ export interface ReconcileFinding {
   readonly blocksFailover?: true;
   /** Identifies a problem that is notified even if the guest already has an alert. */
   readonly part?: string;
+  /** An unlisted guest runs with this guest's MAC address. That has a separate alert. */
+  readonly isDuplicate?: true;
   /** The fix prevents a second running copy (split-brain), so it applies even during a pause or maintenance. */
   readonly neverTwo?: boolean | undefined;
 }

@@ -150,7 +150,7 @@ export function withoutLineage(description: string): string {
     .trim();
 }
 
-const SUMMARY_PREFIX = 'ProxWarden:';
+export const SUMMARY_PREFIX = 'ProxWarden:';
 const SUMMARY_ABOVE_LINE = new RegExp(
   `^${SUMMARY_PREFIX} .*(?=[\\r\\n]+(?:${PREFIX}|${STANDBY_PREFIX}))`,
   'm',

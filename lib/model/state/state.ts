@@ -200,6 +200,8 @@ export const StoredState = z.object({
         announced: z.array(z.number()),
         /** All guests at the last poll. */
         seen: z.array(z.number()).optional(),
+        /** Unlisted guests with the MAC address of a protected one. */
+        duplicates: z.array(z.number()).optional(),
       }),
     )
     .optional(),

@@ -30,6 +30,7 @@ import { addTo } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { DAY_MS, WEEK_MS } from '../../util/units.ts';
 import { withDowntime } from './downtime-alerts.ts';
+import { duplicateAlerts } from './duplicate-alerts.ts';
 import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert, withFailedNode } from './node-down.ts';
 import { splitOffStep, worded, type Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
@@ -54,6 +55,7 @@ export function alertsOf(
 ): Alert[] {
   const alerts = [
     ...guestAlerts(result, inventory, running, now),
+    ...duplicateAlerts(result.findings),
     ...bootOrderAlerts(result),
     ...splitAlerts(result),
     ...visibilityAlerts(result, inventory),
@@ -91,7 +93,8 @@ function guestAlerts(
   running: readonly Operation[],
   now: number,
 ): Alert[] {
-  const { state, decisions, findings, outcomes } = result;
+  const { state, decisions, outcomes } = result;
+  const findings = result.findings.filter(({ isDuplicate }) => isDuplicate !== true);
   const situation = { inventory, observation: result.observation, state, now };
   const ofNode = nodeDownReasons(situation, decisions);
   const off = new Set(guestsInErrorState(state, decisions));

@@ -80,6 +80,11 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     over: needNoAction,
   },
   again: { title: (facts) => `${are(facts)} failing repeatedly`, over: (facts) => `${are(facts)} stable` },
+  duplicate: {
+    title: ({ guests }) => `an unlisted guest runs with the MAC of ${guests}`,
+    effect: () => 'Clients may reach either guest. ProxWarden stops neither.',
+    over: ({ guests }) => `the MAC conflict of ${guests} has ended`,
+  },
   'stopped-by-hand': {
     title: ({ guests, n }) => `${guests} ${n('was', 'were')} stopped manually`,
     todo: ({ guests }) => `unless that is intended, start ${guests} in Proxmox VE`,

@@ -13,19 +13,19 @@ const MAX_NAMED = 20;
 /** One line for each reason. Stopped guests, ProxWarden's copies and guests of Proxmox HA need no entry. */
 export function unprotectedLines(
   { guests, notify }: Pick<Inventory, 'guests' | 'notify'>,
-  { containers, proxmoxTestedAt }: Pick<State, 'containers' | 'proxmoxTestedAt'>,
+  state: Pick<State, 'containers' | 'knownVmids' | 'proxmoxTestedAt'>,
   observation: Observation | null,
 ): string[] {
   const entries = Object.values(guests);
   const unlisted = Object.values(observation?.clusters ?? {})
-    .flatMap((view) => unlistedGuests({ guests }, { containers }, view))
+    .flatMap((view) => unlistedGuests({ guests }, state, view))
     .filter(({ status }) => status === 'running')
     .map(labelWithName);
   const line = (why: string, names: readonly string[], advice = ''): string[] =>
     names.length === 0 ? [] : [`not protected (${why}): ${listed(names, MAX_NAMED)}${advice}`];
   const inMode = (mode: string): string[] =>
     entries.filter((guest) => guest.mode === mode).map(({ name }) => name);
-  const unalerted = whyNobodyIsAlerted({ notify }, { proxmoxTestedAt });
+  const unalerted = whyNobodyIsAlerted({ notify }, state);
   return [
     ...(unalerted === null ? [] : [unalerted]),
     ...line('not in the inventory', unlisted, '; to add one, run `proxwarden init --add VMID`'),

@@ -5,10 +5,10 @@
  */
 
 import { leftOutNotes } from '../../../decide/target/left-out.ts';
-import { guestLabel, storedKind, type GuestKind } from '../../../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel, storedKind, type GuestKind } from '../../../model/cluster/guest-kind.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { AttemptCopy } from '../../../model/copies/attempt-copy.ts';
-import { composeDescription } from '../../../model/copies/lineage.ts';
+import { composeDescription, SUMMARY_PREFIX } from '../../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { hasTakenOver } from '../../../model/phase.ts';
@@ -120,6 +120,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
   }
   const text = [
     `${backup.volid} restored on ${to.node} as ${guestLabel(request)}${action === null ? ', stopped' : ', started and verified'}`,
+    ...(action === null ? addressWarning(request) : []),
     ...leftOutNotes(context.state.read().containers[guest.name], action === null ? null : copy),
   ].join('; ');
   await finishOperation(own, { status: 'done', text });
@@ -127,16 +128,30 @@ export async function restoreManually(context: ActContext, request: ManualRestor
   return text;
 }
 
+/** Empty if the copy has no connected interface. */
+function addressWarning({ guest, backup, to, vmid, type }: ManualRestoreRequest): string[] {
+  const keys = (backup.archived?.config.nets ?? []).flatMap(({ key, isDown }) => (isDown ? [] : key));
+  const command = guestCommand({ vmid, type }, 'set', `--delete ${keys.join(',')}`);
+  return keys.length === 0
+    ? []
+    : [
+        `it has the addresses of ${guest.name}, so disconnect it before you start it, with \`${command}\` on ${to.node}`,
+      ];
+}
+
 async function plainRestore(
   context: OperationContext,
   record: Parameters<Step['run']>[1],
-  { backup, to, vmid, type }: ManualRestoreRequest,
+  request: ManualRestoreRequest,
 ): Promise<string> {
+  const { backup, to, vmid, type } = request;
   const { op, signal } = context;
   const { archived } = backup;
   if (archived === null) throw new FailedError(`the config in ${backup.volid} has not been read`);
+  // The operation's id marks the line as ours, so that an adoption removes it.
+  const warning = addressWarning(request).map((text) => `\n\n${SUMMARY_PREFIX} ${text} (${op.id}).`);
   const description = composeDescription({
-    sentence: `restored by hand from ${backup.volid} (${op.id}); it is not managed.`,
+    sentence: `restored by hand from ${backup.volid} (${op.id}); it is not managed.${warning.join('')}`,
     line: null,
     previous: archived.description,
   });

@@ -50,6 +50,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   'low-space': exactly(any('full')),
   'backup-not-copied': { holds: any('copying uncopied') },
   'no-backups': { holds: any('uncopied') },
+  'duplicate-mac': { holds: own('identity'), isUrgent: true },
   'stopped-manually': exactly(own('stopped')),
   inventory: { holds: any('inventory cluster-name'), persists: any('inventory'), isUrgent: true },
   paused: { holds: any('paused state'), persists: any('paused') },

@@ -165,3 +165,4 @@
 'notes: restored by hand from nas:backup/vzdump-qemu-*-*_*_*-*_*_*.vma.zst (*); it is not managed.': vm-restored-manually
 'failover: start before boot #*': interrupted-quorum-after-start
 'failover: list disks #*': vm-remains-runner-killed
+'notes: it has the addresses of home, so disconnect it before you start it, with `qm set * --delete net*` on pve* (*).': vm-restored-manually

@@ -17,7 +17,7 @@ import { readRegularFile } from '../../../../util/read-file.ts';
 import { remoteOf } from '../git.ts';
 
 /** The next poll writes these again. */
-const REBUILT = /^(inventory|last-valid|observation|partial-polls|checks)\.json$/;
+const REBUILT = /^(inventory|last-valid|observation|partial-polls|checks|neighbors)\.json$/;
 const HOST_LOCAL = /^(configs|days|renamed|heartbeat\.json|events.*\.ndjson)$/;
 const COMPRESSED = new Set(['state.json', 'outbox.json']);
 

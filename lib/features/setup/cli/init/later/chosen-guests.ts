@@ -21,7 +21,8 @@ export function chooseGuests(
       log(
         `Skipping ${plainText(listed(removed.map(labelWithName)))}, which you removed from the inventory. To undo that, run \`${addGuestsCommand(inventory, cluster, removed)}\`.`,
       );
-    return (vmid) => !isListed(vmid) && !wasListed(vmid);
+    const { duplicates = [] } = state?.knownVmids?.[cluster] ?? {};
+    return (vmid) => !isListed(vmid) && !wasListed(vmid) && !duplicates.includes(vmid);
   }
   const vmidsOf = (word: string): number[] =>
     guests.flatMap(({ vmid, name }) => (word === name || word === String(vmid) ? [vmid] : []));
