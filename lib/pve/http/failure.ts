@@ -160,7 +160,9 @@ const CONCLUSIVE = [
   STORAGE_UNUSABLE,
   /wrong content type|no quorum/,
   // An archive is damaged, or locked with another key.
-  /archive contains no|unable to parse .*volume|^proxmox-backup-client failed|\b(tar|vma|zstd|zcat|lzop)\b.* failed: exit code/,
+  /archive contains no|unable to parse .*volume|from VMA archive|^config extraction failed|\b(tar|vma|zstd|zcat|lzop)\b.* failed: exit code/,
+  // The backup server has responded. Its client reports a lost connection with the same first words.
+  /^proxmox-backup-client failed: .*(\bkey\b|owner check|permission|while reading snapshot|does not exist|manifest|blob|chunk)/,
   // A guest, or the URL that a node was asked to reach, does not respond.
   /\d+ (is )?not running|guest agent|guest-\S+' failed|^Agent error|^invalid server response/,
 ];
