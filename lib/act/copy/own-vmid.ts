@@ -34,7 +34,7 @@ import { configText, listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi } from '../operation/steps.ts';
 import { lostDisksAdvice, planArchive, type Replacement } from './original-facts.ts';
-import { readContents } from './unique-data.ts';
+import { readContents, type Obstacle } from './unique-data.ts';
 
 /** An operator's consent to archive and overwrite an original that may contain unique data. */
 export interface OverwriteConsent {
@@ -45,7 +45,7 @@ interface Remedy {
   readonly fix: string | null;
   /** The fix is a failback itself. `consent`: it needs nothing but `--original-vmid`. */
   readonly by?: 'consent' | 'accepted-loss';
-  /** No data is kept by a new vmid, so the failback waits for the fix. */
+  /** A new vmid is not known to keep any data, so the failback waits for the fix. */
   readonly isRequired?: true;
 }
 
@@ -125,7 +125,17 @@ async function findWayBack(
     readReplacement(context, known, over, readAt),
     readMissingDisks(context, view, detail),
   ]);
-  if ('obstacle' in replacement) return kept(over, replacement.obstacle, null);
+  if ('obstacle' in replacement)
+    return replacement.isUnread === true && consent !== null
+      ? {
+          ...kept(
+            over,
+            replacement.obstacle,
+            `once ${over.node} responds, run \`proxwarden failback ${name} --original-vmid\` again`,
+          ),
+          isRequired: true,
+        }
+      : kept(over, replacement.obstacle, null);
   const isGivenUp = consent?.acceptedLosses.includes(LOST_DISKS) === true;
   return (missing === null ? isGivenUp : missing.length > 0)
     ? withoutDisks(context, replacement, { missing, isGivenUp })
@@ -270,17 +280,18 @@ export async function readReplacement(
   known: Known,
   original: Copy,
   now = context.runtime.clock.now(),
-): Promise<Replacement | { readonly obstacle: string }> {
+): Promise<Replacement | Obstacle> {
   const { inventory, state } = context;
   const { guest, observation } = known;
   const { current } = known.copies;
   const obstacle = whyNotRemovable({ ...known, inventory, state: state.read(), now }, original);
-  if (obstacle !== null) return { obstacle };
   const view = observation.clusters[original.cluster];
-  const config = detailOfCopy(observation, original)?.config;
+  const detail = detailOfCopy(observation, original);
+  if (obstacle !== null) return detail?.status == null ? { obstacle, isUnread: true } : { obstacle };
+  const config = detail?.config;
   const successor = current === null ? undefined : detailOfCopy(observation, current)?.config;
   if (view === undefined || config === undefined || current === null || successor === undefined)
-    return { obstacle: 'the current copy cannot be read' };
+    return { obstacle: 'the current copy cannot be read', isUnread: true };
   const contents = await readContents(context, known, original, { isOverwrite: true });
   const leftOut = leftOutOf(state.read().containers[guest.name], current);
   const fits = fitInView(leftOut, guest.failover, { from: current, to: original, view });

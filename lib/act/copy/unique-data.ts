@@ -18,21 +18,27 @@ import type { ActContext } from '../operation/context.ts';
 
 type Known = Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>;
 
+export interface Obstacle {
+  readonly obstacle: string;
+  /** A read has failed, so the copy may not have to stay. */
+  readonly isUnread?: true;
+}
+
 /** What destroying a superseded copy would cost, or why it must stay whatever an operator accepts. */
 export async function readContents(
   context: ActContext,
   known: Known,
   old: Copy,
   { isOverwrite }: { readonly isOverwrite: boolean },
-): Promise<CopyContents | { readonly obstacle: string }> {
+): Promise<CopyContents | Obstacle> {
   const { apis, signal } = context;
   const { guest, copies, observation } = known;
   const [api, view] = [apis.get(old.cluster), observation.clusters[old.cluster]];
   const detail = detailOfCopy(observation, old);
   const successor = copies.current === null ? undefined : detailOfCopy(observation, copies.current);
   if (api === undefined || view === undefined || detail === undefined)
-    return { obstacle: `${guestLabel(old)} cannot be read` };
-  if (successor === undefined) return { obstacle: 'the current copy cannot be read' };
+    return { obstacle: `${guestLabel(old)} cannot be read`, isUnread: true };
+  if (successor === undefined) return { obstacle: 'the current copy cannot be read', isUnread: true };
   const storages = old.type === 'qemu' ? [] : backupStoragesIn(guest, old.cluster);
   const storage = view.storages.find((s) => s.node === old.node && storages.includes(s.storage))?.storage;
   try {
@@ -60,7 +66,7 @@ export async function readContents(
     };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    return { obstacle: messageOf(error) };
+    return { obstacle: messageOf(error), isUnread: true };
   }
 }
 
