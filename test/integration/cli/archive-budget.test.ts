@@ -75,6 +75,26 @@ test('VMs count by their data, and a guest that does not fit takes no space from
   assert.deepEqual(home.keepers('media'), ['pve1']);
 });
 
+test('the advised volume has space for the usual number of archives, and init then offers to keep them', async (t) => {
+  const containers = [ct(101, 'cloud', 'pve1', 50), ct(102, 'wiki', 'pve2', 22)];
+  const home = await archiveHome(t, { containers }, { pool: 790 });
+  const keeps = (): unknown => Object.values(home.inventory().guests).map(({ backup }) => backup.copy?.keep);
+  await home.init();
+  assert.deepEqual(keeps(), [0, 1]);
+  const { text, prompts } = await home.run('init');
+  assert.doesNotMatch(prompts.join(), /Keep 2/);
+  for (const [, node = '', gib] of text.matchAll(/run this on (\w+), .*?-V (\d+)G/g))
+    Object.assign(home.stage.lab.storages.demand(`proxwarden-${node}`, node), {
+      within: 'local-lvm',
+      sizeMiB: Number(gib) * 1024,
+    });
+  await home.steps('wait 1m');
+  await home.run('init', [[/Keep 2/, 'no']]);
+  assert.deepEqual(keeps(), [1, 1]);
+  await home.run('init');
+  assert.deepEqual(keeps(), [2, 2]);
+});
+
 test('the archives go to the node that has the memory for their guests', async (t) => {
   const home = await archiveHome(t, {
     nodes: [64, 16, 64].map((gib, n) => ({ name: `pve${n + 1}`, memoryMiB: gib * 1024 })),

@@ -6,9 +6,9 @@ import type { BudgetGuest } from '../../../../../decide/backups/budget.ts';
 import { targetLabel } from '../../../../../decide/copies/clusters-and-vmids.ts';
 import { valueIn } from '../../../../../inventory/edit.ts';
 import type { YamlPath } from '../../../../../inventory/problems.ts';
-import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
+import { DEFAULT_COPY, type ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { readRegularText } from '../../../../../util/read-file.ts';
-import { optsOut, type KeeperPlan } from './keepers-plan.ts';
+import { optsOut, type KeeperPlan, type KeeperSurvey } from './keepers-plan.ts';
 
 interface Place {
   readonly file: string;
@@ -28,24 +28,41 @@ export function keeperEdits(plan: KeeperPlan, usesNewKeys: boolean): FileEdit[] 
   return [...last.values()].filter((each) => !isDeepStrictEqual(valueAt(each), each.set));
 }
 
+/** Raises `copy.keep` where each of these guests gets its 1 from. */
+export function usualKeepEdits({ survey, mayKeepMore }: KeeperPlan): FileEdit[] {
+  const places = mayKeepMore.flatMap((name) => {
+    const guest = survey.context.inventory.guests[name];
+    const keeps = (guest === undefined ? [] : backupPlaces(guest, survey)).map(({ file, path }) => ({
+      file,
+      path: [...path, 'copy', 'keep'],
+    }));
+    return keeps.find((each) => valueAt(each) !== undefined) ?? [];
+  });
+  const unique = new Map(places.map((each) => [JSON.stringify(each), each]));
+  return [...unique.values()].flatMap((each) =>
+    valueAt(each) === 1 ? { ...each, set: DEFAULT_COPY.keep } : [],
+  );
+}
+
+/** Where a guest's backup settings come from, in that order: its own entry, and the defaults in its file or the cluster's. */
+function backupPlaces({ file, name }: ProtectedGuest, { cluster }: KeeperSurvey): [Place, ...Place[]] {
+  const defaults = [file, cluster.config.file].map((each) => ({ file: each, path: ['defaults', 'backup'] }));
+  return [{ file, path: ['guests', name, 'backup'] }, ...defaults];
+}
+
 function valueAt({ file, path }: Place): unknown {
   return valueIn(readRegularText(file), path);
 }
 
-/** These go where the guest gets `backup.storage` from: its own entry, or the defaults in its file or the cluster's. */
+/** These go where the guest gets `backup.storage` from. */
 function sharedSettings(
   { survey, keepsOne }: KeeperPlan,
   guest: ProtectedGuest,
   usesNewKeys: boolean,
 ): Setting[] {
-  const own = { file: guest.file, path: ['guests', guest.name, 'backup'] };
-  const defaults = [guest.file, survey.cluster.config.file].map((file) => ({
-    file,
-    path: ['defaults', 'backup'],
-  }));
+  const places = backupPlaces(guest, survey);
   const { file, path } =
-    [own, ...defaults].find((each) => valueAt({ ...each, path: [...each.path, 'storage'] }) !== undefined) ??
-    own;
+    places.find((each) => valueAt({ ...each, path: [...each.path, 'storage'] }) !== undefined) ?? places[0];
   const storages = survey.lists.get(guest) ?? [];
   const copy = (key: string, set: unknown): Setting => ({ file, path: [...path, 'copy', key], set });
   const isNew = guest.backup.copy === undefined;

@@ -1,6 +1,6 @@
 /** Finds the guests whose backups would fail with their node, and plans how the nodes keep each other's backups. */
 
-import { bestBudget, type Budget, type BudgetGuest } from '../../../../../decide/backups/budget.ts';
+import { bestBudget, budget, type Budget, type BudgetGuest } from '../../../../../decide/backups/budget.ts';
 import { isCreatedByInit, withStorageNodes } from '../../../../../decide/backups/job-coverage.ts';
 import { storageOfNode } from '../../../../../decide/backups/keepers.ts';
 import { isNightly, protectingJobs } from '../../../../../decide/backups/nightly.ts';
@@ -45,6 +45,8 @@ export interface KeeperPlan extends ReturnType<typeof bestBudget> {
   readonly guests: readonly BudgetGuest[];
   /** The jobs that nightly backups replace. */
   readonly disabled: readonly BackupJob[];
+  /** The guests with one archive, if the usual number fits for all of them on the same keepers. */
+  readonly mayKeepMore: readonly string[];
   /** What would fit if the nodes that lack space got a volume in their thin pool. */
   readonly withVolumes: Budget;
   /** What would fit if they got a disk of any size. */
@@ -175,20 +177,27 @@ export function planKeepers(
     free: node.free + (node.hasJobs ? obsoleteBytes(node.name) : 0),
   }));
   const best = bestBudget(nodes, input.guests);
+  // A single archive is usually the result of an earlier lack of space.
+  const usual = input.guests.map((guest) => ({ ...guest, keep: Math.max(guest.keep, DEFAULT_COPY.keep) }));
+  const { keepers } = budget(nodes, usual);
+  const fitsUsual = !best.keepsOne && [...best.keepers].every(([name, node]) => keepers.get(name) === node);
   const mayGetVolume = (node: string): boolean => measured.get(node)?.pools.length === 1;
   const withVolumes = bestBudget(
     nodes.map((node) => ({ ...node, mayGetVolume: mayGetVolume(node.name) })),
-    input.guests,
+    usual,
   );
   return {
     ...best,
     survey,
     guests: input.guests,
     disabled,
+    mayKeepMore: input.guests.flatMap(({ name, keep }) =>
+      fitsUsual && keep === 1 && best.keepers.has(name) ? name : [],
+    ),
     withVolumes,
     withDisks: bestBudget(
       nodes.map((node) => ({ ...node, free: Infinity, isOneDisk: false })),
-      input.guests,
+      usual,
     ),
   };
 }

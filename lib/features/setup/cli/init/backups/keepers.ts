@@ -4,6 +4,7 @@ import { editInventory, whyNotEditable } from '../../../../../cli/edit-inventory
 import { shortageText, VOLUME } from '../../../../../decide/backups/budget.ts';
 import { jobsCovering } from '../../../../../decide/backups/job-coverage.ts';
 import { apiResponds } from '../../../../../model/cluster/node-online.ts';
+import { DEFAULT_COPY } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessExpected } from '../../../../../util/errors.ts';
 import { pollUntil } from '../../../../../util/poll.ts';
@@ -31,7 +32,7 @@ import { askOrDefault } from '../ask.ts';
 import type { SetupDiagnosis } from '../guided/setup.ts';
 import { mayBackUpNightly, mayWriteNewKey } from '../new-keys.ts';
 import type { InitContext } from '../types.ts';
-import { keeperEdits } from './keepers-edits.ts';
+import { keeperEdits, usualKeepEdits } from './keepers-edits.ts';
 import { planWithoutJobs } from './keepers-jobs.ts';
 import { exposedGuests, lacksKeeper, planKeepers, surveyKeepers, type KeeperPlan } from './keepers-plan.ts';
 import { smallerJobAdvice } from './smaller-job.ts';
@@ -117,8 +118,19 @@ async function offer(
       );
     }
   }
+  const isRaised = await offerUsualKeep(plan, context);
   tellHowToAddSpace(plan, context);
-  return hasWork;
+  return hasWork || isRaised;
+}
+
+/** The owner may have chosen a single archive, so this is a separate question. */
+async function offerUsualKeep(plan: KeeperPlan, context: InitContext): Promise<boolean> {
+  const edits = usualKeepEdits(plan);
+  if (edits.length === 0 || whyNotEditable(edits) !== null) return false;
+  context.log(`The nodes keep only one archive of ${listed(plan.mayKeepMore)}, but have the space for more.`);
+  if (!(await askOrDefault(context, `Keep ${DEFAULT_COPY.keep} archives of each guest?`, true))) return false;
+  editInventory(edits);
+  return true;
 }
 
 function planLines(plan: KeeperPlan, usesNewKeys: boolean): string[] {
