@@ -3,6 +3,7 @@
  * Pure.
  */
 
+import { unlockAdvice } from '../model/cluster/backup-lock.ts';
 import { volumeBytes } from '../model/cluster/guest-config.ts';
 import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
@@ -62,7 +63,7 @@ export function lockGate({
     return fail(
       'lock',
       `${where} is still locked by an interrupted backup`,
-      `run \`${guestCommand(current, 'unlock')}\` on ${node}`,
+      unlockAdvice(current, detail?.status),
     );
   // The backup ends before the guest is stopped (act/backup/backup-queue.ts).
   if (backup !== undefined && request !== undefined && request.backup === undefined)

@@ -87,6 +87,8 @@ export interface StorageSpec {
   readonly separate?: boolean | undefined;
   /** The opposite: a share from fstab that is not marked as shared. */
   readonly unmarked?: boolean | undefined;
+  /** Its directory has a volume of its own, and it is inactive while that is not mounted. */
+  readonly isMountPoint?: boolean | undefined;
   /** A user other than root owns its directory. */
   readonly foreignOwner?: boolean | undefined;
   /** These nodes have lost the mount of a shared directory, and use the directory below it. */

@@ -53,6 +53,8 @@ export const TaskRecord = z.object({
       pool: z
         .object({ name: z.string(), isListed: z.boolean(), free: z.number(), floor: z.number() })
         .optional(),
+      /** Where a root shell measures both; absent: only the API does. `pool` is LVM's name. */
+      direct: z.object({ host: z.string(), directory: z.string(), pool: z.string().optional() }).optional(),
     })
     .optional(),
 });

@@ -187,7 +187,7 @@ export type ShellCommand =
     }
   /** Stops a task of root, which a token may not do. */
   | { readonly kind: 'stop-task'; readonly upid: string }
-  /** Removes the lock of a backup or of its snapshot, unless a backup or a task of that guest runs on the node. */
+  /** Removes the lock of a backup or of its snapshot, and thaws a container, unless a backup or a task of it runs there. */
   | { readonly kind: 'unlock'; readonly vmid: number }
   /** Deletes the leftovers of an interrupted restore: a config with only its lock, and the disks with that vmid. */
   | { readonly kind: 'discard-restore'; readonly vmid: number }
@@ -229,6 +229,8 @@ export type ShellCommand =
   | ({ readonly kind: 'copy-archive' } & ArchiveTransfer)
   /** Deletes the leftovers of an interrupted copy; shell/copy-archive.ts parses the output. */
   | { readonly kind: 'read-copying'; readonly directory: string }
+  /** Read-only: measures the thin pool, or without one the directory's file system; shell/thin-pool.ts parses the output. */
+  | { readonly kind: 'read-space'; readonly directory: string; readonly pool?: string | undefined }
   /** Discards the unused blocks of a thin volume; shell/thin-pool.ts parses the output. */
   | { readonly kind: 'read-thin-pool'; readonly directory: string }
   | ({ readonly kind: 'delete-partial-backup'; readonly directory: string } & PartialBackup)

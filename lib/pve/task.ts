@@ -10,7 +10,7 @@ import { explainPveError } from './http/error-explanations.ts';
 import { isUnknownNode } from './http/failure.ts';
 import { missingPrivilegeText } from './http/messages.ts';
 import { isSuccessStatus } from './replies/guest.ts';
-import { rootCauseLine, failureLine } from './replies/task-log.ts';
+import { rootCauseLine, failureLine, leftoverSnapshotAdvice } from './replies/task-log.ts';
 import { parseUpid } from './replies/upid.ts';
 
 /**
@@ -53,6 +53,9 @@ export interface TaskWait {
     | ((progress: { elapsedMs: number; line: string | null; silent: string | null }) => void)
     | undefined;
 }
+
+/** The task has ended without success. If its worker was killed, what it has done is `unknown`. */
+export class TaskEndedError extends PveError {}
 
 export interface TaskResult {
   /** `OK` or `WARNINGS: n`. */
@@ -133,7 +136,7 @@ async function followTask(
           error,
         );
     }
-    if (end !== null) return resultOrThrow(name, parseUpid(upid)?.user ?? '', end, log, remains);
+    if (end !== null) return resultOrThrow(name, upid, end, log, remains);
     const elapsedMs = clock.now() - startedAt;
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
     if (silent === null) await wait.whileRunning?.();
@@ -173,23 +176,26 @@ function incompleteArchiveText(lines: readonly string[]): string | null {
 /** `remains`: added if the worker has died. */
 function resultOrThrow(
   name: string,
-  user: string,
+  upid: string,
   exitstatus: string,
   log: readonly string[],
   remains: string,
 ): TaskResult {
   if (isSuccessStatus(exitstatus)) return { exitstatus };
   const line = failureLine(log);
+  const { user = '', node = 'its node' } = parseUpid(upid) ?? {};
   if (exitstatus === 'unexpected status' || exitstatus === '')
-    throw unknownEnd(
+    throw new TaskEndedError(
       `${name} ended without a result (unexpected status): ${
         line === null
           ? `its worker crashed or was killed${lastOf(log)}`
           : explainFailure(name, line, log, user)
       }${remains}`,
+      { outcome: 'unknown' },
     );
-  throw new PveError(`${name} failed: ${explainFailure(name, line ?? exitstatus, log, user)}`, {
+  throw new TaskEndedError(`${name} failed: ${explainFailure(name, line ?? exitstatus, log, user)}`, {
     outcome: 'refused',
+    hint: leftoverSnapshotAdvice(line ?? exitstatus, node),
   });
 }
 

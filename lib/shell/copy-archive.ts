@@ -6,7 +6,7 @@
 
 import type { ArchiveTransfer } from '../model/runtime.ts';
 import { ENTER_FUNCTIONS } from './directories.ts';
-import { POOL_FUNCTIONS } from './thin-pool.ts';
+import { FREE_BYTES, POOL_FUNCTIONS } from './thin-pool.ts';
 
 /** The nodes use the same host keys among themselves (PVE::SSHInfo), as does ssh.ts. Needs `$peer`, a node's name. */
 const CLUSTER_SSH = `
@@ -47,8 +47,6 @@ ports "/sys/class/net/$(ip -o route get "\${1:-\${SSH_CONNECTION%% *}}" 2>/dev/n
 const KIB_PER_HALF_MBIT = 61;
 
 const NEEDS_RSYNC = `command -v rsync >/dev/null || refuse "rsync is not installed on $node" "run \\\`apt install rsync\\\` on $node"`;
-
-const FREE_BYTES = `free_bytes() { echo $(($(stat -f -c '%f * %S' .))); }`;
 
 /**
  * The background process, which leads its process group. rsync compares a checksum of the whole file with the source's.

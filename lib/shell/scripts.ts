@@ -27,7 +27,7 @@ import {
 import { FIND_REPLACEABLE_SCRIPT } from './directories.ts';
 import { LOOKUP_FUNCTIONS, READ_PATHS_SCRIPT } from './host-paths.ts';
 import { LIST_PORTS_SCRIPT } from './listening-ports.ts';
-import { READ_THIN_POOL_SCRIPT } from './thin-pool.ts';
+import { READ_SPACE_SCRIPT, READ_THIN_POOL_SCRIPT } from './thin-pool.ts';
 import { READ_VOLUME_USE_SCRIPT } from './volume-use.ts';
 
 /** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
@@ -199,11 +199,17 @@ ended $?
 const LOCK_HELD_CODE = 99;
 const TASK_RUNNING_CODE = 98;
 
+/** Starts the line with the error of a failed thaw. */
+export const NOT_THAWED_MARK = 'not thawed: ';
+/** The call with which vzdump thaws a container, in Proxmox VE 8 and 9. It does nothing to one that is not frozen. */
+const THAW = 'PVE::LXC::thaw($ARGV[0]) if PVE::LXC::check_running($ARGV[0])';
+
 /**
  * Argument: the vmid. Every running backup holds a lock on vzdump.lock (PVE::VZDump). While we hold that lock, no
  * backup can start, and a guest that is still locked was left so by a backup that has ended.
  * model/cluster/backup-lock.ts defines when a snapshot lock belongs to a backup. A task's worker has the task ID as its
- * process title; a console holds no lock.
+ * process title; a console holds no lock. A killed backup can also leave a container frozen. If the thaw fails, the lock
+ * is still removed, so that the container can be restarted.
  */
 const UNLOCK = `
 config=$root/nodes/$node/lxc/$1.conf program=pct
@@ -219,7 +225,8 @@ case $(sed -n "/^\\[/q; s/^lock: *//p" "$1") in
   *) exit 0 ;;
 esac
 pgrep -af "^task UPID:([^:]*:){5}$2:" | grep -qv "proxy:$2:" && exit ${TASK_RUNNING_CODE}
-exec "$3" unlock "$2" 2>&1' sh "$config" "$1" "$program"
+[ "$3" != pct ] || said=$(timeout 40 perl -MPVE::LXC -e "$4" "$2" 2>&1) || echo "${NOT_THAWED_MARK}\${said:-no response}"
+exec "$3" unlock "$2" 2>&1' sh "$config" "$1" "$program" '${THAW}'
 code=$?
 [ "$code" != ${LOCK_HELD_CODE} ] || refuse "a backup is running on $node"
 [ "$code" != ${TASK_RUNNING_CODE} ] || refuse "a task of guest $1 is running on $node"
@@ -342,6 +349,7 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
     root,
     ...args,
   ];
+  if ('directory' in order) return call(...scriptInDirectory(order));
   switch (order.kind) {
     case 'pct':
       return call(PCT, String(order.paths.length), ...order.paths, ...order.args);
@@ -389,28 +397,8 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       return call(CHECK_VM_SCRIPT, ...vmCheckArguments(order));
     case 'forget-vm':
       return call(REMOVE_NAMESPACE_SCRIPT, String(order.vmid));
-    case 'copy-archive':
-      return call(COPY_ARCHIVE_SCRIPT, ...copyArguments(order));
-    case 'read-copying':
-      return call(READ_COPYING_SCRIPT, order.directory);
-    case 'read-thin-pool':
-      return call(READ_THIN_POOL_SCRIPT, order.directory);
-    case 'delete-partial-backup':
-      return call(
-        DELETE_PARTIAL_BACKUP_SCRIPT,
-        order.directory,
-        ...[order.vmid, order.from, order.to].map(String),
-      );
     case 'check-copying':
       return call(CHECK_COPYING_SCRIPT, order.source.node, order.source.host);
-    case 'compare-directories':
-      return call(
-        COMPARE_DIRECTORIES_SCRIPT,
-        order.directory,
-        order.other.node,
-        order.other.host,
-        order.other.directory,
-      );
     case 'find-replaceable':
       return call(FIND_REPLACEABLE_SCRIPT, ...order.directories);
     case 'read-volume-use':
@@ -423,5 +411,32 @@ export function scriptOf(order: ShellCommand, node: string, root: string): strin
       return call(changeHold(removeHoldCommand(ETC)));
     case 'greet':
       return call(CHECK_SHELL);
+  }
+}
+
+function scriptInDirectory(order: Extract<ShellCommand, { directory: string }>): [string, ...string[]] {
+  switch (order.kind) {
+    case 'copy-archive':
+      return [COPY_ARCHIVE_SCRIPT, ...copyArguments(order)];
+    case 'read-copying':
+      return [READ_COPYING_SCRIPT, order.directory];
+    case 'read-space':
+      return [READ_SPACE_SCRIPT, order.directory, order.pool ?? ''];
+    case 'read-thin-pool':
+      return [READ_THIN_POOL_SCRIPT, order.directory];
+    case 'delete-partial-backup':
+      return [
+        DELETE_PARTIAL_BACKUP_SCRIPT,
+        order.directory,
+        ...[order.vmid, order.from, order.to].map(String),
+      ];
+    case 'compare-directories':
+      return [
+        COMPARE_DIRECTORIES_SCRIPT,
+        order.directory,
+        order.other.node,
+        order.other.host,
+        order.other.directory,
+      ];
   }
 }

@@ -1,4 +1,7 @@
-/** The scripts that measure the LVM thin pool below a directory. Its file system does not show when that pool is full. */
+/** The scripts that measure a directory's file system, and the LVM thin pool below it, whose use the file system does not show. */
+
+/** `free_bytes` prints the free space of the current directory, including root's share, as Proxmox VE's API counts it. */
+export const FREE_BYTES = `free_bytes() { echo $(($(stat -f -c '%f * %S' .))); }`;
 
 /**
  * `thin_pool` prints the pool of the current directory, such as `pve/data`, or nothing. `pool_use POOL` prints its size
@@ -17,11 +20,32 @@ pool_use() {
 } 2>/dev/null
 `;
 
-/** Argument: the directory. Deleted archives keep their space in the pool until it is discarded, so that comes first. */
+/** Arguments: a directory, and a pool or nothing. Measures that pool, or else the directory's file system. */
+export const READ_SPACE_SCRIPT = `${FREE_BYTES}${POOL_FUNCTIONS}
+if [ -n "$2" ]; then
+  use=$(pool_use "$2") || refuse "cannot read the use of the thin pool $2 on $node"
+else
+  cd "$1" 2>/dev/null || refuse "cannot read $1 on $node"
+  use="$(($(stat -f -c '%b * %S' .))) $(free_bytes)"
+fi
+echo "space $use"
+ended 0
+`;
+
+export function parseSpace(output: string): Pick<ThinPool, 'total' | 'used'> | null {
+  const [, total, free] = /^space (\d+) (\d+)$/m.exec(output) ?? [];
+  return total === undefined ? null : { total: Number(total), used: Number(total) - Number(free) };
+}
+
+/**
+ * Argument: the directory. Deleted archives keep their space in the pool until it is discarded, so that comes first.
+ * `fstrim` sees a deletion only after the journal's commit.
+ */
 export const READ_THIN_POOL_SCRIPT = `${POOL_FUNCTIONS}
 cd "$1" 2>/dev/null || refuse "cannot read $1 on $node"
 pool=$(thin_pool) || refuse "cannot list the logical volumes of $node" "run \\\`lvs\\\` on $node"
 [ -n "$pool" ] || ended 0
+timeout 10 sync -f . 2>/dev/null
 timeout 10 fstrim "$(findmnt -n -o TARGET -T . | tail -n 1)" >/dev/null 2>&1
 use=$(pool_use "$pool") || refuse "cannot read the use of the thin pool $pool on $node" "run \\\`lvs\\\` on $node"
 echo "pool $pool $use"

@@ -281,7 +281,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.equal(read('votes'), 'expected 1\n');
     });
 
-    test('removes a backup lock only while no backup is running', async () => {
+    test('thaws a container and removes its backup lock only while no backup is running', async () => {
       const config = join(file('pve'), 'nodes/pve2/lxc/102.conf');
       const unlocked = readFileSync(config, 'utf8');
       const lock = file('vzdump.lock');
@@ -290,6 +290,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       program('flock', `#!/bin/sh\nshift 4\nexec /usr/bin/flock -n -E 99 '${lock}' "$@"\n`);
       const unlock = (): Promise<ShellResult> => call({ order: { kind: 'unlock', vmid: 102 } });
       const over = { kind: 'ended', exitCode: 0 };
+      program('perl', '#!/bin/sh\necho "$@" >>"$(dirname "$0")/thawed"\n');
 
       behaves('');
       assert.deepEqual(await unlock(), { ...over, output: '' });
@@ -309,8 +310,13 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
         process.kill(-(backup.pid ?? 0));
         await once(backup, 'exit');
       }
+      assert.equal(existsSync(join(bin, 'thawed')), false);
       assert.deepEqual(await unlock(), { ...over, output: 'extracting archive' });
       assert.equal(read('called'), 'unlock\n102\n');
+      assert.match(read('thawed'), /^-MPVE::LXC -e PVE::LXC::thaw\(\$ARGV\[0]\) .* 102\n$/);
+      program('perl', '#!/bin/sh\necho broken >&2\nexit 2\n');
+      assert.deepEqual(await unlock(), { ...over, output: 'not thawed: broken\nextracting archive' });
+      program('perl', '#!/bin/sh\n');
 
       const left = `lock: snapshot-delete\n${unlocked}\n[old]\n\n[vzdump]\nsnapstate: delete\n`;
       rmSync(join(bin, 'called'));
@@ -343,7 +349,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
         ...over,
         output: 'unlock 201',
       });
-      for (const name of ['pvecm', 'flock', 'qm']) rmSync(join(bin, name));
+      for (const name of ['pvecm', 'flock', 'qm', 'perl']) rmSync(join(bin, name));
       rmSync(machines, { recursive: true });
     });
 

@@ -134,7 +134,10 @@ async function dumpTo(
     });
   const protect = what.archive !== undefined;
   // The guest may later be overwritten or deleted because this backup exists.
-  const readAll = what.purpose !== 'by hand' && (await mayUseMetadataMode(context, what, storage));
+  const readAll =
+    what.purpose !== 'by hand' &&
+    what.purpose !== 'nightly' &&
+    (await mayUseMetadataMode(context, what, storage));
   const isSilent = await mayBeSilent(context, what);
   const dump = (prune: boolean): Promise<void> =>
     runTask(context, record, {
@@ -229,7 +232,7 @@ async function chooseAndReportMode(
   const api = await quorateApi(context, what.cluster);
   const { message, warn, ...choice } = await resolveBackupMode(api, guest, { ...what, storage }, signal);
   // For a manual backup, report the effect on the service. At the end of a failover, report only a loss.
-  const level = warn ? 'warn' : what.purpose === 'by hand' ? 'info' : 'debug';
+  const level = warn ? 'warn' : ['by hand', 'nightly'].includes(what.purpose) ? 'info' : 'debug';
   if (message !== null) reporter.report({ kind: 'note', level, container: guest.name, text: message });
   return choice;
 }

@@ -4,7 +4,8 @@
  */
 
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { unlockAdvice } from '../../model/cluster/backup-lock.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { taskName, type StepRecord, type TaskRecord, dataOf } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
@@ -154,10 +155,10 @@ async function leftoverLockText(
   cluster: string,
 ): Promise<string> {
   try {
-    const { lock } = await (await quorateApi(context, cluster)).guestDetail(node, vmid);
+    const { lock, status } = await (await quorateApi(context, cluster)).guestDetail(node, vmid);
     return lock === null
       ? ''
-      : `, and ${guestLabel({ vmid, type })} is still locked (${lock}); run \`${guestCommand({ vmid, type }, 'unlock')}\` on ${node}`;
+      : `, and ${guestLabel({ vmid, type })} is still locked (${lock}); ${unlockAdvice({ node, vmid, type }, status)}`;
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
     return `; cannot check whether ${guestLabel({ vmid, type })} is still locked: ${messageOf(error)}`;

@@ -3,15 +3,21 @@
 import { SYSTEM_STORAGE } from '../../decide/backups/archive-space.ts';
 import type { NodeStorage } from '../../decide/backups/keepers.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import type { TaskRecord } from '../../model/operation.ts';
 import type { PartialBackup, ShellCommand } from '../../model/runtime.ts';
-import { parseThinPool, type ThinPool } from '../../shell/thin-pool.ts';
+import { parseSpace, parseThinPool, type ThinPool } from '../../shell/thin-pool.ts';
 import { FailedError } from '../../util/errors.ts';
 import type { GuestContext } from './current-copy.ts';
 import { runShellCommand, shellOf } from './shell.ts';
 import { quorateApi } from './steps.ts';
 
-export async function directoryOf({ apis, guest, signal }: GuestContext, storage: string): Promise<string> {
-  const definitions = (await apis.get(guest.cluster)?.inspect.storages({ signal })) ?? [];
+export async function directoryOf(
+  { apis, guest, signal }: GuestContext,
+  storage: string,
+  cluster = guest.cluster,
+): Promise<string> {
+  const definitions = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
   const location = definitions.find((each) => each.storage === storage)?.location;
   if (location?.path === undefined || location.server !== undefined)
     throw new FailedError(`${storage} is not a directory on a node, or the token cannot see it`, {
@@ -52,4 +58,18 @@ export async function readThinPool(
   return parseThinPool(
     await runOn(context, node, { kind: 'read-thin-pool', directory: await directoryOf(context, storage) }),
   );
+}
+
+/** Measures one file system or pool. The API would wait for every storage of the node, also for a server that is off. */
+export async function measureByShell(
+  context: GuestContext,
+  { cluster, node }: Target,
+  { host, directory, pool }: NonNullable<NonNullable<TaskRecord['space']>['direct']>,
+): Promise<Pick<ThinPool, 'total' | 'used'>> {
+  const { runtime, signal } = context;
+  const order = { kind: 'read-space', directory, pool } as const;
+  const reply = await runtime.shell({ shell: shellOf(context, cluster), node, host, order, signal });
+  const space = reply.kind === 'ended' ? parseSpace(reply.output) : null;
+  if (space !== null) return space;
+  throw new FailedError('why' in reply ? reply.why : `${node} reports no size of ${pool ?? directory}`);
 }

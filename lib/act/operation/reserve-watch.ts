@@ -6,8 +6,15 @@
 import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { Freeze } from '../../pve/replies/task-log.ts';
+import { TaskEndedError } from '../../pve/task.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
-import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import {
+  messageOf,
+  PveError,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+} from '../../util/errors.ts';
+import { measureByShell } from './node-storage.ts';
 import { refuseBackup, type Space } from './reserve.ts';
 import type { OperationContext } from './steps.ts';
 
@@ -41,6 +48,12 @@ interface Stop {
   readonly unread: string | null;
   /** The pool as it would be without this backup, since its guests write too. */
   readonly pool?: Space['pool'];
+}
+
+interface Reading {
+  readonly total: number;
+  readonly used: number;
+  readonly isOfApi: boolean;
 }
 
 /** Returns the result of `ended`, the wait for a task. If its journal has a stop level, that is watched meanwhile. */
@@ -78,8 +91,8 @@ export async function withReserveWatch<T>(
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     const [stop] = stops;
-    // If the result is unknown, the node has probably failed, which is also why its storage cannot be read.
-    if (stop === undefined || (stop.unread !== null && error.outcome === 'unknown')) throw error;
+    // Unless the task has ended, the node has probably failed, which is also why its storage cannot be read.
+    if (stop === undefined || (stop.unread !== null && !(error instanceof TaskEndedError))) throw error;
     const { text, next } =
       stop.unread === null
         ? await refuseBackup(
@@ -99,46 +112,89 @@ export async function withReserveWatch<T>(
   }
 }
 
-/** Polls the storage until the backup has to be stopped. */
-async function untilReserve(
-  { runtime: { clock } }: OperationContext,
-  { api, task, storage, floor, free: freeBefore, pool, via, freeze }: Watched,
-  signal: AbortSignal,
-): Promise<Stop> {
-  let [safeUntil, failures] = [task.requestedAt + (freeBefore - floor) / BLIND_BYTES_PER_MS, 0];
-  // A backup writes nothing during a VM's freeze, and a stop could leave the VM frozen.
-  const mayStop = (): boolean => freeze() !== 'vm';
-  for (;;) {
-    let pauseMs = RETRY_MS;
-    try {
-      const endpoint = via(failures);
-      const limitMs = clamp(safeUntil - clock.now(), READ_MIN_MS, READ_MAX_MS);
-      const freeOn = async (id: string): Promise<number> => {
-        const status = await withDeadline(clock, limitMs, signal, (limited) =>
-          api.storageStatus(task.node, id, { signal: limited, via: endpoint }),
-        );
-        if (status === null) throw new PveError('it is not active', { outcome: 'refused' });
-        return status.total - status.used;
-      };
-      const [free, inPool] = await Promise.all([
-        freeOn(storage),
-        pool?.isListed === true ? freeOn(pool.name) : Infinity,
-      ]);
-      const margin = Math.min(free - floor, inPool - (pool?.floor ?? 0));
-      if (margin < 0 && mayStop())
-        return {
-          unread: null,
-          pool: pool && { ...pool, free: Math.min(pool.free, inPool + freeBefore - free) },
-        };
-      [safeUntil, failures] = [clock.now() + margin / BLIND_BYTES_PER_MS, 0];
-      pauseMs = clamp(margin / FASTEST_BYTES_PER_MS, POLL_MIN_MS, POLL_MAX_MS);
-    } catch (error) {
-      if (!(error instanceof DeadlineError)) rethrowUnlessRequestFailed(error, signal);
-      if (clock.now() >= safeUntil && mayStop()) return { unread: messageOf(error) };
-      failures += 1;
+/** Polls the storage and its pool until the backup has to be stopped. A slow reading of one does not delay the other. */
+async function untilReserve(context: OperationContext, watched: Watched, outer: AbortSignal): Promise<Stop> {
+  const { clock } = context.runtime;
+  const { task, storage, floor, free: freeBefore, pool, direct, freeze } = watched;
+  const over = new AbortController();
+  const signal = AbortSignal.any([over.signal, outer]);
+  let free = freeBefore;
+  // A stop could leave a VM frozen, and its backup writes nothing meanwhile.
+  const isBelow = (margin: number): boolean => margin < 0 && freeze() !== 'vm';
+  const watchStorage = async (): Promise<Stop> => {
+    const read = freeSpaceReader(context, watched, storage, direct && { ...direct, pool: undefined });
+    let safeUntil = task.requestedAt + (free - floor) / BLIND_BYTES_PER_MS;
+    for (;;) {
+      const reading = await read(clamp(safeUntil - clock.now(), READ_MIN_MS, READ_MAX_MS), signal);
+      if ('unread' in reading) {
+        // Next to nothing is written during a freeze, and a task that is killed then leaves its guest frozen.
+        if (clock.now() >= safeUntil && freeze() === null) return reading;
+        await clock.sleep(RETRY_MS, signal);
+        continue;
+      }
+      ({ free } = reading);
+      if (isBelow(free - floor)) return { unread: null };
+      safeUntil = clock.now() + (free - floor) / BLIND_BYTES_PER_MS;
+      await clock.sleep(clamp((free - floor) / FASTEST_BYTES_PER_MS, POLL_MIN_MS, POLL_MAX_MS), signal);
     }
-    await clock.sleep(pauseMs, signal);
-  }
+  };
+  // The storage's floor already allows for the pool as it was, so a failed reading of the pool stops nothing.
+  const watchPool = async (before: NonNullable<Space['pool']>): Promise<Stop> => {
+    const read = freeSpaceReader(context, watched, before.isListed ? before.name : undefined, direct);
+    for (;;) {
+      const reading = await read(READ_MAX_MS, signal);
+      const margin = 'free' in reading ? reading.free - before.floor : 0;
+      const withoutBackup = before.floor + margin + freeBefore - free;
+      if (isBelow(margin))
+        return { unread: null, pool: { ...before, free: Math.min(before.free, withoutBackup) } };
+      await clock.sleep(clamp(margin / FASTEST_BYTES_PER_MS, RETRY_MS, POLL_MAX_MS), signal);
+    }
+  };
+  const hasPool = pool !== undefined && (pool.isListed || direct !== undefined);
+  return Promise.race([watchStorage(), ...(hasPool ? [watchPool(pool)] : [])]).finally(() => over.abort());
+}
+
+/**
+ * Reads through the root shell at `direct`, or else through the API's storage `id`. After a failure it asks both, until
+ * the shell responds first again.
+ */
+function freeSpaceReader(
+  context: OperationContext,
+  { api, cluster, task: { node }, via }: Watched,
+  id: string | undefined,
+  direct: Space['direct'],
+): (
+  limitMs: number,
+  signal: AbortSignal,
+) => Promise<{ readonly free: number } | { readonly unread: string }> {
+  let [failures, needsApi] = [0, direct === undefined];
+  const byShell = async (at: NonNullable<typeof direct>, signal: AbortSignal): Promise<Reading> => ({
+    ...(await measureByShell({ ...context, signal }, { cluster, node }, at)),
+    isOfApi: false,
+  });
+  const byApi = async (storage: string, signal: AbortSignal): Promise<Reading> => {
+    const status = await api.storageStatus(node, storage, { signal, via: via(failures) });
+    if (status === null) throw new PveError('it is not active', { outcome: 'refused' });
+    return { ...status, isOfApi: true };
+  };
+  return async (limitMs, signal) => {
+    try {
+      const { total, used, isOfApi } = await withDeadline(context.runtime.clock, limitMs, signal, (limited) =>
+        Promise.any([
+          ...(direct === undefined ? [] : [byShell(direct, limited)]),
+          ...(needsApi && id !== undefined ? [byApi(id, limited)] : []),
+        ]),
+      );
+      [failures, needsApi] = [0, isOfApi];
+      return { free: total - used };
+    } catch (error) {
+      const causes: unknown[] = error instanceof AggregateError ? error.errors : [error];
+      for (const cause of causes)
+        if (!(cause instanceof DeadlineError)) rethrowUnlessStepFailed(cause, signal);
+      [failures, needsApi] = [failures + 1, true];
+      return { unread: causes.map(messageOf).join('; ') };
+    }
+  };
 }
 
 function clamp(value: number, least: number, most: number): number {

@@ -5,7 +5,7 @@ import { dataOf, type TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { Freeze } from '../../pve/replies/task-log.ts';
-import { waitForTask, type TaskResult, type TaskWait } from '../../pve/task.ts';
+import { TaskEndedError, waitForTask, type TaskResult, type TaskWait } from '../../pve/task.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { formatDuration, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
@@ -77,7 +77,9 @@ export async function waitForRoutineBackup(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     if (stop.cause === undefined) throw error;
-    throw new HungBackupError(`${stop.cause.text}; ${error.message}`, {
+    // The task's own error would blame an operator or a crash.
+    const end = error instanceof TaskEndedError ? ', so it was stopped' : `; ${error.message}`;
+    throw new HungBackupError(`${stop.cause.text}${end}`, {
       outcome: error.outcome,
       hint: stop.cause.next,
       cause: error,
@@ -97,6 +99,7 @@ export async function recordNightlyFailure(
     const { nightly, unsaved } = record;
     if (unsaved !== undefined && unsaved.at >= (nightly.startedAt ?? 0)) return;
     nightly.cause = plainText(messageOf(error), 300);
+    nightly.fix = error instanceof TaskEndedError ? error.hint : undefined;
     if (nightly.attempts > QUIET_FAILURES || unsaved !== undefined)
       record.unsaved = failedNight(guest, nightly, runtime.clock.now());
   });

@@ -1,17 +1,19 @@
 /**
  * Cleans up after an interrupted backup. It leaves a lock that prevents stopping or backing up the guest. For a stopped
- * VM it also leaves a QEMU process with no guest OS, which Proxmox VE reports as running.
+ * VM it also leaves a QEMU process with no guest OS, and a container may stay frozen. Proxmox VE reports both as running.
  */
 
 import { copyName } from '../../decide/copies/names.ts';
-import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
+import { mayBeBackupLock, thawCommand, unlockAdvice } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { NOT_THAWED_MARK } from '../../shell/scripts.ts';
 import { BlockedError } from '../../util/errors.ts';
+import { plainText } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import { backupLockWaiter } from '../operation/guest-lock.ts';
 import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
@@ -38,7 +40,7 @@ export function staleLockFinding(
   const key = copyName(copy, guest.cluster);
   const empty = `${key} is stopped, but appears to be running because an interrupted backup left its QEMU process behind`;
   const what = `${key} is still locked by an interrupted backup`;
-  const unlocking = `run \`${guestCommand(copy, 'unlock')}\` on ${node}`;
+  const unlocking = unlockAdvice(copy, detail?.status);
   if (isLocked && inventory.clusters[cluster]?.shell == null)
     return {
       container: guest.name,
@@ -74,18 +76,25 @@ export async function clearInterruptedBackup(context: OperationContext, copy: Co
     await removeBackupLock(context, copy);
 }
 
-/** Removes the lock. Idempotent. The node refuses while a backup or a task of this guest runs there. */
+/** Thaws a container, and removes the lock. Idempotent. The node refuses while a backup or a task of this guest runs there. */
 export async function removeBackupLock(
   context: OperationContext,
   { cluster, node, vmid, type }: CopyLocation,
 ): Promise<string> {
   const api = await quorateApi(context, cluster);
-  await runShellCommand(context, api, {
+  const output = await runShellCommand(context, api, {
     shell: shellOf(context, cluster, 'the lock of the guest'),
     nodes: [node],
     what: guestCommand({ vmid, type }, 'unlock'),
     order: { kind: 'unlock', vmid },
   });
+  if (output.startsWith(NOT_THAWED_MARK))
+    context.reporter.report({
+      kind: 'note',
+      level: 'warn',
+      container: context.op.container,
+      text: `${guestLabel({ vmid, type })} was ${plainText(output, 300)}; if it does not respond, run \`${thawCommand(vmid)}\` on ${node}`,
+    });
   return `${guestLabel({ vmid, type })} on ${node} is unlocked`;
 }
 

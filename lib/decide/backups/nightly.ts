@@ -111,7 +111,11 @@ export function skipsNight(record: GuestState | undefined, newestAt: number, now
   return newestAt >= lastNight && (record.downSince ?? record.firstFailureAt ?? now) >= lastNight;
 }
 
-export function failedNight({ name }: ProtectedGuest, { cause }: NightlyRecord, at: number): UnsavedRecord {
+export function failedNight(
+  { name }: ProtectedGuest,
+  { cause, fix = 'fix the cause' }: NightlyRecord,
+  at: number,
+): UnsavedRecord {
   const command = `\`proxwarden backup ${name}\``;
   return cause === undefined
     ? {
@@ -119,7 +123,7 @@ export function failedNight({ name }: ProtectedGuest, { cause }: NightlyRecord, 
         text: 'the nightly backup has failed',
         next: `run ${command}, which repeats it and shows the cause`,
       }
-    : { at, text: cause, next: `fix the cause, then run ${command}` };
+    : { at, text: cause, next: `${fix}, then run ${command}` };
 }
 
 export interface NightlyStep {

@@ -5,8 +5,11 @@
 import { plainText } from '../../util/text.ts';
 import { firstLineWithoutMark } from './damaged.ts';
 
-/** The reason why a backup was made. `nightly` is only read so far, because 0.4.0 would not recognize such a backup. */
-export type BackupPurpose = 'by hand' | 'before a failover' | 'of a new copy';
+/** The reason why a backup was made. */
+export type BackupPurpose = 'by hand' | 'nightly' | 'before a failover' | 'of a new copy';
+
+/** Earlier releases would not recognize a `nightly` backup as ProxWarden's, and never prune it. */
+export const NIGHTLY_SINCE = '0.5.0';
 
 export interface BackupNotes {
   readonly container: string;

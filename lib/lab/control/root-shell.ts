@@ -140,6 +140,8 @@ function copyingOrderOf(kind: string, args: readonly string[]): ShellCommand | n
       return { kind, ...archiveCopyOf(args.slice(2)) };
     case 'delete-partial-backup':
       return { kind, directory: first, vmid: Number(second), from: Number(third), to: Number(fourth) };
+    case 'read-space':
+      return { kind, directory: first, ...(second === '' ? {} : { pool: second }) };
     case 'read-thin-pool':
     case 'read-copying':
       return { kind, directory: first };

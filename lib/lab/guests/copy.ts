@@ -31,7 +31,7 @@ export interface LabCopy {
   readonly memoryMiB: number;
   /** For a VM: its network interfaces are in a separate network namespace, with a carrier but on no bridge. */
   readonly apart?: true;
-  /** QEMU is not responding. The guest is frozen, but its status does not show that. */
+  /** QEMU is not responding, or a backup has not thawed a container. The guest is frozen, but its status does not show that. */
   readonly hangs: boolean;
   load?: Load;
   /** For a VM: the programs that its agent has run, by pid. `at`: the start time. */

@@ -231,6 +231,15 @@ export class Guests {
     this.changed();
   }
 
+  /** Freezes or thaws a container's processes. Its status stays `running`. */
+  setFrozen(node: string, vmid: number, isFrozen: boolean): void {
+    const copy = this.copy(node, vmid);
+    if (copy?.kind !== 'lxc' || copy.hangs === isFrozen) return;
+    this.#store({ ...copy, hangs: isFrozen });
+    this.#world.core.event(`${node}: CT ${vmid} (${copy.hostname}) ${isFrozen ? 'stays frozen' : 'thawed'}`);
+    this.changed();
+  }
+
   /** Detaches a VM's network interfaces from their bridges, as root would. */
   setApart(copy: LabCopy): void {
     if (copy.apart === true) return;

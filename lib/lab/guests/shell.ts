@@ -37,6 +37,7 @@ const nameOfGuest = ({ guests }: World, vmid: number): string => `${KINDS[guests
  */
 export async function carryOutOrder(world: World, node: string, order: QuickOrder): Promise<QuickResult> {
   const { cfs, core, guests, nodes } = world;
+  if ('directory' in order) return inDirectory(world, node, order);
   switch (order.kind) {
     case 'greet':
       return greet(world, node);
@@ -69,18 +70,8 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return unlock(world, node, order);
     case 'discard-restore':
       return discardRestore(world, node, order);
-    case 'copy-archive':
-      return world.copying.start(node, order);
-    case 'read-copying':
-      return world.copying.read(node, order.directory);
-    case 'read-thin-pool':
-      return world.copying.readPool(node, order.directory);
-    case 'delete-partial-backup':
-      return world.copying.deletePartial(node, order.directory, order);
     case 'check-copying':
       return world.copying.check(node, order.source.node);
-    case 'compare-directories':
-      return world.copying.compare(node, order.directory, order.other);
     case 'find-replaceable':
       return world.copying.findReplaceable(node, order.directories);
     case 'read-volume-use':
@@ -121,6 +112,27 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       return leavePool(world, node, order);
     case 'stop-orphan':
       return stopOrphan(world, node, order);
+  }
+}
+
+function inDirectory(
+  { copying }: World,
+  node: string,
+  order: Extract<QuickOrder, { directory: string }>,
+): QuickResult {
+  switch (order.kind) {
+    case 'copy-archive':
+      return copying.start(node, order);
+    case 'read-copying':
+      return copying.read(node, order.directory);
+    case 'read-space':
+      return copying.readSpace(node, order.directory, order.pool);
+    case 'read-thin-pool':
+      return copying.readPool(node, order.directory);
+    case 'delete-partial-backup':
+      return copying.deletePartial(node, order.directory, order);
+    case 'compare-directories':
+      return copying.compare(node, order.directory, order.other);
   }
 }
 
@@ -192,6 +204,7 @@ async function unlock(world: World, node: string, order: Order<'unlock'>): Promi
   if (!isLockedByBackup(guests.kindOf(vmid), parseConfig(text))) return ended(0);
   if (world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t)))
     return refuse(`a task of guest ${vmid} is running on ${node}`);
+  guests.setFrozen(node, vmid, false);
   await guests.setLock(node, vmid, null, 0);
   core.event(`${node}: ${nameOfGuest(world, vmid)} unlocked`);
   return ended(0);

@@ -83,6 +83,16 @@ export class Copying {
     return ended('');
   }
 
+  /** Unlike the API, this waits for no other storage. */
+  readSpace(node: string, directory: string, pool: string | undefined): Result {
+    const { storages } = this.#world;
+    const own = storages.find(this.#storageAt(node, directory) ?? '');
+    const measured = pool === undefined ? own : storages.find(own?.within ?? '');
+    if (measured === undefined) return refuse(`cannot read ${pool ?? directory} on ${node}`);
+    const { total, avail } = storages.usage(measured, node);
+    return ended(`space ${Math.round(total)} ${Math.round(avail)}`);
+  }
+
   readPool(node: string, directory: string): Result {
     const { storages } = this.#world;
     const pool = storages.find(storages.find(this.#storageAt(node, directory) ?? '')?.within ?? '');

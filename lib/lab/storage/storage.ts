@@ -125,6 +125,8 @@ export class Storages {
     number,
     Partial<Record<'frozen' | 'writing', (worker: Worker) => Promise<void>>>
   >();
+  /** The volids whose `vzdump` snapshot is still in the thin pool, although no config names it. */
+  readonly leftSnapshots = new Set<string>();
   /** For copies between nodes. `broken`: they cannot log in to each other. `stuck`: they can, but no data arrives. */
   copyLink: 'well' | 'broken' | 'stuck' = 'well';
   /** The size of the files that a storage does not list. */

@@ -3,7 +3,7 @@ import { TaskAborted } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { hasSnapshots, isPbs } from './types.ts';
-import { createSnapshot, hasBackupSnapshot, removeSnapshot } from './vzdump-snapshot.ts';
+import { createSnapshot, hasBackupSnapshot, removeSnapshot, whileFrozen } from './vzdump-snapshot.ts';
 import {
   BackupFailure,
   tempDirectory,
@@ -82,7 +82,7 @@ export async function backUpLxc(
         `INFO: first sync finished - transferred ${disk.content.usedMiB.toFixed(2)}M bytes in ${Math.round(seconds / 2)}s`,
       );
       worker.log('INFO: suspending guest');
-      await storages.backupFaults.get(vmid)?.frozen?.(worker);
+      await whileFrozen(world, worker, vmid, 0);
       worker.log(`INFO: starting final sync ${root} to ${dump}`);
       worker.log('INFO: final sync finished - transferred 0 bytes in 0s');
       worker.log('INFO: resuming guest');

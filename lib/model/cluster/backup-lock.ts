@@ -1,5 +1,7 @@
 /** The locks and the snapshot that a backup puts on a guest. */
 
+import { guestCommand, type GuestRef } from './guest-kind.ts';
+
 /** The temporary snapshot of a container's backup in snapshot mode. Proxmox VE reserves the name for containers. */
 export const BACKUP_SNAPSHOT = 'vzdump';
 
@@ -25,4 +27,22 @@ export function isLockedForBackup(snapshots: readonly Snapshot[]): boolean {
     snapshots.some(({ name }) => name === BACKUP_SNAPSHOT) &&
     snapshots.every(({ name, isUnfinished }) => name === BACKUP_SNAPSHOT || !isUnfinished)
   );
+}
+
+/** Thaws a container, and is harmless if it is not frozen. Neither `pct unlock` nor `lxc-unfreeze` ends a backup's freeze. */
+export function thawCommand(vmid: number): string {
+  return `perl -MPVE::LXC -e 'PVE::LXC::thaw(${vmid})'`;
+}
+
+/** What root runs after an interrupted backup. A container that it has left frozen still has the status `running`. */
+export function unlockCommands(guest: GuestRef, status: string | null | undefined): string[] {
+  const mayBeFrozen = guest.type !== 'qemu' && status === 'running';
+  return [...(mayBeFrozen ? [thawCommand(guest.vmid)] : []), guestCommand(guest, 'unlock')];
+}
+
+export function unlockAdvice(
+  guest: GuestRef & { readonly node: string },
+  status: string | null | undefined,
+): string {
+  return `run \`${unlockCommands(guest, status).join('` to thaw it, then `')}\` on ${guest.node}`;
 }

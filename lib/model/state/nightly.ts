@@ -10,6 +10,8 @@ export const NightlyRecord = z.object({
   startedAt: z.number().optional(),
   /** Why the last one has failed. */
   cause: z.string().optional(),
+  /** What removes that cause, if it is known. */
+  fix: z.string().optional(),
   /** When the archives were last listed. */
   listedAt: z.number().optional(),
 });

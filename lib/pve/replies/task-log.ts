@@ -61,6 +61,19 @@ export function isExtractionCutShort(log: readonly string[]): boolean {
   return has('extracting archive ') && has('merging backed-up ') && !has('Total bytes read:');
 }
 
+/**
+ * How to remove the snapshot that a backup's error names; undefined: it names none. Once a container's config has lost
+ * its entry, Proxmox VE never removes it, and every backup fails. The text for ZFS is unmeasured.
+ */
+export function leftoverSnapshotAdvice(error: string, node: string): string | undefined {
+  const [, volume] =
+    /lvcreate snapshot '([\w.+-]+\/snap_[\w.+-]+_vzdump)'.* already exists/.exec(error) ?? [];
+  const [, dataset] = /cannot create snapshot '([\w.:/-]+@vzdump)': dataset already exists/.exec(error) ?? [];
+  if (volume === undefined && dataset === undefined) return undefined;
+  const command = volume === undefined ? `zfs destroy ${dataset}` : `lvremove ${volume}`;
+  return `run \`${command}\` on ${node} to delete the snapshot of an interrupted backup`;
+}
+
 const CONTAINER_FREEZE =
   /^INFO: (?:create storage snapshot|suspend vm to make snapshot|suspending guest|starting final sync)/;
 

@@ -5,6 +5,10 @@ import { test, type TestContext } from 'node:test';
 import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
 import { LOCAL, LVM, NAS } from './init-node-stage.ts';
 
+const NO_SHELL = 'always /SHELL read-space/ answers nothing';
+/** As while any storage of the node hangs. */
+const SLOW_API = '999 times /GET .*storage.*status/ waits 7s';
+
 async function homeOf(t: TestContext, used = 1) {
   const home = await archiveHome(t, {
     containers: [ct(101, 'cloud', 'pve1', used, { diskMiB: 140_000 }), ct(102, 'wiki', 'pve1', 1)],
@@ -80,12 +84,13 @@ for (const [pool, summary] of [
   });
 
 /** The VM has 20 GiB of data, and its archive 12 GiB. The lab's ZFS compresses nothing. `pool`: the GiB on pve2. */
-function vmOnZfs(t: TestContext, pool: number) {
+function vmOnZfs(t: TestContext, pool: number, world: object = {}) {
   const zfs = { id: 'local-zfs', type: 'zfspool', sparse: true, content: ['rootdir', 'images'] };
   return archiveHome(t, {
     outside: ['10.0.0.1:0', '10.0.0.9:0', '10.0.0.9:2049'],
     storages: [LOCAL, { ...zfs, sizeMiBOn: { pve1: 141 * 1024, pve2: pool * 1024 } }, NAS],
     vms: [{ ...vm(101, 'cloud', 'pve1', 60, 20), storage: zfs.id }],
+    ...world,
   });
 }
 
@@ -105,6 +110,19 @@ test('a VM on ZFS is not verified if only its archive fits, and its stopped rest
   await home.polls(4);
   const { text } = await home.run('failover --node pve1', [[/./, 'yes']]);
   assert.match(text, /→ free space on local-zfs on pve2; .*`proxwarden failover cloud`/);
+});
+
+test('a VM on ZFS whose data size is unknown is not verified, unless its disks fit', async (t) => {
+  for (const [pool, summary] of [
+    [70, /1 of 1 guest is ready/],
+    [24, /could not be verified:\s+cloud: its data may not fit on local-zfs of pve2.*VM disks of/],
+  ] as const) {
+    const home = await vmOnZfs(t, pool, {
+      backups: [{ vmid: 101, age: '3h' }],
+      jobs: [{ id: 'mine', storage: 'nas', schedule: '21:00' }],
+    });
+    assert.match((await home.init()).text, summary);
+  }
 });
 
 test('a guest that is added later is not ready if the others use up the memory of its target', async (t) => {
@@ -149,7 +167,10 @@ for (const [when, ...faults] of [
   [
     'the free space cannot be read',
     'after /POST .*vzdump/: always /GET .*proxwarden-pve1.status/ answers 500 timeout',
+    `after /POST .*vzdump/: ${NO_SHELL}`,
   ],
+  ['only the API reports the free space', `after /POST .*vzdump/: ${NO_SHELL}`],
+  ['the API is slow', SLOW_API],
   ['the first request to stop it fails', '1 times /DELETE .*tasks/ answers 500 timeout'],
 ] as const)
   test(`an oversized backup leaves the reserve if ${when}`, async (t) => {
@@ -161,6 +182,54 @@ for (const [when, ...faults] of [
     assert.ok(home.lowest('pve1') >= RESERVE && home.lowest('pve1') < 40, String(home.lowest('pve1')));
     assert.equal(home.stage.lab.storages.partialArchives.size, 0);
   });
+
+for (const [when, ...faults] of [
+  ['the API is slow', SLOW_API],
+  ['the API fails', 'always /GET .*pve1.storage.*status/ answers 500 timeout'],
+  [
+    'the API is slow, and the shell fails once',
+    SLOW_API,
+    'after /POST .*vzdump/: 1 times /SHELL read-space/ answers nothing',
+  ],
+  ['the shell fails', NO_SHELL],
+] as const)
+  test(`a backup that fits is not stopped if ${when}`, async (t) => {
+    const home = await archiveHome(t, { containers: [ct(101, 'cloud', 'pve1', 2)], throughputMiB: 100 });
+    await home.init();
+    home.squeeze('pve1', RESERVE + 2 + 3);
+    await home.steps(...faults, 'on pve1: run backup cloud', 'expect exit 0');
+    assert.doesNotMatch(home.stage.labs.calls.join('\n'), /^DELETE .*tasks/m);
+  });
+
+for (const [how, ms] of [
+  ['ends', 1_000],
+  ['is killed', 60_000],
+] as const)
+  test(`a backup that is stopped for an unknown free space reports only that, if its task ${how}`, async (t) => {
+    const home = await homeOf(t);
+    home.squeeze('pve1', RESERVE + 2 + 3);
+    home.stage.lab.storages.backupFaults.set(101, {
+      writing: (worker) =>
+        worker.sleep(60_000).catch(async (error: unknown) => {
+          await worker.tidyUp(ms);
+          throw error;
+        }),
+    });
+    await home.steps(NO_SHELL, 'after /POST .*vzdump/: always /GET .*storage.*status/ answers 500 timeout');
+    const { text } = await home.run('backup cloud');
+    assert.match(text, /was stopped: the free space of proxwarden-pve1 cannot be read/);
+    assert.doesNotMatch(text, /crashed|manually/);
+  });
+
+test('doctor names the commands for a volume that is not mounted', async (t) => {
+  const home = await homeOf(t);
+  Object.assign(home.stage.lab.storages.demand('proxwarden-pve2', 'pve2'), { isMountPoint: true });
+  await home.steps('unmount proxwarden-pve2 from pve2', 'wait 1m');
+  assert.match(
+    (await home.run('doctor')).text,
+    /run on pve2: \$ vgchange -aay \$ mount \/\S+\/proxwarden-pve2/,
+  );
+});
 
 test('a nightly backup that fails for another reason is repeated, and alerts at its second failure', async (t) => {
   const home = await homeOf(t);

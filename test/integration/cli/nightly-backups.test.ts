@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { nightAround } from '../../../lib/decide/backups/nightly.ts';
+import { NIGHTLY_SINCE } from '../../../lib/decide/backups/notes.ts';
 import { BackupFailure } from '../../../lib/lab/storage/vzdump-write.ts';
+import { isEveryHostAtLeast } from '../../../lib/state/installed-nodes.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
 import { archiveHome, ct, RESERVE, vm } from './archive-home.ts';
 import { hangWhenFrozen, setInInventory } from './owner-acts.ts';
@@ -56,6 +58,44 @@ for (const [when, mode, faults, least, most] of [
     assert.equal(home.backups(102), 2);
     assert.match(home.inbox.join(), /cloud gets no backups.*frozen for 15 min/);
   });
+
+for (const mode of ['snapshot', 'suspend'])
+  test(`a container whose backup is killed during its freeze is thawed: ${mode} mode`, async (t) => {
+    const home = await homeOf(t);
+    setInInventory(home.stage, 'cloud', 'backup.mode', mode);
+    setInInventory(home.stage, 'cloud', 'backup.timeout', '2m');
+    home.storages.backupFaults.set(101, { frozen: (worker) => worker.tidyUp(HOUR_MS) });
+    await home.untilNight();
+    await home.pollEvery(1, 6);
+    await home.steps('expect answers cloud', 'expect 1 calls of /SHELL unlock 101/');
+    assert.match(home.inbox.join(), /limit of 2 min/);
+    assert.doesNotMatch(home.inbox.join(), /crashed|manually/);
+  });
+
+test('the alert for a leftover snapshot names the command that deletes it', async (t) => {
+  const home = await homeOf(t);
+  home.storages.leftSnapshots.add(home.storages.disks.find(({ vmid }) => vmid === 101)?.volid ?? '');
+  await home.untilNight();
+  await home.pollEvery(31, 5);
+  assert.match(home.inbox.join(), /cloud gets no backups.*`lvremove pve\/snap_vm-101-disk-0_vzdump` on pve1/);
+});
+
+test('the notes call a backup nightly, unless an older release shares the state', async (t) => {
+  const home = await homeOf(t);
+  const purpose = (): string | undefined =>
+    home.storages.archives.findLast(({ vmid }) => vmid === 101)?.notes.split(', ')[1];
+  await home.nights(1);
+  assert.equal(purpose(), 'nightly');
+  await home.steps('on pve1: run backup cloud');
+  assert.equal(purpose(), 'by hand');
+  const { runners, releases } = home.stage.state();
+  const beside = (version: string): boolean => {
+    const pve2 = { ...(releases?.['pve2'] ?? assert.fail()), version };
+    return isEveryHostAtLeast({ runners, releases: { ...releases, pve2 } }, NIGHTLY_SINCE);
+  };
+  assert.deepEqual(['0.4.0', '0.5.0', '0.10.0'].map(beside), [false, true, true]);
+  assert.equal(isEveryHostAtLeast({ runners }, NIGHTLY_SINCE), false);
+});
 
 test('a backup whose guest responds is stopped only at its limit, and the files of its killed task are deleted', async (t) => {
   const home = await homeOf(t);

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { volumeCommands } from '../../../lib/features/keeper/tell/layout-text.ts';
 import { scriptOf } from '../../../lib/shell/scripts.ts';
-import { parseThinPool } from '../../../lib/shell/thin-pool.ts';
+import { parseSpace, parseThinPool } from '../../../lib/shell/thin-pool.ts';
 import { parseVolumeUse } from '../../../lib/shell/volume-use.ts';
 import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
@@ -53,7 +53,7 @@ test('the commands for a volume keep the archives, also if the mount fails', (t)
   }
 });
 
-test('the thin pool below a directory is measured after a discard', (t) => {
+test('the thin pool below a directory is measured after a sync and a discard', (t) => {
   const root = tempFolder(t);
   writeFileSync(
     join(root, 'storage.cfg'),
@@ -63,7 +63,8 @@ test('the thin pool below a directory is measured after a discard', (t) => {
     const run = shellWith(t, {
       uname: 'echo pve1',
       findmnt: `echo '${device}  '`,
-      fstrim: 'echo 25.00 >percent',
+      sync: 'echo 25.00 >committed',
+      fstrim: 'cp committed percent',
       lvs: String.raw`case $* in *pool_lv*) printf ' -wi-ao 252 1 pve\n Vwi-ao 252 7 pve data\n' ;; *) echo " 400000000000 $(cat percent)" ;; esac`,
     });
     return parseThinPool(run(...scriptOf({ kind: 'read-thin-pool', directory: root }, 'pve1', root)).stdout);
@@ -72,4 +73,19 @@ test('the thin pool below a directory is measured after a discard', (t) => {
     null,
     { name: 'pve/data', total: 4e11, used: 1e11, storages: ['local-lvm'] },
   ]);
+});
+
+test('a file system or a pool is measured alone', (t) => {
+  const directory = tempFolder(t);
+  const run = shellWith(t, { uname: 'echo pve1', lvs: 'case $* in *pve/data) echo " 4000 25.00" ;; esac' });
+  const measure = (at: { directory: string; pool?: string }) =>
+    parseSpace(run(...scriptOf({ kind: 'read-space', ...at }, 'pve1', directory)).stdout);
+  const { blocks, bsize } = statfsSync(directory);
+  assert.equal(measure({ directory })?.total, blocks * bsize);
+  assert.deepEqual(
+    [{ directory, pool: 'pve/data' }, { directory, pool: 'pve/gone' }, { directory: '/nonexistent' }].map(
+      measure,
+    ),
+    [{ total: 4000, used: 1000 }, null, null],
+  );
 });

@@ -3,7 +3,7 @@
 import type { Archive, Write } from '../../../lib/lab/storage/storage.ts';
 
 const OURS =
-  /\(copied from \S+ by ProxWarden\)$|^ProxWarden: \S+ epoch \d+, (by hand|before a failover|of a new copy),/;
+  /\(copied from \S+ by ProxWarden\)$|^ProxWarden: \S+ epoch \d+, (by hand|nightly|before a failover|of a new copy),/;
 
 const isOnNodeStorage = ({ storage }: Archive): boolean => storage.startsWith('proxwarden-');
 

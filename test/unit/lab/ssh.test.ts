@@ -27,6 +27,7 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
     stallSeconds: 300,
     isUrgent: true,
   },
+  'read-space': { kind: 'read-space', directory: '/mnt/a b/dump', pool: 'pve/data' },
   'read-thin-pool': { kind: 'read-thin-pool', directory: '/mnt/a b/dump' },
   'delete-partial-backup': {
     kind: 'delete-partial-backup',

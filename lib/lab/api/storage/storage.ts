@@ -54,6 +54,7 @@ function definition(storage: StorageSpec): Record<string, unknown> {
   const pbs = { datastore: storage.export ?? storage.id, server: `${storage.id}.lab`, username: 'pve@pbs' };
   const type = storage.type ?? 'dir';
   return {
+    ...(storage.isMountPoint === true ? { is_mountpoint: 'yes' } : {}),
     storage: storage.id,
     type,
     ...(isDirectory(storage) ? { path: storage.path } : {}),

@@ -96,7 +96,7 @@ test('an interrupted backup reports a lock that its task left behind', async (t)
   assert.ok(error instanceof FailedError);
   assert.match(
     error.message,
-    /was stopped, and CT 101 is still locked \(backup\); run `pct unlock 101` on pve1$/,
+    /was stopped, and CT 101 is still locked \(backup\); run `perl .*thaw\(101\)'` to thaw it, then `pct unlock 101` on pve1$/,
   );
 });
 

@@ -7,6 +7,7 @@ import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { problemAdvice } from '../../../../decide/copies/problem-advice.ts';
 import { probesPass } from '../../../../decide/health/verdict.ts';
 import { removeHaEntryCommand } from '../../../../decide/remedies/ha-entries.ts';
+import { unlockCommands } from '../../../../model/cluster/backup-lock.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import type { HaEntry } from '../../../../model/cluster/ha.ts';
 import { knownTask } from '../../../../model/cluster/last-task.ts';
@@ -89,7 +90,7 @@ function lockFinding({ view, facts }: ClusterContext, detail: GuestDetail, about
     about,
     `${what}, so it cannot be backed up, stopped or started`,
     `if no task is using the guest (a crash can leave a stale lock), run on ${node}:`,
-    [guestCommand(detail, 'unlock')],
+    staleLock === true ? unlockCommands(detail, detail.status) : [guestCommand(detail, 'unlock')],
   );
 }
 

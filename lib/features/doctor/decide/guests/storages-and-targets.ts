@@ -10,7 +10,7 @@ import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
-import { counted, listed } from '../../../../util/text.ts';
+import { counted, listed, shellWord } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { gapAdvice } from '../read-gaps.ts';
@@ -120,7 +120,7 @@ function checkStorages(cluster: ClusterContext, context: DoctorContext): DoctorF
     if (here.some(({ node }) => isHostDown(seen(node) ?? {}, context.facts.observation.clusters))) continue;
     found.push(
       ...checkUnreadStorage(about, cluster),
-      ...checkInactiveStorage(about, here, seen),
+      ...checkInactiveStorage(about, cluster, here, seen),
       ...checkContentType(about, here, seen),
       ...checkFreeSpace(about, cluster, here),
     );
@@ -159,6 +159,7 @@ function checkUnreadStorage(about: Subject, { facts }: ClusterContext): DoctorFi
 
 function checkInactiveStorage(
   about: Subject,
+  { facts }: ClusterContext,
   here: readonly StorageUse[],
   seen: (node: string) => StorageView | undefined,
 ): DoctorFinding[] {
@@ -175,11 +176,21 @@ function checkInactiveStorage(
   );
   const users = needy.length > 0 ? needy : gone;
   const none = nodes.every((node) => seen(node) === undefined);
+  const text = `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(users)} need${new Set(users.map((u) => u.container)).size === 1 ? 's' : ''} it there`;
+  const { type, shared, location } = facts.storages?.find(({ storage }) => storage === about.name) ?? {};
+  // If LVM's activation fails at boot, Proxmox VE later activates only its own volumes.
+  if (!none && type === 'dir' && shared === false && location?.mountPoint !== undefined)
+    return [
+      finding('storage-missing', about, text, `to activate and mount its volume, run on ${listed(nodes)}:`, [
+        'vgchange -aay',
+        `mount ${shellWord(location.mountPoint)}`,
+      ]),
+    ];
   return [
     finding(
       'storage-missing',
       about,
-      `the storage is ${none ? 'missing' : 'not active'} on ${listed(nodes)}, or the token cannot see it; ${guestNames(users)} need${new Set(users.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
+      text,
       none
         ? `correct the name ${about.name} in the inventory, enable that storage for the nodes (Datacenter → Storage), or mount it. On the node, run:`
         : `check that the server of ${about.name} is online, and that the storage is enabled and mounted. On the node, run:`,

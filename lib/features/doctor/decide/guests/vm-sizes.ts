@@ -3,7 +3,7 @@
  * may compress their data less than the archive does. Pure.
  */
 
-import { freeSpaceReserve } from '../../../../decide/target/disk-space.ts';
+import { freeSpaceReserve, isCompressing } from '../../../../decide/target/disk-space.ts';
 import { diskUsedBy } from '../../../../model/cluster/guest-lookup.ts';
 import { isPbsSnapshot } from '../../../../model/cluster/volid.ts';
 import { groupBy, sum } from '../../../../util/lists.ts';
@@ -21,13 +21,24 @@ export function unverifiedVmSizes(
     const { from, target, takes, volid } = action;
     const { clusters } = facts.observation;
     const { storages = [] } = clusters[target.cluster] ?? {};
-    const data = isPbsSnapshot(volid ?? '') ? Infinity : (diskUsedBy(clusters[from.cluster], from) ?? 0);
+    const isOnServer = isPbsSnapshot(volid ?? '');
+    const measured = isOnServer ? null : diskUsedBy(clusters[from.cluster], from);
     return storages.flatMap((pool) => {
       const need = pool.node === target.node ? takes?.needs?.[pool.storage] : undefined;
       if (need === undefined) return [];
+      const data = measured ?? (isOnServer || isCompressing(pool) ? Infinity : 0);
       const unknown = Math.max(Math.min(takes?.disks[pool.storage] ?? 0, data) - need.bytes, 0);
       const free = (pool.total ?? Infinity) - freeSpaceReserve(pool) - need.usedBefore - need.bytes;
-      return { cluster, node, container, data, unknown, free, place: `${pool.storage} of ${pool.node}` };
+      return {
+        cluster,
+        node,
+        container,
+        isOnServer,
+        data,
+        unknown,
+        free,
+        place: `${pool.storage} of ${pool.node}`,
+      };
     });
   });
   // The VMs of one node share the space.
@@ -35,11 +46,11 @@ export function unverifiedVmSizes(
     (group) => {
       const free = Math.min(...group.map((each) => each.free));
       const most = sum(group.map(({ unknown }) => unknown));
-      return group.flatMap(({ cluster, container, data, unknown, place }) => {
+      return group.flatMap(({ cluster, container, isOnServer, data, unknown, place }) => {
         if (unknown === 0 || most <= free) return [];
         const why =
           data === Infinity
-            ? `, which can spare ${formatSize(Math.max(free, 0))} for VM disks of ${formatSize(most)}; the backup server does not report how full they are`
+            ? `, which can spare ${formatSize(Math.max(free, 0))} for VM disks of ${formatSize(most)}; ${isOnServer ? 'the backup server does not report how full they are' : `\`proxwarden backup ${container}\` measures how full they are`}`
             : `, which lacks up to ${formatSize(most - free)}; the VM has ${formatSize(data)} before compression`;
         return { cluster, container, key: 'size', text: `its data may not fit on ${place}${why}` };
       });
