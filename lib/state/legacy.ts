@@ -5,8 +5,10 @@
 
 import * as z from 'zod';
 import type { FenceSuspicion } from '../model/cluster/fence-status.ts';
+import { inheritSent, isNewer, sentOf } from '../model/state/need.ts';
 import { StoredState, type GuestState, type State } from '../model/state/state.ts';
 import { StoredGuestState } from '../model/state/stored-guest-state.ts';
+import { getOwn } from '../util/lists.ts';
 import { deepFreeze } from './durable.ts';
 import type { Kinds } from './kinds.ts';
 
@@ -49,6 +51,7 @@ export function decodeState(stored: StoredState, kinds: Kinds): State {
   const state: State = {
     ...stored,
     containers: {},
+    needs: { ...stored.needs },
     told: {},
     keptArchives: {},
     damagedBackups: {},
@@ -58,6 +61,12 @@ export function decodeState(stored: StoredState, kinds: Kinds): State {
   };
   // Earlier releases end the file with a digest of its text, which the next write would outdate.
   Reflect.deleteProperty(state, 'checked');
+  delete state.newerNeeds;
+  for (const [key, need] of Object.entries(stored.newerNeeds ?? {})) {
+    // An earlier release has found the same condition since.
+    const shared = getOwn(stored.needs, key);
+    state.needs[key] = shared === undefined ? need : inheritSent(shared, sentOf(need));
+  }
   for (const [key, text] of Object.entries(stored.told))
     if (key.startsWith(KEPT_ARCHIVES)) state.keptArchives[key.slice(KEPT_ARCHIVES.length)] = text.split('\n');
     else state.told[key] = text;
@@ -89,10 +98,13 @@ export function encodeState(
   const stored: StoredState = {
     ...state,
     containers: {},
+    needs: {},
     told: { ...state.told },
     damagedBackups: { ...state.damagedBackups },
     takesDown: { ...state.takesDown },
   };
+  for (const [key, need] of Object.entries(state.needs))
+    (isNewer(key, need) ? (stored.newerNeeds ??= {}) : stored.needs)[key] = need;
   const storeList = (key: string, lines: readonly string[]): void => {
     if (lines.length > 0) stored.told[key] = lines.join('\n');
   };

@@ -13,6 +13,7 @@ import { withoutEndedOutage } from '../../decide/health/second-outage.ts';
 import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
 import { isDenied, passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
 import { otherInstance } from '../../decide/instances.ts';
+import { isEarlierRelease, otherReleases } from '../../decide/releases.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -65,10 +66,15 @@ export function countedRecord(record: GuestState, assessment: Assessment, poll: 
   const { current } = assessment.copies;
   const at = { state, observation, container: guest.name, current, now };
   const unproven = unprovenFailureOf(guest, current, record, observation);
+  // An earlier release may take this failure for a real one. Each would reset the other's count, and neither alert.
+  const continuesEarlierCount =
+    record.streak?.kind === 'failing' &&
+    record.streak.unproven !== true &&
+    otherReleases(state, observation, now).some(isEarlierRelease);
   const countContext = {
     held: maintenanceGate(at) !== null,
     failing: failureKind(observation, current),
-    unproven: unproven !== null,
+    unproven: unproven !== null && !continuesEarlierCount,
     denied: unproven !== null && isDenied(unproven) ? (true as const) : undefined,
     repeated: isAlreadyCounted(guest, probes),
     hasStandby: hasRecentStandby(guest, current, observation, record),

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { StoredAbout } from '../about.ts';
+import { kindOf, type ConditionKind } from '../conditions.ts';
 import { StoredRemedies } from '../remedy.ts';
 
 export const Need = z.object({
@@ -27,10 +28,53 @@ export const Need = z.object({
   dormant: z.literal(true).optional(),
   /** It has been sent as an urgent alert, which its all-clear must know. */
   wasUrgent: z.literal(true).optional(),
+  /** The version that finds this condition, while an earlier one that polls the same state does not. */
+  release: z.string().optional(),
   /** Read it with `sentOf`, since release 0.1.0 drops it. */
   sent: z.object({ at: z.number(), parts: z.array(z.string()).optional() }).optional(),
 });
 export type Need = z.infer<typeof Need>;
+
+/** The kinds of 0.5.0, which takes any other key in `needs` for an alert that has ended. Never change this list. */
+const SHARED_KINDS = new Set<ConditionKind | undefined>([
+  'container',
+  'down',
+  'again',
+  'stopped-by-hand',
+  'uncopied',
+  'unsaved',
+  'jobs',
+  'sight',
+  'split',
+  'boot order',
+  'boot-hold',
+  'replaced',
+  'space',
+  'ahead',
+  'off',
+  'distrusted',
+  'reset',
+  'unarmed',
+  'disarmed',
+  'no-spare-vote',
+  'slow-polls',
+  'paused',
+  'maintenance',
+  'maintenance mode',
+  'service',
+  'run',
+  'sync',
+  'inventory',
+]);
+
+export function isSharedKind(key: string): boolean {
+  return SHARED_KINDS.has(kindOf(key));
+}
+
+/** Whether earlier releases must not see the entry. */
+export function isNewer(key: string, { release }: Pick<Need, 'release'>): boolean {
+  return release !== undefined || !isSharedKind(key);
+}
 
 /** What has been sent since the last all-clear; undefined: nothing, so no all-clear is owed. */
 export function sentOf(need: Need | undefined): Need['sent'] {

@@ -105,9 +105,9 @@ function isOvertakenByReturn(
   );
 }
 
-/** The key in `needs` of an alert or its all-clear. In every release, their own keys are `KEY [over] TIME`. */
+/** The key in `needs` of an alert or its all-clear. Their own keys are `KEY [over] TIME [newer]`. */
 export function needKeyOf({ topic, key, at }: Notice): string | undefined {
-  const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)$/.exec(key) ?? [];
+  const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)(?: newer)?$/.exec(key) ?? [];
   return topic === 'needs-person' && Number(time) === at ? condition : undefined;
 }
 

@@ -131,7 +131,8 @@ export interface Alert extends AlertContent {
   readonly fingerprint?: string;
   /** What the alert covers, such as guests. It is sent again as soon as it covers more. */
   readonly parts?: string[] | undefined;
-  /** Both as in `Need`. */
+  /** As in `Need`. */
+  readonly release?: string;
   readonly isUnknown?: true;
   readonly isAboutCopies?: true | undefined;
   /** When the trouble began, if that may be long before the alert. */

@@ -3,7 +3,7 @@
 import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
 import { kindOf } from '../../model/conditions.ts';
-import { inheritSent, sentOf } from '../../model/state/need.ts';
+import { inheritSent, isNewer, sentOf } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
 import { DAY_MS, formatDuration, formatMoment, formatSince, HOUR_MS } from '../../util/units.ts';
@@ -103,7 +103,7 @@ function reconcileOpenAlert(
     ...alert
   } = given;
   const { replacesDown, action, follows, joins, ...stored } = { ...alert, ...wordedAlert(given) };
-  const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
+  const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, release: _release, ...content } = stored;
   // The earlier condition has ended, and this is another one, such as the failure of the guest's new node.
   const isAnother =
     earlier?.dormant === true && (earlier.title !== content.title || content.container === null);
@@ -127,7 +127,9 @@ function reconcileOpenAlert(
     sent && { ...sent, parts: lasting },
   );
   if (!due) return { entry, notice: null };
-  const notice = alertNotice(`${key} ${now}`, now, isHarmless ? 'warning' : 'urgent', {
+  // An earlier release would look for the alert in `needs`, and deliver the notice as past.
+  const suffix = isNewer(key, entry) ? ' newer' : '';
+  const notice = alertNotice(`${key} ${now}${suffix}`, now, isHarmless ? 'warning' : 'urgent', {
     ...content,
     ...(replacesDown === undefined ? {} : { replacesDown }),
     ...(action === undefined ? {} : { action }),

@@ -4,7 +4,7 @@ import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
 import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../model/conditions.ts';
 import { sentOf, type Need } from '../../model/state/need.ts';
 import { listed } from '../../util/text.ts';
-import { RESOLVED, riskOf, type KnownAbout } from './catalogue.ts';
+import { riskOf, type KnownAbout } from './catalogue.ts';
 import { failbackAdvice, worded, type AlertContent, type Notice } from './notices.ts';
 
 export interface Present {
@@ -42,10 +42,9 @@ export function resolutionOf(
   need: Need,
   present: Present,
 ): (AlertContent & Pick<Notice, 'title' | 'about'>) | null {
-  const { container, title } = need;
+  const { container } = need;
   const condition = conditionOf(key);
-  if (condition === null)
-    return { container, title: `${RESOLVED}an alert has ended`, text: `no longer applies: ${title}` };
+  if (condition === null) return null;
   const ending = endingOf(condition, need, present);
   if (ending === null) return null;
   const { kind, name, subject } = condition;

@@ -5,12 +5,14 @@ import type { RunResult } from '../../act/check-and-failover.ts';
 import { isGuestStoppedManually } from '../../decide/health/manual-stop.ts';
 import { whyNotRunning } from '../../decide/health/stopped-copy.ts';
 import { ownUptimeMs } from '../../decide/instances.ts';
+import { isEarlierRelease, otherReleases } from '../../decide/releases.ts';
 import { nodeKey, nodeOfHost } from '../../model/cluster/node-key.ts';
 import { conditionOf, kindOf } from '../../model/conditions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { isLater } from '../../model/state/clock-skew.ts';
+import { isNewer } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSharedByNodes } from '../../state/local-record.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
@@ -25,6 +27,7 @@ import { withNodeReturns } from './node-returns.ts';
 import type { Alert } from './notices.ts';
 import type { Notifier } from './notifier.ts';
 import { noticesOfOperation } from './operation-notices.ts';
+import { shareOfRelease } from './other-releases.ts';
 import { noticeOfGap, reconcileAlerts } from './reconcile-alerts.ts';
 import { replacedNodeAlerts } from './replaced-node.ts';
 import type { Present } from './resolved.ts';
@@ -83,13 +86,21 @@ export async function sendAlerts(
     ...presentOf(result, running, now),
   };
   const { at, startedAt: readAt = at } = result.observation;
+  const releases = otherReleases(result.state, result.observation, now);
+  // Neither release may skip its alerts because the other one has been quicker.
+  const readField = releases.some(isEarlierRelease) ? 'newerNeedsReadAt' : 'needsReadAt';
   return sendChanges({ state, notifier }, result.state, (stored) => {
     // A slow poll would undo what a later one has raised or resolved.
-    if (isLater(stored.needsReadAt, readAt, runtime.clock.now()))
-      return { ledger: stored.needs, notices: [] };
+    if (isLater(stored[readField], readAt, runtime.clock.now())) return { ledger: stored.needs, notices: [] };
     const { needs, known, others } = mergeAcrossHosts(stored, found.map(withoutSecrets), { host, now });
-    const { ledger, notices } = reconcileAlerts(known, needs, present);
-    return { ...withNodeReturns(stored, { ledger: { ...others, ...ledger }, notices }, present), readAt };
+    const own = shareOfRelease(
+      stored,
+      { found: needs, known },
+      { releases, readAt, now: runtime.clock.now() },
+    );
+    const { ledger, notices } = reconcileAlerts(own.known, own.found, present);
+    const changes = { ledger: { ...others, ...own.foreign, ...ledger }, notices };
+    return { ...withNodeReturns(stored, changes, present), read: { field: readField, at: readAt } };
   });
 }
 
@@ -111,13 +122,17 @@ export function sendOnlyAlert(deps: Deps, alert: Alert): Promise<string[]> {
   });
 }
 
+interface Changes extends ReturnType<typeof reconcileAlerts> {
+  readonly told?: State['told'];
+  /** When the poll began, and where that is stored. */
+  readonly read?: { readonly field: 'needsReadAt' | 'newerNeedsReadAt'; readonly at: number };
+}
+
 /** Compares again under the lock, so that only one of the hosts that poll in the same second sends a change. */
 async function sendChanges(
   { state, notifier }: Pick<Deps, 'state' | 'notifier'>,
   seen: State,
-  compare: (
-    stored: State,
-  ) => ReturnType<typeof reconcileAlerts> & { readonly readAt?: number; readonly told?: State['told'] },
+  compare: (stored: State) => Changes,
 ): Promise<string[]> {
   const expected = compare(seen);
   if (
@@ -127,12 +142,12 @@ async function sendChanges(
     return [];
   const errors = await unlessUnwritable(async () => {
     await state.update((s) => {
-      const { ledger, notices, readAt, told = s.told } = compare(s);
+      const { ledger, notices, read, told = s.told } = compare(s);
       notifier.add(notices);
-      recordEndedAlarms(s, ledger, readAt);
+      recordEndedAlarms(s, ledger, read?.at);
       s.needs = ledger;
       s.told = told;
-      if (readAt !== undefined) s.needsReadAt = readAt;
+      if (read !== undefined) s[read.field] = read.at;
     });
   });
   if (errors.length > 0) notifier.add(expected.notices);
@@ -276,8 +291,10 @@ function upOf({ decisions, observation }: RunResult): Set<string> {
  * that `status` or `report` shows are kept current.
  */
 function comparisonKey(needs: State['needs']): string {
+  // The state is read in this order.
+  const entries = Object.entries(needs).toSorted((a, b) => Number(isNewer(...a)) - Number(isNewer(...b)));
   return JSON.stringify(
-    Object.entries(needs).map(
+    entries.map(
       ([
         key,
         { since, toldAt, container, title, text, next, fingerprint, dormant, parts, sent, isUnknown },
