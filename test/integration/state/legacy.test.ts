@@ -85,3 +85,13 @@ test('the fields of a later release survive an update', async () => {
   await store.update((state) => void (state.lastRunAt = 7));
   assert.deepEqual(fileOf(store), { ...later, lastRunAt: 7 });
 });
+
+test('alerts that 0.5.0 would end are stored beside its own, and keep the fields of a later release', async () => {
+  const need = { since: 1, toldAt: 1, container: 'web', title: 'a', text: 'b' };
+  const newerNeeds = { 'future web': { ...need, future: 1 }, 'jobs web': { ...need, release: '0.6.0' } };
+  const stored = { ...RELEASED, needs: { 'down web': need }, newerNeeds };
+  const store = storeWith(stored);
+  assert.deepEqual(Object.keys(store.read().needs), ['down web', 'future web', 'jobs web']);
+  await store.update((state) => void (state.lastRunAt = 7));
+  assert.deepEqual(fileOf(store), { ...stored, lastRunAt: 7 });
+});

@@ -9,6 +9,11 @@ import type { Runtime } from '../../../lib/model/runtime.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { runners, type Runner } from './runner.ts';
 
+export interface Release {
+  readonly main: typeof main;
+  readonly COMMANDS: typeof COMMANDS;
+}
+
 /** A command line to run, and everything that it may use. */
 export interface Start {
   readonly argv: readonly string[];
@@ -20,6 +25,8 @@ export interface Start {
   /** A Ctrl-C aborts it. */
   readonly signal: AbortSignal;
   readonly clock: VirtualClock;
+  /** Default: the present sources. */
+  readonly release?: Release;
   /** Answers a request that arrives at a PVE API or at a smart plug. Rejects with LabUnreachable. */
   readonly serve: (to: 'api' | 'http', origin: string, request: LabRequest) => Promise<LabResponse>;
 }
@@ -32,5 +39,5 @@ export const here: Program = (start) =>
   Promise.race([runners.run(start.runner, () => plain(start)), start.runner.died.then(() => null)]);
 
 /** The same for a runner that can't die and uses the real file system, which is faster. */
-export const plain: Program = ({ argv, cwd, runtime, io, asker, signal }) =>
-  main(argv, COMMANDS, { runtime, io, signal, cwd, asker });
+export const plain: Program = ({ argv, cwd, runtime, io, asker, signal, release = { main, COMMANDS } }) =>
+  release.main(argv, release.COMMANDS, { runtime, io, signal, cwd, asker });

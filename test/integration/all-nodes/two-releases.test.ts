@@ -1,0 +1,74 @@
+/** While one node still runs the previous release, no alert repeats, is lost, or gets a false all-clear. */
+
+import assert from 'node:assert/strict';
+import { describe, test, type TestContext } from 'node:test';
+import { nightAround } from '../../../lib/decide/backups/nightly.ts';
+import { BackupFailure } from '../../../lib/lab/storage/vzdump-write.ts';
+import { buildPreviousRelease, PREVIOUS, runReleaseOn } from '../../support/harness/previous-release.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { SHOW } from '../../support/switches.ts';
+import { archiveHome, ct } from '../cli/archive-home.ts';
+import { clusterOf, PHONE } from './cluster.ts';
+
+const previous = await buildPreviousRelease();
+const skip = previous === null && `this clone lacks commit ${PREVIOUS.commit}; run \`git fetch --unshallow\``;
+
+/** The titles that the phone has received since the last call. */
+function titles({ ntfy }: Stage): string[] {
+  const received = ntfy.received.splice(0);
+  if (SHOW) console.log(received);
+  return received.map(({ title }) => title);
+}
+
+async function mixedCluster(t: TestContext, older: string, size = 2, failover = '') {
+  const play = await clusterOf(t, size, { to: PHONE.replace('true', 'false'), failover });
+  runReleaseOn(play.stage, older, previous ?? assert.fail());
+  await play(2);
+  assert.equal(play.stage.machines.state(older).releases?.[older]?.version, PREVIOUS.version);
+  titles(play.stage);
+  return { play, news: () => titles(play.stage) };
+}
+
+// pve1 polls first, and runs the guest that fails.
+for (const older of ['pve1', 'pve2'])
+  describe(`with ${PREVIOUS.version} on ${older}`, { skip }, () => {
+    test('a failed backup is reported once, and its end', async (t) => {
+      const home = await archiveHome(t, { containers: [ct(101, 'web', 'pve1', 1)] });
+      const { clock, lab } = home.stage;
+      await home.init();
+      runReleaseOn(home.stage, older, previous ?? assert.fail());
+      const polls = (count: number) => home.steps(`cron on pve1 pve2, ${count} times`, 'join', 'join');
+      const writing = () => Promise.reject(new BackupFailure("command 'tar' failed: exit code 2"));
+      lab.storages.backupFaults.set(101, { writing });
+      await clock.advanceTo(nightAround(clock.now()).until);
+      titles(home.stage);
+      await polls(3);
+      await home.steps('wait 1h');
+      await polls(5);
+      assert.deepEqual(titles(home.stage), ['web gets no backups']);
+      lab.storages.backupFaults.clear();
+      await home.run('backup web');
+      await polls(3);
+      assert.deepEqual(titles(home.stage), ['Resolved: the backup of web needs no action']);
+    });
+
+    for (const [response, title] of [
+      ['refused', 'web is down'],
+      ['denied', 'a check of web is denied access'],
+    ])
+      test(`a service whose check is ${response} is reported once, and its recovery`, async (t) => {
+        const { play, news } = await mixedCluster(t, older);
+        await play(`at 10.0.0.101:80 ${response}`, 8);
+        assert.deepEqual(news(), [title]);
+        await play('at 10.0.0.101:80 lab', 5);
+        assert.deepEqual(news(), ['Resolved: web is up']);
+      });
+
+    test('a node failure is reported once, and the return of the node', async (t) => {
+      const { play, news } = await mixedCluster(t, older, 3);
+      await play('kill pve1', 8);
+      assert.deepEqual(news(), ['pve1 is down, with its guest web']);
+      await play('revive pve1', 6);
+      assert.deepEqual(news(), ['Resolved: web is up']);
+    });
+  });

@@ -1,0 +1,53 @@
+/** Builds the previous release from the git history, and runs it on a node of a stage. */
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
+import * as z from 'zod';
+import type { Release } from './programs.ts';
+import type { Stage } from './stage.ts';
+
+/** Update it after each release. */
+export const PREVIOUS = { version: '0.5.0', commit: '8de87b4a0' } as const;
+
+const Exports = z.object({
+  main: z.custom<Release['main']>((value) => typeof value === 'function'),
+  COMMANDS: z.custom<Release['COMMANDS']>((value) => typeof value === 'object'),
+});
+
+/** Null: this clone lacks the commit. */
+export async function buildPreviousRelease(): Promise<Release | null> {
+  if (spawnSync('git', ['cat-file', '-e', `${PREVIOUS.commit}^{commit}`]).status !== 0) return null;
+  const dir = mkdtempSync(join(tmpdir(), 'proxwarden-previous-'));
+  try {
+    const [sources, outfile] = [join(dir, 'sources.tar'), join(dir, 'previous.mjs')];
+    execFileSync('git', ['archive', '-o', sources, PREVIOUS.commit, 'lib', 'scripts', 'package.json']);
+    execFileSync('tar', ['-xf', sources, '--no-same-owner', '-C', dir]);
+    await build({
+      stdin: {
+        contents:
+          "export { main } from './lib/cli/main.ts'; export { COMMANDS } from './scripts/commands.ts';",
+        resolveDir: dir,
+      },
+      outfile,
+      nodePaths: [resolve('node_modules')],
+      bundle: true,
+      platform: 'node',
+      format: 'esm',
+      logLevel: 'error',
+      define: { PROXWARDEN_VERSION: `"${PREVIOUS.version}"`, PROXWARDEN_BUILD: '"previous"' },
+      banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+    });
+    return Exports.parse(await import(pathToFileURL(outfile).href));
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+export function runReleaseOn(stage: Stage, node: string, release: Release): void {
+  const { program } = stage;
+  stage.program = (start) => program(start.runner.node === node ? { ...start, release } : start);
+}
