@@ -157,6 +157,7 @@ function contentOf(spec: GuestSpec): DiskContent {
     identity: `${KINDS[spec.kind].ha}-${spec.hostname}`,
     services: spec.services ?? [],
     usedMiB: spec.usedMiB ?? spec.diskMiB ?? DISK_MIB,
+    isUseAssumed: spec.usedMiB === undefined,
     ...(spec.kind === 'lxc'
       ? { firstIp: ip?.split('/')[0] }
       : { system: { bootSeconds, agent, ignoresPowerButton, address } }),
@@ -172,7 +173,7 @@ function addBackup(world: World, backup: BackupSpec): void {
   const at = Math.floor(core.now() / 1000) * 1000 - backup.ageSeconds * 1000;
   const content =
     guest === undefined
-      ? { identity: `ct-${backup.vmid}`, services: [], usedMiB: DISK_MIB }
+      ? { identity: `ct-${backup.vmid}`, services: [], usedMiB: DISK_MIB, isUseAssumed: true }
       : contentOf(guest);
   const own = cfs.read(node, backup.vmid);
   const text =

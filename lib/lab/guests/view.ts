@@ -56,7 +56,7 @@ export function guestFigures(world: World, node: string, vmid: number): GuestFig
     maxmem: Number(values.get('memory') ?? '512') * MIB,
     // The node cannot see how much of its disk a VM uses.
     disk: running && kind === 'lxc' ? Math.round((copy.disk?.content.usedMiB ?? 0) * MIB) : 0,
-    maxdisk: Math.floor(size),
+    maxdisk: Math.floor(size) * (kind === 'lxc' && copy?.disk?.content.isUseAssumed === true ? 2 : 1),
     netin: running ? 70 * uptime + load.network : 0,
     netout: running ? 516 : 0,
     diskread: 0,

@@ -19,6 +19,8 @@ export interface DiskContent {
   /** The address with which a container was created. */
   readonly firstIp?: string | undefined;
   readonly usedMiB: number;
+  /** The world has not said how full the disk is. Its whole size is backed up, but it is not reported as full. */
+  readonly isUseAssumed?: boolean | undefined;
   /** Only for VMs. */
   readonly system?: (SystemSpec & { readonly address?: string | undefined }) | undefined;
 }

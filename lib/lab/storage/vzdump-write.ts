@@ -266,8 +266,8 @@ export function archiveOf(
   };
 }
 
-function contentOf({ identity, services, firstIp, usedMiB, system }: DiskContent): DiskContent {
-  return { identity, services, firstIp, usedMiB, system };
+function contentOf({ identity, services, firstIp, usedMiB, isUseAssumed, system }: DiskContent): DiskContent {
+  return { identity, services, firstIp, usedMiB, isUseAssumed, system };
 }
 
 function notesOf(template: string | undefined, values: Readonly<Record<string, string>>): string {

@@ -15,6 +15,13 @@ import { passes, resolve, responds, routeTo, type Topology } from './routes.ts';
  */
 export type Answer = 'ok' | 'refused' | 'nothing' | 'other' | 'denied' | 'frozen';
 
+/** How a service that is up responds: late, with an HTTP status, or never. `node`: only there. */
+export interface Response {
+  readonly afterMs?: number;
+  readonly status?: number;
+  readonly node?: string | undefined;
+}
+
 /** The network as the runner sees it, apart from the lab. */
 export interface Network extends Topology {
   /** The runner's own link is down, so nothing responds. */
@@ -23,6 +30,8 @@ export interface Network extends Topology {
   readonly outside: Set<string>;
   /** Answers that a step has set for `host:port`, whatever the lab says. */
   readonly forced: Map<string, Answer>;
+  /** By a guest's name. */
+  readonly responses?: Map<string, Response>;
   /** The names of UPSes without mains power. */
   readonly onBattery?: Set<string>;
   /** How long a probe waits for its response. */
@@ -46,7 +55,16 @@ export async function probeLab(
     from?: string | null;
   },
 ): Promise<ProbeResult> {
-  const answer = meet(spec, world.labs, world.network, world.from ?? null);
+  const result = await probeAddress(spec, world);
+  const [name] = addressOf(spec);
+  const address = result.unknown === true ? undefined : world.network.names?.[name];
+  return address === undefined ? result : { ...result, address };
+}
+
+async function probeAddress(spec: ProbeSpec, world: Parameters<typeof probeLab>[1]): Promise<ProbeResult> {
+  const met = meet(spec, world.labs, world.network, world.from ?? null);
+  const { afterMs = 0, status } = met === 'ok' ? responseTo(spec, world.labs, world.network) : {};
+  const answer = afterMs >= spec.timeoutMs ? 'frozen' : met;
   if (answer === 'nothing') {
     // A connection fails after a while with "no route"; a name server's or a ping's silence lasts until the timeout.
     const unreachable = (spec.kind === 'tcp' || spec.kind === 'http') && spec.timeoutMs > NO_ROUTE_MS;
@@ -67,7 +85,7 @@ export async function probeLab(
     const reason = `no response within ${formatDuration(spec.timeoutMs)}`;
     return { probe: spec.label, ok: false, answered: true, latencyMs: null, reason, attempts: spec.attempts };
   }
-  await world.clock.sleep(world.network.latencyMs?.(spec) ?? LATENCY_MS, world.signal);
+  await world.clock.sleep(afterMs + (world.network.latencyMs?.(spec) ?? LATENCY_MS), world.signal);
   const ok = answer === 'ok';
   if (ok && spec.kind === 'ups' && world.network.onBattery?.has(spec.ups) === true)
     return {
@@ -90,13 +108,13 @@ export async function probeLab(
       reason: 'the NUT server has no contact with the UPS (ERR DATA-STALE)',
       attempts: 1,
     };
-  const httpStatus = answer === 'denied' ? 401 : 404;
-  if (answer === 'other' || answer === 'denied')
+  const httpStatus = status ?? (answer === 'denied' ? 401 : 404);
+  if (answer === 'other' || answer === 'denied' || status !== undefined)
     return {
       probe: spec.label,
       ok: false,
       answered: true,
-      said: 'other',
+      said: httpStatus >= 500 ? 'failure' : 'other',
       latencyMs: LATENCY_MS,
       httpStatus,
       reason: `status ${httpStatus}, expected 200-399`,
@@ -106,10 +124,20 @@ export async function probeLab(
     probe: spec.label,
     ok,
     answered: true,
-    latencyMs: LATENCY_MS,
-    reason: ok ? `responded in ${LATENCY_MS} ms` : 'connection refused',
+    latencyMs: afterMs + LATENCY_MS,
+    reason: ok ? `responded in ${formatDuration(afterMs + LATENCY_MS)}` : 'connection refused',
     attempts: ok ? 1 : spec.attempts,
   };
+}
+
+/** The kernel responds to a ping and accepts a connection, however the service does. */
+function responseTo(spec: ProbeSpec, labs: readonly LabControl[], { responses, names }: Network): Response {
+  if (responses === undefined || responses.size === 0 || spec.kind === 'ping') return {};
+  if (spec.kind === 'tcp' && spec.reply !== true) return {};
+  const [name] = addressOf(spec);
+  const [copy] = labs.flatMap((lab) => lab.running(names?.[name] ?? name));
+  const response = responses.get(copy?.hostname ?? '') ?? {};
+  return (response.node ?? copy?.node) === copy?.node ? response : {};
 }
 
 /** Without its name server, a check cannot be run. */

@@ -106,6 +106,7 @@ export class Stage implements Surroundings {
       runnerCut: false,
       outside: new Set(world.outside),
       forced: new Map(),
+      responses: new Map(),
       nodes,
       onBattery: new Set(),
       links: world.onNodes && world.cluster === null ? new Links() : undefined,

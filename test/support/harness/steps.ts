@@ -27,6 +27,7 @@ import {
 } from './cluster-steps.ts';
 import { expectArchives, expectPartialFile, setCopyLink } from './copy-steps.ts';
 import { expectation } from './expect.ts';
+import { failTasks, fillRootDisk, setResponse, takeSnapshot } from './guest-troubles.ts';
 import { withBlocks } from './inventory.ts';
 import { LINK_SENTENCES } from './link-steps.ts';
 import { migrate, migrationOf } from './migration.ts';
@@ -109,6 +110,19 @@ const sentences: readonly Sentence[] = [
     pattern: /^break (\S+) on (\S+)$/,
     act: (s, name, node) => s.labs.serving(name).breakService(name, node),
   },
+  {
+    pattern: /^(\S+) responds (in \w+|with status \d+|never|as usual)(?: on (\S+))?$/,
+    act: setResponse,
+    shown: true,
+  },
+  {
+    pattern: /^each (start|restore|dump) of (\d+)(?: on (\S+))? fails with (.+)$/,
+    act: failTasks,
+    shown: true,
+  },
+  { pattern: /^tasks well$/, act: (s) => failTasks(s), shown: true },
+  { pattern: /^snapshot (\S+) of (\d+)(?:, (\w+) ago)?$/, act: takeSnapshot, shown: true },
+  { pattern: /^disk of (\d+) is (\d+)% full$/, act: fillRootDisk, shown: true },
   { pattern: /^fix (\S+)$/, act: (s, name) => s.labs.serving(name).mendService(name) },
   {
     pattern: /^(\S+) keeps its (cpu|disk|network) busy for (\w+)$/,

@@ -1,0 +1,45 @@
+/** The steps for troubles of a guest on a healthy node. */
+
+import assert from 'node:assert/strict';
+import { parseDuration } from '../../../lib/util/units.ts';
+import type { Stage } from './stage.ts';
+
+export function setResponse({ network }: Stage, name = '', how = '', node = ''): void {
+  const [, time, status] = /^in (\w+)$|^with status (\d+)$/.exec(how) ?? [];
+  const on = node === '' ? undefined : node;
+  if (how === 'as usual') network.responses?.delete(name);
+  else if (status !== undefined) network.responses?.set(name, { status: Number(status), node: on });
+  else
+    network.responses?.set(name, { afterMs: time === undefined ? Infinity : parseDuration(time), node: on });
+}
+
+const faults = new WeakMap<Stage, { verb: string; vmid: number; node: string; error: string }[]>();
+
+/** The copies of a guest have the same last digits. */
+export function failTasks(stage: Stage, verb = '', vmid = '', node = '', error = ''): void {
+  const all = verb === '' ? [] : [...(faults.get(stage) ?? []), { verb, vmid: Number(vmid), node, error }];
+  faults.set(stage, all);
+  stage.lab.failTasks(
+    (task) =>
+      all.find(
+        (each) =>
+          task.type.slice(2) === each.verb &&
+          Number(task.id) % 100_000 === each.vmid &&
+          [task.node, ''].includes(each.node),
+      )?.error,
+  );
+}
+
+export function takeSnapshot({ lab, clock }: Stage, name = '', vmid = '', ago = ''): void {
+  const seconds = Math.floor((clock.now() - (ago === '' ? 0 : parseDuration(ago))) / 1000);
+  lab.editConfig(Number(vmid), (text) => {
+    const [own = ''] = text.split(/^(?=\[)/m);
+    return `${text}\n[${name}]\n${own.trimEnd()}\nsnaptime: ${seconds}\n`;
+  });
+}
+
+export function fillRootDisk({ lab }: Stage, vmid = '', percent = ''): void {
+  const disk = lab.storages.disks.find((each) => each.vmid === Number(vmid));
+  assert.ok(disk !== undefined, `${vmid} has no disk`);
+  disk.content = { ...disk.content, usedMiB: (disk.sizeMiB * Number(percent)) / 100, isUseAssumed: false };
+}
